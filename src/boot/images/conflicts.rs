@@ -7,9 +7,8 @@ use super::bitnami;
 use super::draft::Draft;
 use crate::boot::environment::{BITNAMI_PREFIX, OWN_PREFIX, Variable};
 use crate::metadata::config::near_misses::protects;
-use crate::metadata::config::{SecurityProtocol, listener_names, security_protocol};
+use crate::metadata::config::{AUTHORIZER, SecurityProtocol, listener_names, security_protocol};
 
-const AUTHORIZER: &str = "authorizer.class.name";
 const ALLOWS_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 const PROTOCOLS: &str = "listener.security.protocol.map";
 

@@ -8,7 +8,7 @@ use crate::access::Authorizer;
 /// The authorizer that Ringlog has.
 const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-const CLASS: &str = "authorizer.class.name";
+pub const AUTHORIZER: &str = "authorizer.class.name";
 const SUPER_USERS: &str = "super.users";
 const OPENS_UNPROTECTED: &str = "allow.everyone.if.no.acl.found";
 
@@ -31,7 +31,7 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
     let super_users = last(SUPER_USERS).filter(|(_, text)| !text.is_empty());
     let opens_unprotected = last(OPENS_UNPROTECTED);
     let is_open = |text: &str| text.eq_ignore_ascii_case("true");
-    match last(CLASS).filter(|(_, text)| !text.is_empty()) {
+    match last(AUTHORIZER).filter(|(_, text)| !text.is_empty()) {
         None => {
             let closed = opens_unprotected.filter(|(_, text)| !is_open(text));
             let (pair, name) = match (super_users, closed) {
@@ -40,14 +40,14 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
                 _ => return Ok(None),
             };
             let message = format!(
-                "{name} asks for access control, but {CLASS} is not set, so everyone could do everything: set \
-                 {CLASS}={STANDARD}, or remove {name}"
+                "{name} asks for access control, but {AUTHORIZER} is not set, so everyone could do everything: set \
+                 {AUTHORIZER}={STANDARD}, or remove {name}"
             );
             return Err((pair, message));
         }
         Some((pair, class)) if class != STANDARD => {
             let message = format!(
-                "{CLASS} is {class}, but Ringlog has only {STANDARD}: name that class, and create the ACLs again with `ringlog user` or \
+                "{AUTHORIZER} is {class}, but Ringlog has only {STANDARD}: name that class, and create the ACLs again with `ringlog user` or \
                  kafka-acls.sh"
             );
             return Err((pair, message));
@@ -81,13 +81,13 @@ mod tests {
     fn access_control_is_on_with_kafkas_authorizer() {
         let authorizer = |pairs: &[(&str, &str)]| parse_settings(&[pairs]).unwrap().authorizer;
         assert_eq!(authorizer(&[]), None);
-        assert_eq!(authorizer(&[(CLASS, ""), (SUPER_USERS, "")]), None);
+        assert_eq!(authorizer(&[(AUTHORIZER, ""), (SUPER_USERS, "")]), None);
         assert_eq!(authorizer(&[(OPENS_UNPROTECTED, "true")]), None);
-        let standard = authorizer(&[(CLASS, STANDARD)]).expect("it is on");
+        let standard = authorizer(&[(AUTHORIZER, STANDARD)]).expect("it is on");
         assert_eq!(*standard, Authorizer::default());
         let users = "User:admin; User:CN=broker,O=Example;";
         let open = [
-            (CLASS, STANDARD),
+            (AUTHORIZER, STANDARD),
             (SUPER_USERS, users),
             (OPENS_UNPROTECTED, "True"),
         ];
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn a_change_at_run_time_keeps_the_super_users() {
-        let pairs = [(CLASS, STANDARD), (SUPER_USERS, "User:admin")];
+        let pairs = [(AUTHORIZER, STANDARD), (SUPER_USERS, "User:admin")];
         let (config, _) = BrokerConfig::parse(&pairs).expect("valid settings");
         let changed = config.with_dynamic(Default::default()).expect("valid");
         assert_eq!(changed.authorizer, config.authorizer);
@@ -117,11 +117,11 @@ mod tests {
                 "allow.everyone.if.no.acl.found asks for",
             ),
             (
-                &[(CLASS, "com.example.Authorizer")],
+                &[(AUTHORIZER, "com.example.Authorizer")],
                 "but Ringlog has only org.apache.",
             ),
             (
-                &[(CLASS, STANDARD), (SUPER_USERS, "admin")],
+                &[(AUTHORIZER, STANDARD), (SUPER_USERS, "admin")],
                 "write it as User:admin",
             ),
         ] {

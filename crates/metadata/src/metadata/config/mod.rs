@@ -58,6 +58,8 @@ mod values;
 mod tests;
 
 pub use audit::{AuditKind, AuditSettings, is_public};
+#[doc(hidden)]
+pub use authorizer::AUTHORIZER;
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def};
 pub use broker_table::run_time_config_def;
 pub use changed::{READ_AT_START, is_of_store, store_def};

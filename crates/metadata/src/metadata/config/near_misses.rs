@@ -1,5 +1,6 @@
 //! Finds lines and variables that ask for a protection, but are not its setting.
 
+use super::authorizer::AUTHORIZER;
 use super::listener::{listener_names, security_protocol};
 use super::security::{OF_LISTENER, without_prefixes};
 use super::unknown::{
@@ -64,7 +65,6 @@ fn names_protection(value: &str) -> bool {
     value.contains("SSL") || value.contains("SASL")
 }
 
-const AUTHORIZER: &str = "authorizer.class.name";
 const PROVIDERS: &str = "config.providers";
 
 /// The words before a setting in scripts, in YAML and in a Dockerfile. A properties file has them as the name.
