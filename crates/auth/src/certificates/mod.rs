@@ -102,7 +102,7 @@ fn contents(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, Str
             Err(_) if bytes.windows(PEM_START.len()).any(|it| it == PEM_START) => {
                 pem::read(&String::from_utf8_lossy(bytes), passwords)
             }
-            Err(NotText::Binary { .. } | NotText::TooLarge) => pem::read("", passwords),
+            Err(NotText::Binary { .. } | NotText::TooLarge) => Err(pem::NO_SECTIONS.to_owned()),
             Err(why) => Err(why.to_string()),
         },
     }

@@ -10,6 +10,9 @@ use super::pbe;
 use super::store::{Contents, KeyEntry};
 use super::x509::values;
 
+pub(super) const NO_SECTIONS: &str =
+    "it has neither a certificate nor a private key: use PEM, PKCS12, JKS or JCEKS";
+
 struct Section<'a> {
     label: &'a str,
     /// The cipher and the initial vector of a key in OpenSSL's old encryption.
@@ -32,10 +35,7 @@ pub(super) fn read(text: &str, passwords: &mut Passwords<'_>) -> Result<Contents
         }
     }
     if key.is_none() && certificates.is_empty() {
-        return Err(
-            "it has neither a certificate nor a private key: use PEM, PKCS12, JKS or JCEKS"
-                .to_owned(),
-        );
+        return Err(NO_SECTIONS.to_owned());
     }
     let entry = key.zip(passwords.of_keys).map(|(key, password)| KeyEntry {
         key: key.key(password, &mut passwords.budget),
