@@ -118,7 +118,14 @@ impl<R: Read> Lines<R> {
     fn begin(&mut self) -> Result<(), LineError> {
         self.fill_first_line()?;
         if self.encoding.is_none() {
-            self.encoding = Some(detect(&self.buffer)?);
+            if !self.has_ended && may_end_in_half_a_line_feed(&self.buffer) {
+                self.fill()?;
+            }
+            self.encoding = Some(match whole_lines_of_utf16(&self.buffer) {
+                // The piece may end inside a character.
+                Some(encoding) if !self.has_ended => encoding,
+                _ => detect(&self.buffer)?,
+            });
             let has_mark = matches!(self.buffer[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
             if self.order().is_some() && !has_mark {
                 self.guess = Some("the input looks like UTF-16, and is converted to UTF-8");
@@ -225,20 +232,45 @@ impl<R: Read> Lines<R> {
     }
 }
 
+/// True if only the next byte can tell the first line of UTF-16 from a binary value with its line feed.
+fn may_end_in_half_a_line_feed(start: &[u8]) -> bool {
+    let (pairs, half) = start.as_chunks::<2>();
+    let is_little = matches!(
+        text::utf16_order(pairs.as_flattened()),
+        Ok(Some(ByteOrder::Little))
+    );
+    let is_one_letter = matches!(pairs, [[byte, 0]] if !text::is_control(char::from(*byte)));
+    half == b"\n" && (is_little || is_one_letter)
+}
+
+/// The encoding, if the bytes but for an odd last one are UTF-16 with a line end.
+fn whole_lines_of_utf16(start: &[u8]) -> Option<Encoding> {
+    let (pairs, half) = start.as_chunks::<2>();
+    let order = text::utf16_order(pairs.as_flattened()).ok()??;
+    // Values that end with a zero byte have line ends like those of UTF-16BE.
+    let may_be_binary = order == ByteOrder::Big && half == b"\n";
+    (has_lines(start, order) && !may_be_binary).then(|| utf16(order))
+}
+
 /// Binary values may look like UTF-16. So an input that is also UTF-8 needs a line end of UTF-16 to count as that.
 fn detect(start: &[u8]) -> Result<Encoding, LineError> {
     let is_utf8 = str::from_utf8(start).map_or_else(|it| it.error_len().is_none(), |_| true);
-    let has_lines = |order: ByteOrder| {
-        let mut characters = order.characters(start);
-        characters.any(|it| matches!(it, Some('\n' | '\r')))
-    };
     match text::utf16_order(start) {
-        Ok(Some(order)) if !is_utf8 || has_lines(order) => Ok(match order {
-            ByteOrder::Little => Encoding::Utf16Le,
-            ByteOrder::Big => Encoding::Utf16Be,
-        }),
+        Ok(Some(order)) if !is_utf8 || has_lines(start, order) => Ok(utf16(order)),
         Err(why) if !is_utf8 || start.contains(&b'\n') => Err(LineError::NotText(why)),
         _ => Ok(Encoding::Utf8),
+    }
+}
+
+fn has_lines(bytes: &[u8], order: ByteOrder) -> bool {
+    let mut characters = order.characters(bytes);
+    characters.any(|it| matches!(it, Some('\n' | '\r')))
+}
+
+fn utf16(order: ByteOrder) -> Encoding {
+    match order {
+        ByteOrder::Little => Encoding::Utf16Le,
+        ByteOrder::Big => Encoding::Utf16Be,
     }
 }
 
@@ -282,11 +314,38 @@ mod tests {
 
     #[test]
     fn a_pipe_may_end_a_piece_anywhere_in_utf16() {
-        let text = format!("{MARK}上\r\nb\r\n");
-        let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
-        for at in 0..bytes.len() {
-            let lines = all(bytes[..at].chain(&bytes[at..]), None);
-            assert_eq!(lines.unwrap(), ["上".as_bytes(), b"b"], "{at}");
+        for text in [
+            format!("{MARK}上\r\nb\r\n"),
+            "abc\ndef\n".into(),
+            "1\n2\n".into(),
+        ] {
+            let expected = Vec::from_iter(text.trim_start_matches(MARK).lines().map(Vec::from));
+            for unit in [u16::to_le_bytes, u16::to_be_bytes] {
+                let bytes = Vec::from_iter(text.encode_utf16().flat_map(unit));
+                for at in 0..bytes.len() {
+                    let lines = all(bytes[..at].chain(&bytes[at..]), None);
+                    assert_eq!(lines.unwrap(), expected, "{bytes:?} cut at {at}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_whole_line_does_not_wait_for_further_pieces() {
+        struct Silent;
+        impl Read for Silent {
+            fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+                Err(io::ErrorKind::WouldBlock.into())
+            }
+        }
+        // A filter of lines ends each piece with the byte of a line feed.
+        for (first, second) in [
+            (&b"abcd\n"[..], &b""[..]),
+            (b"\xff\xfea\0b\0c\0d\0\n", b"\0e\0\n"),
+            (b"a\0b\0c\0d\0\n", b"\0e\0\n"),
+        ] {
+            let mut lines = Lines::new(first.chain(second).chain(Silent), None);
+            assert_eq!(lines.next().unwrap().unwrap(), b"abcd");
         }
     }
 
@@ -303,6 +362,7 @@ mod tests {
             check(&[value, b"\n"].concat(), None, &[value]);
             check(&[value, b"\n"].concat().repeat(2), None, &[value, value]);
         }
+        check(b"ab\0\ncde\0\n", None, &[b"ab\0", b"cde\0"]);
         check(b"a\rb\n", None, &[b"a\rb"]);
         let bytes = Some(Encoding::Bytes);
         check(b"\xff\xfe\r\n\x1a", bytes, &[b"\xff\xfe\r", b"\x1a"]);
