@@ -116,6 +116,13 @@ fn setting_of(prefix: &str, variable: &str) -> String {
     }
 }
 
+/// The variable for a setting that overrides all others.
+pub(super) fn own_variable(setting: &str) -> String {
+    let name = setting.strip_prefix("ringlog.").unwrap_or(setting);
+    let name = name.replace('_', "__").replace('-', "___");
+    format!("{OWN_PREFIX}{}", name.replace('.', "_").to_uppercase())
+}
+
 /// Bitnami's variables have a single underscore in SASL_SSL and SASL_PLAINTEXT. A listener may also be named SASL.
 fn with_sasl_listener(name: &str) -> Option<String> {
     let rest = name.strip_prefix("listener.name.sasl.")?;

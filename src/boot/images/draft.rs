@@ -90,8 +90,13 @@ impl Draft {
         self.settings = self.written.clone().into_iter().chain(variables).collect();
     }
 
-    pub(super) fn written(&self, name: &str) -> Option<String> {
-        self.written.get(name).cloned()
+    pub(super) fn written(&self, name: &str) -> Option<&str> {
+        self.written.get(name).map(|it| it.trim())
+    }
+
+    pub(super) fn all_written(&self) -> impl Iterator<Item = (&str, &str)> {
+        let all = self.written.iter();
+        all.map(|(name, value)| (name.as_str(), value.trim()))
     }
 
     pub(super) fn setting(&self, name: &str) -> Option<&str> {
@@ -118,10 +123,9 @@ impl Draft {
         let all = own.chain(value("controller.listener.names").split(','));
         let names: BTreeSet<String> = all.map(|it| it.trim().to_ascii_uppercase()).collect();
         let protocols = value("listener.security.protocol.map");
-        let protocol = |name: &str| SecurityProtocol::by_name(security_protocol(protocols, name));
         let names = names.into_iter();
         names
-            .filter(|it| protocol(it).is_some_and(is_wanted))
+            .filter(|it| protocol(protocols, it).is_some_and(is_wanted))
             .collect()
     }
 
@@ -164,6 +168,10 @@ impl Draft {
     pub(super) fn environment(&self) -> Environment {
         Environment::of(self.variables.clone().into_iter().collect())
     }
+}
+
+pub(super) fn protocol(protocols: &str, listener: &str) -> Option<SecurityProtocol> {
+    SecurityProtocol::by_name(security_protocol(protocols, listener))
 }
 
 pub(super) fn of_listener(listener: &str, name: &str) -> String {

@@ -64,7 +64,7 @@ pub(crate) fn adapt(all: Vec<(String, String)>, flags: &mut Flags) -> Result<Dut
 }
 
 fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
-    let follows_bitnami = draft.is_in_image() || bitnami::is_meant(draft);
+    let follows_bitnami = bitnami::is_followed(draft);
     if follows_bitnami {
         bitnami::complete_variables(draft)?;
     }
@@ -87,8 +87,8 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
             .as_deref()
             .filter(|_| is_stand_in || !has_defaults),
     );
-    conflicts::check(draft, is_stand_in)?;
     derive_listeners(draft, has_sign, is_stand_in);
+    conflicts::check(draft, is_stand_in)?;
     name_cluster(draft);
     if has_defaults && flags.data_dir.is_none() {
         volumes::place_data(draft, is_stand_in)?;

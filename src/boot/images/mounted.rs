@@ -43,6 +43,10 @@ pub(super) fn settings(draft: &Draft) -> Option<PathBuf> {
     found.or_else(|| settings_in(draft, APACHES_DEFAULTS).filter(|_| !has_variables))
 }
 
+pub(super) fn has_apaches_file(draft: &Draft) -> bool {
+    settings_in(draft, APACHES_FOLDERS[0]).is_some()
+}
+
 fn settings_in(draft: &Draft, folder: &str) -> Option<PathBuf> {
     Some(draft.path(folder).join(SETTINGS)).filter(|it| it.is_file())
 }

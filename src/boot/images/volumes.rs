@@ -190,8 +190,8 @@ fn old_images_directories(draft: &Draft) -> Vec<PathBuf> {
         .variable("KAFKA_LOG_DIRS")
         .or(draft.variable("KAFKA_LOGS_DIRS"));
     let named = named.filter(|_| bitnami::find(draft, SETTINGS).is_none());
-    if let Some(list) = named.or(written) {
-        return directories(&list);
+    if let Some(list) = named.as_deref().or(written) {
+        return directories(list);
     }
     // The other two ignore KAFKA_CFG_LOG_DIRS. The default of `log.dirs` overrides `log.dir`.
     let has_bitnamis = draft.variable("KAFKA_CFG_LOG_DIRS").is_some();

@@ -1,8 +1,10 @@
 //! The stores that Bitnami's image finds in its folders.
 
 use super::{
-    CLIENT_AUTH, STORE_PASSWORD, STORE_TYPE, TRUSTSTORE, find, has_mounted_file, mounted_folder,
+    CLIENT_AUTH, STORE_PASSWORD, STORE_TYPE, TRUSTSTORE, find, has_mounted_file, is_followed,
+    mounted_folder,
 };
+use crate::boot::environment::Variable;
 use crate::boot::images::draft::{DEFAULT, Draft, of_listener, read_named};
 use crate::metadata::config::SecurityProtocol;
 
@@ -18,8 +20,7 @@ pub(in crate::boot::images) fn apply_certificates(draft: &mut Draft) -> Result<(
         }
         return Ok(());
     }
-    let kind = draft.variable(STORE_TYPE);
-    let is_pem = kind.is_some_and(|it| it.eq_ignore_ascii_case("PEM"));
+    let is_pem = is_pem(draft);
     let lack = |draft: &Draft, names: [&str; 2]| {
         let has = |it: &String| {
             names
@@ -28,7 +29,6 @@ pub(in crate::boot::images) fn apply_certificates(draft: &mut Draft) -> Result<(
         };
         !listeners.iter().all(has)
     };
-    let has_own = find(draft, &store("keystore", is_pem)).is_some();
     if lack(draft, ["ssl.keystore.location", "ssl.keystore.key"]) {
         apply_keystore(draft, is_pem)?;
     }
@@ -44,21 +44,45 @@ pub(in crate::boot::images) fn apply_certificates(draft: &mut Draft) -> Result<(
             draft.fill(STORE_PASSWORD, &format!("ssl.{part}.password"), &password);
         }
     }
-    // With the image's own certificates, clients need one, too, unless a variable or a mounted file decides.
-    match draft.variable(CLIENT_AUTH) {
-        Some(value) => draft.fill(CLIENT_AUTH, "ssl.client.auth", value),
-        None if has_own && !has_mounted_file(draft) => {
-            draft.fill(DEFAULT, "ssl.client.auth", "required")
-        }
-        None => {}
-    }
-    for listener in listeners {
-        let variable = format!("KAFKA_TLS_{listener}_CLIENT_AUTH");
-        if let Some(value) = draft.variable(&variable) {
-            draft.fill(&variable, &of_listener(&listener, "ssl.client.auth"), value);
-        }
+    for it in client_auth(draft) {
+        draft.fill(&it.variable, &it.setting, it.value);
     }
     Ok(())
+}
+
+/// The values that this image gives to `ssl.client.auth`, of the broker and of single listeners.
+pub(in crate::boot::images) fn client_auth(draft: &Draft) -> Vec<Variable> {
+    const SETTING: &str = "ssl.client.auth";
+    let listeners = draft.listeners(SecurityProtocol::has_tls);
+    if listeners.is_empty() || !is_followed(draft) {
+        return Vec::new();
+    }
+    let given = |variable: String, setting: String| {
+        let value = draft.variable(&variable)?;
+        Some(Variable {
+            variable,
+            setting,
+            value,
+        })
+    };
+    // With the image's own certificates, clients need one, too, unless a variable or a mounted file decides.
+    let has_own = find(draft, &store("keystore", is_pem(draft))).is_some();
+    let default = (has_own && !has_mounted_file(draft)).then(|| Variable {
+        variable: DEFAULT.to_owned(),
+        setting: SETTING.to_owned(),
+        value: "required".to_owned(),
+    });
+    let of_broker = given(CLIENT_AUTH.to_owned(), SETTING.to_owned()).or(default);
+    let of_listeners = listeners.iter().filter_map(|it| {
+        let variable = format!("KAFKA_TLS_{it}_CLIENT_AUTH");
+        given(variable, of_listener(it, SETTING))
+    });
+    of_broker.into_iter().chain(of_listeners).collect()
+}
+
+fn is_pem(draft: &Draft) -> bool {
+    let kind = draft.variable(STORE_TYPE);
+    kind.is_some_and(|it| it.eq_ignore_ascii_case("PEM"))
 }
 
 fn store(part: &str, is_pem: bool) -> String {

@@ -6,7 +6,7 @@ mod users;
 use std::path::{Path, PathBuf};
 
 use super::draft::{Draft, JAVA_OPTIONS, read_named};
-pub(super) use certificates::apply_certificates;
+pub(super) use certificates::{apply_certificates, client_auth};
 pub(super) use users::{apply_users, stale_users};
 
 const USERS: &str = "KAFKA_CLIENT_USERS";
@@ -49,6 +49,11 @@ const ALIASES: [(&str, &str); 4] = [
 /// True if the variables were written for this image.
 pub(super) fn is_meant(draft: &Draft) -> bool {
     draft.has_variable_with("KAFKA_CFG_") || draft.variable("ALLOW_PLAINTEXT_LISTENER").is_some()
+}
+
+/// True if the conventions of this image count.
+pub(super) fn is_followed(draft: &Draft) -> bool {
+    draft.is_in_image() || is_meant(draft)
 }
 
 /// Without a sign of this image, its variables may be those of an application, and must not let anybody in.

@@ -1,4 +1,4 @@
-use super::Container;
+use super::{Container, KRAFT};
 
 /// A start may also fail for other reasons, such as a listener for SASL without users.
 fn has_conflict(container: &Container, variables: &[&str]) -> bool {
@@ -130,5 +130,145 @@ fn a_protection_counts_that_only_follows_from_other_variables() {
     ] {
         let found = has_conflict(&Container::new(), &[protection, variable]);
         assert_eq!(found, is_refused, "{variable}");
+    }
+}
+
+#[test]
+fn an_advertised_port_stays_protected() {
+    let advertised = "KAFKA_ADVERTISED_LISTENERS=SSL://h:1";
+    for (listeners, is_refused) in [
+        ("PLAINTEXT://:1,SSL://:2", true),
+        ("PLAINTEXT://:2", true),
+        ("SSL://:2", false),
+        ("SASL_SSL://:1,SSL://:2", false),
+    ] {
+        let listeners = format!("KAFKA_CFG_LISTENERS={listeners}");
+        for further in ["A=", "KAFKA_LISTENERS="] {
+            let found = has_conflict(&Container::new(), &[KRAFT, advertised, &listeners, further]);
+            assert_eq!(found, is_refused, "{listeners} {further}");
+        }
+    }
+    let mapped = [
+        "KAFKA_CFG_LISTENERS=PLAINTEXT://:1,SSL://:2",
+        "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:1,SSL://b:1",
+    ];
+    assert!(Container::new().start(&mapped).is_ok());
+    let derived = [KRAFT, advertised, "KAFKA_LISTENERS="];
+    assert!(Container::new().start(&derived).is_ok());
+}
+
+#[test]
+fn bitnamis_image_prefers_a_short_name() {
+    let variables = [
+        "KAFKA_LISTENERS=EXT://:1",
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=EXT:SASL_SSL",
+        "KAFKA_CFG_LISTENERS=PLAINTEXT://:1",
+    ];
+    assert!(has_conflict(&Container::new(), &variables));
+}
+
+#[test]
+fn a_leftover_leads_to_no_other_quorum() {
+    let ways = [
+        "CONTROLLER_QUORUM_VOTERS=1@a:1",
+        "CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=b:1",
+    ];
+    for (used, leftover) in [(ways[0], ways[1]), (ways[1], ways[0])] {
+        let conflicts = |leftover: String| {
+            has_conflict(&Container::new(), &[&format!("KAFKA_{used}"), &leftover])
+        };
+        assert!(conflicts(format!("KAFKA_CFG_{leftover}")), "{leftover}");
+        assert!(conflicts(format!("KAFKA_CFG_{used}0")), "{used}");
+        assert!(!conflicts(format!("KAFKA_CFG_{used}")), "{used}");
+        assert!(!conflicts(format!("KAFKA_{leftover}")), "{leftover}");
+
+        let file = used.to_lowercase().replace('_', ".");
+        let container = Container::new().with("bitnami/kafka/config/server.properties", &file);
+        assert!(has_conflict(&container, &[&format!("KAFKA_{leftover}")]));
+    }
+}
+
+/// Settings with a protection, each with the variable that removes it.
+const REMOVALS: [(&str, &str); 5] = [
+    ("authorizer.class.name=a.B", "SUPER_USERS=User:ANONYMOUS"),
+    (
+        "authorizer.class.name=a.B",
+        "ALLOW_EVERYONE_IF_NO_ACL_FOUND=true",
+    ),
+    ("super.users=User:a", "SUPER_USERS=User:A"),
+    ("ssl.client.auth=required", "SSL_CLIENT_AUTH=none"),
+    (
+        "ssl.client.auth=required",
+        "LISTENER_NAME_SSL_SSL_CLIENT_AUTH=requested",
+    ),
+];
+
+#[test]
+fn a_mounted_file_yields_only_to_the_variables_that_its_image_reads() {
+    for (folder, read) in [
+        ("mnt/shared/config", Some("KAFKA_")),
+        ("opt/bitnami/kafka/config", Some("KAFKA_CFG_")),
+        ("bitnami/kafka/config", None),
+    ] {
+        for (protection, removal) in REMOVALS {
+            let container =
+                Container::new().with(&format!("{folder}/server.properties"), protection);
+            for prefix in ["KAFKA_", "KAFKA_CFG_"] {
+                let found = has_conflict(&container, &[&format!("{prefix}{removal}")]);
+                assert_eq!(found, read != Some(prefix), "{folder}: {prefix}{removal}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_variables_of_each_image_are_guarded_against_those_of_the_other() {
+    for (protection, removal) in REMOVALS {
+        let (setting, value) = protection.split_once('=').unwrap();
+        let name = setting.replace('.', "_").to_uppercase();
+        for (own, other) in [("KAFKA_", "KAFKA_CFG_"), ("KAFKA_CFG_", "KAFKA_")] {
+            let (protection, leftover) =
+                (format!("{own}{name}={value}"), format!("{other}{removal}"));
+            let container = Container::new();
+            // Of two variables for one setting, `KAFKA_CFG_*` counts, so the protection stays.
+            if other == "KAFKA_" && removal.starts_with(&name) {
+                continue;
+            }
+            let told = container.refusal(&[&protection, &leftover]);
+            let (_, cure) = told.split_once("decide with ").unwrap();
+            let decided = format!("{}={}", cure.trim(), removal.split_once('=').unwrap().1);
+            assert!(
+                !has_conflict(&container, &[&protection, &leftover, &decided]),
+                "{told}"
+            );
+        }
+    }
+}
+
+#[test]
+fn bitnamis_conventions_for_client_certificates_count_as_its_variables() {
+    let plain = Container::new();
+    let with_store = Container::new().with("bitnami/kafka/config/certs/kafka.keystore.jks", "");
+    let [off, on] = ["none", "required"].map(|it| format!("KAFKA_SSL_CLIENT_AUTH={it}"));
+    let listener_off = "KAFKA_LISTENER_NAME_SSL_SSL_CLIENT_AUTH=none";
+    for (container, variables, is_refused) in [
+        (&with_store, [&*off, "A="], true),
+        (&with_store, [listener_off, "A="], true),
+        (&with_store, [&*on, "A="], false),
+        (&with_store, ["KAFKA_SSL_CLIENT_AUTH=", "A="], false),
+        (&with_store, ["KAFKA_CFG_SSL_CLIENT_AUTH=none", "A="], false),
+        (&with_store, [&*off, "KAFKA_TLS_CLIENT_AUTH=none"], false),
+        (&plain, [&*off, "A="], false),
+        (&plain, [&*off, "KAFKA_TLS_CLIENT_AUTH=required"], true),
+        (
+            &plain,
+            [listener_off, "KAFKA_TLS_SSL_CLIENT_AUTH=required"],
+            true,
+        ),
+        (&plain, [&*on, "KAFKA_TLS_SSL_CLIENT_AUTH=none"], true),
+        (&plain, [&*on, "KAFKA_TLS_CLIENT_AUTH=none"], false),
+    ] {
+        let all = [&variables[..], &["KAFKA_LISTENERS=SSL://:1"]].concat();
+        assert_eq!(has_conflict(container, &all), is_refused, "{variables:?}");
     }
 }
