@@ -12,6 +12,9 @@ use crate::limits::{INPUT_LINE_BYTES_MAX, INPUT_WITHOUT_LINE_FEED_BYTES_MAX};
 
 const READ_BYTES: usize = 64 << 10;
 
+/// More bytes than these tell UTF-16 no better from binary values.
+const GUESS_BYTES: usize = 4096;
+
 /// The letters of Windows-1252 for the bytes from 0x80. ISO 8859-1 has only control characters there.
 const WINDOWS_LETTERS: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
@@ -118,7 +121,7 @@ impl<R: Read> Lines<R> {
     fn begin(&mut self) -> Result<(), LineError> {
         self.fill_first_line()?;
         if self.encoding.is_none() {
-            if !self.has_ended && may_end_in_half_a_line_feed(&self.buffer) {
+            while !self.has_ended && is_undecided(&self.buffer) {
                 self.fill()?;
             }
             self.encoding = Some(match whole_lines_of_utf16(&self.buffer) {
@@ -232,21 +235,41 @@ impl<R: Read> Lines<R> {
     }
 }
 
-/// True if only the next byte can tell the first line of UTF-16 from a binary value with its line feed.
-fn may_end_in_half_a_line_feed(start: &[u8]) -> bool {
-    let (pairs, half) = start.as_chunks::<2>();
-    let is_little = matches!(
-        text::utf16_order(pairs.as_flattened()),
-        Ok(Some(ByteOrder::Little))
+/// True if only further pieces can tell UTF-16 from binary values or from an empty line.
+fn is_undecided(start: &[u8]) -> bool {
+    let (pairs, half) = whole_characters(start);
+    let is_little = text::utf16_order(pairs) == Ok(Some(ByteOrder::Little));
+    let is_one_letter = matches!(pairs, [byte, 0] if !text::is_control(char::from(*byte)));
+    let may_end_in_half_a_line_feed = half == b"\n" && (is_little || is_one_letter);
+    let is_binary = pairs.chunks(2).any(|it| it == [0, 0]);
+    let begins_with_surrogate = matches!(
+        start,
+        [_, 0xd8..=0xdb, ..] | [0xd8..=0xdb, _, 0xdc..=0xdf, ..]
     );
-    let is_one_letter = matches!(pairs, [[byte, 0]] if !text::is_control(char::from(*byte)));
-    half == b"\n" && (is_little || is_one_letter)
+    let may_be_utf16 = match is_utf8(start) {
+        _ if is_binary => false,
+        true => start.contains(&0) && !start.ends_with(b"\n"),
+        // Unless it is UTF-16, only its refusal waits.
+        false => start.contains(&0) || begins_with_surrogate,
+    };
+    let is_empty_line = matches!(start, b"\n" | b"\0\n");
+    (may_end_in_half_a_line_feed || is_empty_line || may_be_utf16 && start.len() < GUESS_BYTES)
+        && start.len() < INPUT_WITHOUT_LINE_FEED_BYTES_MAX
+        && whole_lines_of_utf16(start).is_none()
 }
 
-/// The encoding, if the bytes but for an odd last one are UTF-16 with a line end.
-fn whole_lines_of_utf16(start: &[u8]) -> Option<Encoding> {
+/// The bytes that may be whole characters of UTF-16, and an odd last byte.
+fn whole_characters(start: &[u8]) -> (&[u8], &[u8]) {
     let (pairs, half) = start.as_chunks::<2>();
-    let order = text::utf16_order(pairs.as_flattened()).ok()??;
+    // In UTF-16LE, the second half of a surrogate pair may begin with the byte of a line feed, where filters end a piece.
+    let ([whole @ .., [_, 0xd8..=0xdb]] | whole) = pairs;
+    (whole.as_flattened(), half)
+}
+
+/// The encoding, if the whole characters are UTF-16 with a line end.
+fn whole_lines_of_utf16(start: &[u8]) -> Option<Encoding> {
+    let (pairs, half) = whole_characters(start);
+    let order = text::utf16_order(pairs).ok()??;
     // Values that end with a zero byte have line ends like those of UTF-16BE.
     let may_be_binary = order == ByteOrder::Big && half == b"\n";
     (has_lines(start, order) && !may_be_binary).then(|| utf16(order))
@@ -254,12 +277,17 @@ fn whole_lines_of_utf16(start: &[u8]) -> Option<Encoding> {
 
 /// Binary values may look like UTF-16. So an input that is also UTF-8 needs a line end of UTF-16 to count as that.
 fn detect(start: &[u8]) -> Result<Encoding, LineError> {
-    let is_utf8 = str::from_utf8(start).map_or_else(|it| it.error_len().is_none(), |_| true);
+    let is_utf8 = is_utf8(start);
     match text::utf16_order(start) {
         Ok(Some(order)) if !is_utf8 || has_lines(start, order) => Ok(utf16(order)),
         Err(why) if !is_utf8 || start.contains(&b'\n') => Err(LineError::NotText(why)),
         _ => Ok(Encoding::Utf8),
     }
+}
+
+/// The bytes may end inside a character.
+fn is_utf8(start: &[u8]) -> bool {
+    str::from_utf8(start).map_or_else(|it| it.error_len().is_none(), |_| true)
 }
 
 fn has_lines(bytes: &[u8], order: ByteOrder) -> bool {
@@ -312,20 +340,42 @@ mod tests {
         );
     }
 
+    /// Gives one piece for each read.
+    struct Pipe<I>(I);
+
+    impl<'a, I: Iterator<Item = &'a [u8]>> Read for Pipe<I> {
+        fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+            self.0.next().unwrap_or_default().read(into)
+        }
+    }
+
     #[test]
     fn a_pipe_may_end_a_piece_anywhere_in_utf16() {
+        // The byte of a line feed is a part of 上 and of 😊.
         for text in [
-            format!("{MARK}上\r\nb\r\n"),
-            "abc\ndef\n".into(),
-            "1\n2\n".into(),
+            "\u{feff}上\r\nb\r\n",
+            "abc\ndef\n",
+            "1\n2\n",
+            "\nabc\n",
+            "\n\n\na\n",
+            "\r\nabc\r\n",
+            "id\nhi 😊\n",
+            "a😊😊\nb\n",
+            "😊😊 hello\n",
+            "café 上 上\nabc\n",
         ] {
             let expected = Vec::from_iter(text.trim_start_matches(MARK).lines().map(Vec::from));
+            let expected = Ok(expected);
             for unit in [u16::to_le_bytes, u16::to_be_bytes] {
                 let bytes = Vec::from_iter(text.encode_utf16().flat_map(unit));
                 for at in 0..bytes.len() {
                     let lines = all(bytes[..at].chain(&bytes[at..]), None);
-                    assert_eq!(lines.unwrap(), expected, "{bytes:?} cut at {at}");
+                    assert_eq!(lines, expected, "{bytes:?} cut at {at}");
+                    let lines = all(Pipe(bytes.chunks(at + 1)), None);
+                    assert_eq!(lines, expected, "{bytes:?} cut after each {}", at + 1);
                 }
+                let filtered = Pipe(bytes.split_inclusive(|it| *it == b'\n'));
+                assert_eq!(all(filtered, None), expected, "{bytes:?} from a filter");
             }
         }
     }
@@ -346,6 +396,12 @@ mod tests {
         ] {
             let mut lines = Lines::new(first.chain(second).chain(Silent), None);
             assert_eq!(lines.next().unwrap().unwrap(), b"abcd");
+        }
+        // The second byte of the Arabic line could be that of a surrogate.
+        for line in ["\0\0\0\0\u{1}{}", "a\u{627}"] {
+            let piece = format!("{line}\n{}", &line[..1]);
+            let mut lines = Lines::new(piece.as_bytes().chain(Silent), None);
+            assert_eq!(lines.next().unwrap().unwrap(), line.as_bytes());
         }
     }
 
