@@ -79,6 +79,12 @@ impl<'a> Reading<'a> {
     fn of_apache(draft: &'a Draft, given: &'a Given, is_stand_in: bool) -> Reading<'a> {
         let mut reading = Reading::of_file(draft, is_stand_in && mounted::has_apaches_file(draft));
         reading.add("the KAFKA_* variables", given, &given.short);
+        // The listeners that it derives from the advertised ones override those of its file.
+        let is_given =
+            |name: &str| (given.short.iter()).any(|it| it.setting == name && !it.value.is_empty());
+        if is_given(ADVERTISED) && !is_given(LISTENERS) {
+            reading.settings.insert(LISTENERS, "");
+        }
         reading
     }
 

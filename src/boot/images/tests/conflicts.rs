@@ -153,6 +153,12 @@ fn an_advertised_port_stays_protected() {
         "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:1,SSL://b:1",
     ];
     assert!(Container::new().start(&mapped).is_ok());
+    let file = "listeners=PLAINTEXT://:2";
+    let stale = Container::new().with("mnt/shared/config/server.properties", file);
+    assert!(has_conflict(
+        &stale,
+        &[advertised, "KAFKA_CFG_LISTENERS=PLAINTEXT://:2"]
+    ));
     let derived = [KRAFT, advertised, "KAFKA_LISTENERS="];
     assert!(Container::new().start(&derived).is_ok());
 }
