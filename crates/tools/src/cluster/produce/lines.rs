@@ -49,6 +49,11 @@ pub(super) enum LineError {
         "the input is UTF-16, but this line is cut off or has another encoding: save it as UTF-8"
     )]
     BrokenUtf16,
+    #[error(
+        "the input begins with a zero byte, like UTF-16 that tail or sed has cut inside a character: convert the file with \
+         `iconv -f utf-16` before you cut it, or give --encoding utf-16be or --encoding bytes"
+    )]
+    CutUtf16,
     #[error("it has more than {} MiB, which no broker takes", INPUT_LINE_BYTES_MAX >> 20)]
     TooLong,
 }
@@ -64,7 +69,10 @@ pub(super) struct Lines<R> {
     start: usize,
     is_first: bool,
     has_ended: bool,
-    /// A guess that has changed bytes which are valid values as they are.
+    /// True if the input may be UTF-16LE without its first lines. Filters cut after the first byte of a line feed, so the rest
+    /// looks like UTF-16BE. Both give the same text only for the letters of Latin-1.
+    may_be_cut: bool,
+    /// A guess that the user should know of.
     guess: Option<&'static str>,
     pub read_bytes: u64,
 }
@@ -79,6 +87,7 @@ impl<R: Read> Lines<R> {
             start: 0,
             is_first: true,
             has_ended: false,
+            may_be_cut: false,
             guess: None,
             read_bytes: 0,
         }
@@ -100,7 +109,11 @@ impl<R: Read> Lines<R> {
             }
             self.fill()?;
         };
-        let line = self.decode(&self.buffer[self.start..][..length])?;
+        let line = match &self.buffer[self.start..][..length] {
+            // The other half of the last line feed.
+            [0] if self.may_be_cut && self.order().is_some() => Vec::new(),
+            bytes => self.decode(bytes)?,
+        };
         (self.start, self.is_first) = (self.start + taken, false);
         // An empty file may still have a mark, and DOS ends a file with Ctrl-Z.
         let is_rest = length == taken && (line.is_empty() || line == b"\x1a" && self.is_text());
@@ -130,8 +143,15 @@ impl<R: Read> Lines<R> {
                 _ => detect(&self.buffer)?,
             });
             let has_mark = matches!(self.buffer[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
+            let has_wide_line_end = |it: &[u8]| it == b"\0\n" || it == b"\n\0";
+            self.may_be_cut = matches!(self.buffer[..], [0, 1..=255, ..])
+                && self.buffer.windows(2).any(has_wide_line_end);
             if self.order().is_some() && !has_mark {
                 self.guess = Some("the input looks like UTF-16, and is converted to UTF-8");
+            } else if self.may_be_cut {
+                self.guess = Some(
+                    "the input is written with its zero bytes: if it is UTF-16, convert the file with `iconv -f utf-16` first",
+                );
             }
             // In UTF-16, the byte of a line feed may be half of one, or of another letter.
             self.fill_first_line()?;
@@ -221,11 +241,16 @@ impl<R: Read> Lines<R> {
                 let was_extended = order == ByteOrder::Little && bytes.ends_with(b"\n");
                 let is_whole = bytes.len().is_multiple_of(2) && !(was_extended && self.has_ended);
                 let line = order.characters(bytes).collect::<Option<String>>();
+                let is_latin = |line: &String| line.chars().all(|it| u8::try_from(it).is_ok());
+                if self.may_be_cut && !line.as_ref().is_some_and(is_latin) {
+                    return Err(LineError::CutUtf16);
+                }
                 line.filter(|_| is_whole).ok_or(LineError::BrokenUtf16)?
             }
             (_, None) => String::from_utf8(bytes.to_vec()).map_err(|error| {
                 match text::kind_of_file(bytes).filter(|_| self.is_first) {
                     Some(kind) => LineError::Is(kind),
+                    None if self.may_be_cut => LineError::CutUtf16,
                     None => LineError::NotUtf8(error.utf8_error().valid_up_to() + 1),
                 }
             })?,
@@ -367,7 +392,10 @@ mod tests {
             let expected = Vec::from_iter(text.trim_start_matches(MARK).lines().map(Vec::from));
             let expected = Ok(expected);
             for unit in [u16::to_le_bytes, u16::to_be_bytes] {
-                let bytes = Vec::from_iter(text.encode_utf16().flat_map(unit));
+                let mut bytes = Vec::from_iter(text.encode_utf16().flat_map(unit));
+                if bytes[0] == 0 && !text.is_ascii() {
+                    bytes.splice(0..0, [0xfe, 0xff]);
+                }
                 for at in 0..bytes.len() {
                     let lines = all(bytes[..at].chain(&bytes[at..]), None);
                     assert_eq!(lines, expected, "{bytes:?} cut at {at}");
@@ -378,6 +406,29 @@ mod tests {
                 assert_eq!(all(filtered, None), expected, "{bytes:?} from a filter");
             }
         }
+    }
+
+    #[test]
+    fn utf16_without_its_header_line_is_never_changed_in_silence() {
+        let cut = |name: &str| {
+            let text = format!("id\r\n1,{name}\r\n2,{name}\r\n");
+            let bytes = text.encode_utf16().flat_map(u16::to_le_bytes);
+            Vec::from_iter(bytes.skip_while(|it| *it != b'\n').skip(1))
+        };
+        check(
+            &cut("Jörg"),
+            None,
+            &["1,Jörg".as_bytes(), "2,Jörg".as_bytes()],
+        );
+        for name in ["Michał Nowak", "it’s 5 €"] {
+            let bytes = cut(name);
+            let first = Lines::new(&bytes[..], None).next();
+            assert!(matches!(first, Err(LineError::CutUtf16)), "{name}");
+        }
+        let bytes = cut("Анна");
+        let mut lines = Lines::new(&bytes[..], None);
+        lines.next().unwrap();
+        assert!(lines.take_guess().unwrap().contains("iconv"));
     }
 
     #[test]
