@@ -34,6 +34,10 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
     match last(AUTHORIZER).filter(|(_, text)| !text.is_empty()) {
         None => {
             let closed = opens_unprotected.filter(|(_, text)| !is_open(text));
+            // Bitnami's charts name a super user even if they turn access control off in both of the other settings.
+            if last(AUTHORIZER).is_some() && opens_unprotected.is_some() && closed.is_none() {
+                return Ok(None);
+            }
             let (pair, name) = match (super_users, closed) {
                 (Some((pair, _)), _) => (pair, SUPER_USERS),
                 (_, Some((pair, _))) => (pair, OPENS_UNPROTECTED),
@@ -83,6 +87,12 @@ mod tests {
         assert_eq!(authorizer(&[]), None);
         assert_eq!(authorizer(&[(AUTHORIZER, ""), (SUPER_USERS, "")]), None);
         assert_eq!(authorizer(&[(OPENS_UNPROTECTED, "true")]), None);
+        let turned_off = [
+            (AUTHORIZER, ""),
+            (OPENS_UNPROTECTED, "true"),
+            (SUPER_USERS, "User:admin"),
+        ];
+        assert_eq!(authorizer(&turned_off), None);
         let standard = authorizer(&[(AUTHORIZER, STANDARD)]).expect("it is on");
         assert_eq!(*standard, Authorizer::default());
         let users = "User:admin; User:CN=broker,O=Example;";
