@@ -76,6 +76,9 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     if has_defaults {
         mounted::warn_of_unread_settings(draft, file.as_deref());
     }
+    if let Some(file) = &file {
+        mounted::warn_of_other_images_settings(draft, file);
+    }
     if is_stand_in {
         flags.config = file;
         bitnami::check_scripts(draft)?;

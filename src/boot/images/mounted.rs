@@ -53,14 +53,30 @@ fn settings_in(draft: &Draft, folder: &str) -> Option<PathBuf> {
 
 /// Such a file may have the logins, and the place of the data.
 pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
-    for folder in OTHER_FOLDERS.into_iter().chain([APACHES_DEFAULTS]) {
-        if let Some(file) = settings_in(draft, folder).filter(|it| Some(&**it) != read) {
-            let file = file.display();
-            draft.warn(format!(
-                "{file} is not read, so its logins and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
-                APACHES_FOLDERS[0]
-            ));
-        }
+    let folders = OTHER_FOLDERS.into_iter().chain([APACHES_DEFAULTS]);
+    let files = folders.filter_map(|folder| settings_in(draft, folder));
+    let files = Vec::from_iter(files.chain(bitnami::find(draft, SETTINGS)));
+    for file in files.iter().filter(|it| Some(it.as_path()) != read) {
+        let file = file.display();
+        draft.warn(format!(
+            "{file} is not read, so its logins and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
+            APACHES_FOLDERS[0]
+        ));
+    }
+}
+
+/// The image for which the variables were written has ignored such a file, so it may be a leftover.
+pub(super) fn warn_of_other_images_settings(draft: &mut Draft, read: &Path) {
+    let other = match (bitnami::is_meant(draft), draft.is_for_apache_or_confluent()) {
+        (true, false) => settings_in(draft, APACHES_FOLDERS[0]),
+        (false, true) => bitnami::find(draft, SETTINGS),
+        _ => None,
+    };
+    if other.as_deref() == Some(read) {
+        draft.warn(format!(
+            "{} is read, but the variables are for an image that ignores it: if it is a leftover, do not mount it",
+            read.display()
+        ));
     }
 }
 

@@ -487,6 +487,22 @@ fn a_file_of_settings_is_read_or_named() {
             .warnings()
             .contains("mount it as /mnt/shared/config/server.properties")
     );
+
+    let (apaches, bitnamis) = (
+        "mnt/shared/config/server.properties",
+        "bitnami/kafka/config/server.properties",
+    );
+    let warnings = |files: &[&str], variable: &str| {
+        let with = |container: Container, file: &&str| container.with(file, "");
+        let container = files.iter().fold(Container::new(), with);
+        container.start(&[variable]).unwrap().warnings()
+    };
+    let roles = "KAFKA_CFG_PROCESS_ROLES=broker,controller";
+    assert!(warnings(&[apaches, bitnamis], KRAFT).contains(&format!("{bitnamis} is not read")));
+    assert!(warnings(&[apaches], roles).contains("leftover"));
+    assert!(warnings(&[bitnamis], KRAFT).contains("leftover"));
+    assert_eq!(warnings(&[apaches], KRAFT), "");
+    assert_eq!(warnings(&[bitnamis], roles), "");
 }
 
 #[test]
