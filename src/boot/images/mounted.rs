@@ -68,7 +68,9 @@ pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
 /// The image for which the variables were written has ignored such a file, so it may be a leftover.
 pub(super) fn warn_of_other_images_settings(draft: &mut Draft, read: &Path) {
     let other = match (bitnami::is_meant(draft), draft.is_for_apache_or_confluent()) {
-        (true, false) => settings_in(draft, APACHES_FOLDERS[0]),
+        (true, false) if bitnami::find(draft, SETTINGS).as_deref() != Some(read) => {
+            settings_in(draft, APACHES_FOLDERS[0])
+        }
         (false, true) => bitnami::find(draft, SETTINGS),
         _ => None,
     };

@@ -35,7 +35,10 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
         None => {
             let closed = opens_unprotected.filter(|(_, text)| !is_open(text));
             // Bitnami's charts name a super user even if they turn access control off in both of the other settings.
-            if last(AUTHORIZER).is_some() && opens_unprotected.is_some() && closed.is_none() {
+            // An empty value that replaces a class may be a variable that someone forgot to define.
+            let mut classes = pairs.iter().filter(|(name, _)| *name == AUTHORIZER);
+            let is_off = last(AUTHORIZER).is_some() && classes.all(|it| it.1.trim().is_empty());
+            if is_off && opens_unprotected.is_some() && closed.is_none() {
                 return Ok(None);
             }
             let (pair, name) = match (super_users, closed) {
@@ -93,6 +96,7 @@ mod tests {
             (SUPER_USERS, "User:admin"),
         ];
         assert_eq!(authorizer(&turned_off), None);
+        assert!(read(&[&[(AUTHORIZER, STANDARD)], &turned_off[..]].concat()).is_err());
         let standard = authorizer(&[(AUTHORIZER, STANDARD)]).expect("it is on");
         assert_eq!(*standard, Authorizer::default());
         let users = "User:admin; User:CN=broker,O=Example;";

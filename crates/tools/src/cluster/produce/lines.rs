@@ -51,7 +51,7 @@ pub(super) enum LineError {
     BrokenUtf16,
     #[error(
         "the input begins with a zero byte, like UTF-16 that tail or sed has cut inside a character: convert the file with \
-         `iconv -f utf-16` before you cut it, or give --encoding utf-16be or --encoding bytes"
+         `iconv -f utf-16` before you cut it. If it was not cut, give --encoding utf-16be or --encoding bytes"
     )]
     CutUtf16,
     #[error("it has more than {} MiB, which no broker takes", INPUT_LINE_BYTES_MAX >> 20)]
@@ -144,8 +144,8 @@ impl<R: Read> Lines<R> {
             });
             let has_mark = matches!(self.buffer[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
             let has_wide_line_end = |it: &[u8]| it == b"\0\n" || it == b"\n\0";
-            self.may_be_cut = matches!(self.buffer[..], [0, 1..=255, ..])
-                && self.buffer.windows(2).any(has_wide_line_end);
+            let is_wide = self.order().is_some() || self.buffer.windows(2).any(has_wide_line_end);
+            self.may_be_cut = is_wide && matches!(self.buffer[..], [0, 1..=255, ..]);
             if self.order().is_some() && !has_mark {
                 self.guess = Some("the input looks like UTF-16, and is converted to UTF-8");
             } else if self.may_be_cut {
@@ -425,6 +425,8 @@ mod tests {
             let first = Lines::new(&bytes[..], None).next();
             assert!(matches!(first, Err(LineError::CutUtf16)), "{name}");
         }
+        let one_line = Lines::new(&b"\x001\0,\x005\0 \0\xac\x20\n"[..], None).next();
+        assert!(matches!(one_line, Err(LineError::CutUtf16)));
         let bytes = cut("Анна");
         let mut lines = Lines::new(&bytes[..], None);
         lines.next().unwrap();
