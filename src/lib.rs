@@ -55,7 +55,7 @@ pub mod control {
     pub use ringlog_control::admin::{gate, surveyor, web};
     #[cfg(feature = "sim")]
     pub(crate) use ringlog_control::control::handovers;
-    pub(crate) use ringlog_control::control::{controller, member};
+    pub(crate) use ringlog_control::control::{controller, member, voter};
     pub use ringlog_control::control::{metadata_log, run};
     pub use ringlog_net::{provider, tls};
     pub use ringlog_node::{audit, mailbox, metrics, turns};

@@ -9,12 +9,13 @@ mod source;
 use source::{Named, Source};
 
 /// The crates of bytes and state machines.
-const PURE: [&str; 7] = [
+const PURE: [&str; 8] = [
     "base",
     "protocol",
     "log",
     "auth",
     "metadata",
+    "quorum",
     "coordinator",
     "limits",
 ];

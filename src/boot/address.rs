@@ -7,6 +7,7 @@ use std::{fs, io};
 
 use thiserror::Error;
 
+use crate::control::voter::VoterSocket;
 use crate::io::listener::{BoundListener, ListenOptions, bind_group, bind_group_for_both_families};
 use crate::io::port_holder;
 use crate::metadata::config::{BrokerConfig, Listener};
@@ -39,6 +40,11 @@ pub enum AddressError {
         "cannot listen on {address} for the admin server: {why}: choose another address with --admin (port 0 takes a free port)"
     )]
     BindAdmin { address: SocketAddr, why: io::Error },
+    #[doc(hidden)]
+    #[error(
+        "cannot open the controller's listener {listener}: {why}: choose another address in listeners"
+    )]
+    BindController { listener: String, why: io::Error },
     /// The ports of the cores do not exist. They follow the listener's port.
     #[error(
         "--advertise per-core needs the ports from {first} to {last}, one for each core: choose a lower port with --listen (port 0 takes free ports)"
@@ -61,6 +67,8 @@ pub enum AddressError {
 pub(crate) struct Addresses {
     /// The listeners for clients, each with its address.
     kafka: Vec<(Listener, SocketAddr)>,
+    /// The same for controllers.
+    controller: Vec<(Listener, SocketAddr)>,
     /// The address of the admin server.
     admin: SocketAddr,
     /// True if 0.0.0.0 does not include IPv6.
@@ -99,8 +107,12 @@ impl Addresses {
         };
         let kafka: Result<_, AddressError> =
             config.listeners.iter().map(look_up_listener).collect();
+        let of_voter = config.voter().into_iter().flat_map(|it| &it.listeners);
         Ok(Addresses {
             kafka: kafka?,
+            controller: of_voter
+                .map(look_up_listener)
+                .collect::<Result<_, AddressError>>()?,
             admin: look_up(admin, "--admin")?,
             is_ipv4_only: java_prefers_ipv4(),
         })
@@ -170,27 +182,52 @@ impl Addresses {
 
     /// Binds the admin server's socket. Also returns its address, with the actual port.
     pub(crate) fn bind_admin(&self) -> Result<(TcpListener, SocketAddr), AddressError> {
+        let address = self.admin;
+        let socket = self
+            .bind_plain(address)
+            .map_err(|why| AddressError::BindAdmin { address, why })?;
+        let port = socket.local_addr().map_err(AddressError::Bind)?.port();
+        Ok((socket, SocketAddr::new(address.ip(), port)))
+    }
+
+    /// Binds the sockets of the node's controller, each with the address at which others reach it.
+    pub(crate) fn bind_controller(
+        &self,
+        config: &BrokerConfig,
+    ) -> Result<Vec<VoterSocket>, AddressError> {
+        let advertised = config.voter().into_iter().flat_map(|it| &it.advertised);
+        let bind = |((listener, address), told): (&(Listener, SocketAddr), &Listener)| {
+            let failed = |why| AddressError::BindController {
+                listener: listener.to_string(),
+                why,
+            };
+            let socket = self.bind_plain(*address).map_err(failed)?;
+            let mut advertised = told.clone();
+            if told.port == 0 {
+                advertised.port = socket.local_addr().map_err(failed)?.port();
+            }
+            if told.host.is_empty() {
+                advertised.host = host_name();
+            }
+            Ok(VoterSocket { socket, advertised })
+        };
+        self.controller.iter().zip(advertised).map(bind).collect()
+    }
+
+    /// Binds a socket that no shard serves.
+    fn bind_plain(&self, address: SocketAddr) -> io::Result<TcpListener> {
         // Probes come to a pod's first address, which may be of IPv6. A kernel without IPv6 lacks the file.
         let v6_only = fs::read_to_string("/proc/sys/net/ipv6/bindv6only");
         let has_both = !self.is_ipv4_only && v6_only.is_ok_and(|it| it.trim() == "0");
-        let mut addresses = vec![self.admin];
-        if has_both && self.admin.ip() == Ipv4Addr::UNSPECIFIED {
-            addresses.insert(0, (Ipv6Addr::UNSPECIFIED, self.admin.port()).into());
+        let mut addresses = vec![address];
+        if has_both && address.ip() == Ipv4Addr::UNSPECIFIED {
+            addresses.insert(0, (Ipv6Addr::UNSPECIFIED, address.port()).into());
         }
-        let bind = || {
-            let socket = TcpListener::bind(&addresses[..])?;
-            let address = SocketAddr::new(self.admin.ip(), socket.local_addr()?.port());
-            Ok((socket, address))
-        };
-        patiently(bind).map_err(|why| {
-            let why = match why.kind() {
-                io::ErrorKind::AddrInUse => io::Error::new(why.kind(), "it is in use"),
-                _ => why,
-            };
-            AddressError::BindAdmin {
-                address: self.admin,
-                why: by_whom(why, self.admin),
+        patiently(|| TcpListener::bind(&addresses[..])).map_err(|why| match why.kind() {
+            io::ErrorKind::AddrInUse => {
+                by_whom(io::Error::new(why.kind(), "it is in use"), address)
             }
+            _ => why,
         })
     }
 }

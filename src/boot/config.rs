@@ -128,8 +128,7 @@ fn other_meanings(given: &[Given], config: &BrokerConfig) -> Vec<String> {
         let own = config.log_dirs.join(",");
         told.push(format!("log.dirs is not set, so the data is in {own}, but Kafka's would be in /tmp/kafka-logs: set log.dirs"));
     }
-    if roles.is_some() && find("listeners").is_none() {
-        let own = &config.listeners[0];
+    if let (Some(_), None, Some(own)) = (roles, find("listeners"), config.all_listeners().next()) {
         told.push(format!("listeners is not set, so the broker listens only at {own}, and not at all addresses as Kafka does: set listeners"));
     }
     if let Some(Given { place, name, .. }) =

@@ -162,14 +162,20 @@ impl DataDir {
     /// Writes the owner into the directory, and removes the mark of the last clean shutdown. Both are durable before
     /// any log changes.
     pub fn begin(&self) -> Result<(), DataDirError> {
+        self.own()?;
+        remove_file(&self.path.join(CLEAN_SHUTDOWN)).map_err(|why| self.unusable(why))
+    }
+
+    pub(super) fn own(&self) -> Result<(), DataDirError> {
         let file = self.path.join(META_PROPERTIES);
         let new_owner = self.new_owner.as_ref().map(MetaProperties::format);
         let owned = new_owner.map_or(Ok(()), |text| replace(&file, text.as_bytes()));
-        let begun = owned.and_then(|()| remove_file(&self.path.join(CLEAN_SHUTDOWN)));
-        begun.map_err(|why| DataDirError::Unusable {
-            path: self.path.clone(),
-            why,
-        })
+        owned.map_err(|why| self.unusable(why))
+    }
+
+    fn unusable(&self, why: io::Error) -> DataDirError {
+        let path = self.path.clone();
+        DataDirError::Unusable { path, why }
     }
 }
 

@@ -24,7 +24,7 @@ pub struct DataPaths {
     log_dirs: usize,
     /// The index of the directory with the metadata log.
     metadata: usize,
-    /// True if other nodes keep the metadata log.
+    /// True if other nodes keep the metadata log, too.
     is_member: bool,
     /// The id for a new cluster, unless it is random.
     cluster_id: Option<String>,
@@ -47,7 +47,7 @@ impl DataPaths {
             all,
             log_dirs,
             metadata,
-            is_member: !config.is_controller(),
+            is_member: !config.is_alone(),
             cluster_id: config.new_cluster_id().map(str::to_owned),
         }
     }
@@ -292,10 +292,19 @@ impl DataDirs {
     /// any log changes. If a crash interrupts the first start, the next one finds the owner next to the metadata log,
     /// and continues.
     pub fn begin(&self) -> Result<(), DataDirError> {
+        self.in_order().try_for_each(DataDir::begin)
+    }
+
+    /// Only writes the owner.
+    pub(super) fn own(&self) -> Result<(), DataDirError> {
+        self.in_order().try_for_each(DataDir::own)
+    }
+
+    fn in_order(&self) -> impl Iterator<Item = &DataDir> {
         let first = self.metadata();
-        first.begin()?;
-        let mut others = self.all.iter().filter(|it| it.path != first.path);
-        others.try_for_each(DataDir::begin)
+        [first]
+            .into_iter()
+            .chain(self.all.iter().filter(|it| it.path != first.path))
     }
 }
 

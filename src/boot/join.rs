@@ -1,4 +1,4 @@
-//! Starts a broker whose cluster has controllers on other nodes (`process.roles=broker`).
+//! Starts the broker of a cluster, and the controller in its process, if it has one.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,16 +11,17 @@ use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::groups::note_placed;
 use super::recover::places;
 use super::{
-    BootError, Loaded, check_settings, load_partitions, replay_journals, warn_of_indirect,
+    BootError, Loaded, check_settings, load_partitions, quorum, replay_journals, warn_of_indirect,
     warn_of_lost,
 };
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
 use crate::control::run::MetadataLeader;
+use crate::control::voter::Voter;
 use crate::io::supervisor;
 use crate::kraft::is_supported;
 use crate::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::metadata::config::BrokerConfig;
-use crate::metadata::{Broker, ClusterImage, Places, own_incarnation};
+use crate::metadata::{Broker, ClusterImage, Places, own_incarnation, quick_incarnation};
 use crate::node::ids::fresh_id;
 use crate::node::journal_folder;
 use crate::node::log_dirs::LogDirs;
@@ -30,11 +31,23 @@ pub(crate) fn join(
     config: BrokerConfig,
     broker: Broker,
     shards: usize,
+    voter: Option<&mut Voter>,
 ) -> Result<Loaded, BootError> {
     supervisor::status("waiting for the controllers");
     let config = Arc::new(config);
-    let joining = Joining::begin(&config, broker, shards, || find_cluster(&config))?;
+    let cluster = || {
+        voter
+            .as_ref()
+            .map_or_else(|| find_cluster(&config), |it| it.find_cluster())
+    };
+    let joining = Joining::begin(&config, broker, shards, cluster)?;
     let mut member = Member::start(&config, joining.cluster_id())?;
+    if let Some(voter) = voter {
+        voter.begin(
+            quorum::settle_in(&joining.data_dirs)?,
+            Some(member.cluster()),
+        )?;
+    }
     let image = member.catch_up(&joining.empty)?;
     let (places, registration) = joining.take_stock(&image)?;
     member.register(registration)?;
@@ -104,7 +117,10 @@ impl Joining {
         let is_complete = self.data_dirs.was_clean() && !is_emptied;
         let registration = Registration {
             broker: self.broker.clone(),
-            incarnation: own_incarnation(fresh_id()),
+            incarnation: match image.settings().beats_quickly() {
+                true => quick_incarnation(fresh_id()),
+                false => own_incarnation(fresh_id()),
+            },
             log_dirs: self.log_dirs.clone(),
             previous_epoch: is_complete.then(|| self.data_dirs.broker_epoch()).flatten(),
         };

@@ -13,6 +13,7 @@ pub(crate) mod images;
 pub(crate) mod join;
 mod parallel;
 pub(crate) mod preview;
+mod quorum;
 pub mod recover;
 pub(crate) mod replay;
 mod summary;
@@ -36,11 +37,12 @@ use crate::control::controller::Controller;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::run::{ControlError, ControlStart, MetadataLeader};
+use crate::control::voter::VoterError;
 use crate::io::listener::ListenOptions;
 use crate::io::{checks, clock, memory, supervisor, topology};
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::mesh::{self, MeshBounds};
-use crate::metadata::config::{BrokerConfig, ClientCertificates, ListenerSecurity};
+use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::start;
 use crate::metadata::{ApplyError, Broker, ClusterImage, Places, relocate};
 use crate::net::kerberos;
@@ -115,6 +117,10 @@ pub enum BootError {
     /// The broker cannot join its cluster.
     #[error(transparent)]
     Member(#[from] MemberError),
+    /// The node cannot take its part in the quorum of controllers.
+    #[doc(hidden)]
+    #[error(transparent)]
+    Voter(#[from] VoterError),
     /// The contents of the metadata log do not fit this release.
     #[error(transparent)]
     Apply(#[from] ApplyError),
@@ -155,7 +161,7 @@ pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> 
 
 /// The same. Unless the shards are pinned, only the number of their cores counts. The remark follows the ready line.
 pub(crate) fn run_placed(
-    config: BootConfig,
+    mut config: BootConfig,
     is_pinned: bool,
     duties: &images::Duties,
     console: ConsoleRoutes,
@@ -171,6 +177,10 @@ pub(crate) fn run_placed(
     {
         tracing::warn!(%why, "cannot forbid core dumps, which would have keys and passwords: set ulimit -c 0");
     }
+    if config.broker.listeners.is_empty() {
+        let certificates = protect(&config.broker)?;
+        return quorum::run_alone(config, &certificates);
+    }
     let shards = config.cores.len();
     let nofile = checks::host(shards)?;
     let seats = threads::seats(&config.broker, &config.cores, is_pinned)?;
@@ -182,24 +192,31 @@ pub(crate) fn run_placed(
             "the limit of open files is low, so the broker serves few connections: raise it (ulimit -n)"
         );
     }
-    let certificates = certificates::load(&config.broker).map_err(BootError::Certificates)?;
-    kerberos::check(&config.broker).map_err(BootError::Kerberos)?;
-    provider::start(&config.broker).map_err(BootError::Provider)?;
+    let certificates = protect(&config.broker)?;
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
     let options = listen_options(&config.broker);
     let per_core = config.broker.advertise_per_core;
     let listeners = addresses.bind_kafka(shards, per_core, options)?;
-    warn_of_open(&config.broker, &listeners);
+    for listener in &listeners {
+        quorum::warn_if_open(&config.broker, listener.name(), listener.address);
+    }
+    let mut voter = quorum::listen(&mut config.broker, &addresses, &certificates)?;
     let (admin, exposed) = addresses.bind_admin()?;
     let mut ready_line = ready_line(&listeners, exposed, shards);
+    ready_line.extend(voter.as_ref().map(|it| format!(" controller={}", it.1)));
     let remark = duties.ready_remark(&config.broker);
     ready_line.extend(remark.map(|it| format!("\n{it}")));
     let broker = address::advertised(&config.broker, &listeners)?;
 
     let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
-    let loaded = match config.broker.is_controller() {
+    let loaded = match config.broker.is_alone() {
         true => load(config.broker, broker, shards)?,
-        false => join::join(config.broker, broker, shards)?,
+        false => join::join(
+            config.broker,
+            broker,
+            shards,
+            voter.as_mut().map(|it| &mut it.0),
+        )?,
     };
     let Loaded {
         leader,
@@ -264,8 +281,17 @@ pub(crate) fn run_placed(
         ready_line,
     };
     let ended = crate::control::run::run(start);
+    voter.iter().for_each(|it| it.0.stop());
     audit.iter().for_each(|audit| audit.finish());
     Ok(ended?)
+}
+
+/// Loads what the listeners and the connections to other nodes need.
+fn protect(config: &BrokerConfig) -> Result<certificates::Certificates, BootError> {
+    let certificates = certificates::load(config).map_err(BootError::Certificates)?;
+    kerberos::check(config).map_err(BootError::Kerberos)?;
+    provider::start(config).map_err(BootError::Provider)?;
+    Ok(certificates)
 }
 
 fn launch(cores: Vec<usize>, warnings: Vec<String>, data_dirs: &DataDirs, nofile: u64) -> Launch {
@@ -314,23 +340,6 @@ pub fn load(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
         recover::groups::note_placed(&log_dirs).map_err(BootError::Recovery)?;
     }
     load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)
-}
-
-/// Warns of listeners at which everyone on the network may do everything.
-fn warn_of_open(config: &BrokerConfig, listeners: &[ListenerSockets]) {
-    let asks_who = |security: &Arc<ListenerSecurity>| {
-        let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
-        security.logins.is_some() || certificates == Some(ClientCertificates::Required)
-    };
-    for listener in listeners.iter().filter(|_| config.authorizer.is_none()) {
-        let is_local = listener.address.ip().to_canonical().is_loopback();
-        if !is_local && !config.security(listener.name()).is_some_and(asks_who) {
-            tracing::warn!(
-                address = %listener.address,
-                "everyone who reaches this address may read, write and delete everything: see docs/security.md"
-            );
-        }
-    }
 }
 
 fn warn_of_indirect(data_dirs: &DataDirs) {

@@ -12,6 +12,7 @@ use super::data_dirs::DataPaths;
 use super::recover::{METADATA_DIRECTORY, places};
 use super::{BootConfig, BootError, check_settings, join, listen_options, threads};
 use crate::control::metadata_log::MetadataLog;
+use crate::control::voter;
 use crate::io::backend::Choice;
 use crate::io::checks::{self, HostError};
 use crate::kraft::METADATA_VERSIONS;
@@ -137,9 +138,15 @@ fn read(config: &BootConfig) -> Result<Option<(ClusterImage, Places)>, BootError
         log_dirs.push((id.unwrap_or_else(fresh_id), &**path));
     }
     let empty = empty.with_log_dirs(log_dirs.iter().map(|(id, _)| *id).collect());
-    let image = match settings.is_controller() {
-        true => MetadataLog::preview(&path.join(METADATA_DIRECTORY), empty)?,
-        false => join::preview(settings, empty)?,
+    let log = path.join(METADATA_DIRECTORY);
+    let image = match settings.voter() {
+        // A quorum may wait for this very node, so its own log has to do.
+        Some(_) => {
+            let applied = empty.apply(&voter::check(settings, &log)?.snapshot());
+            applied.map_err(BootError::Apply)?
+        }
+        None if settings.is_controller() => MetadataLog::preview(&log, empty)?,
+        None => join::preview(settings, empty)?,
     };
     log_dirs.retain(|(_, path)| path.exists());
     check_settings(&image)?;
@@ -157,9 +164,11 @@ fn is_locked(error: &BootError) -> bool {
 
 fn is_taken(error: &BootError) -> bool {
     match error {
-        BootError::Address(AddressError::Bind(why) | AddressError::BindAdmin { why, .. }) => {
-            why.kind() == io::ErrorKind::AddrInUse
-        }
+        BootError::Address(
+            AddressError::Bind(why)
+            | AddressError::BindAdmin { why, .. }
+            | AddressError::BindController { why, .. },
+        ) => why.kind() == io::ErrorKind::AddrInUse,
         _ => false,
     }
 }
@@ -188,6 +197,7 @@ fn listen(config: &BootConfig) -> Result<(), AddressError> {
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
     let listeners = addresses.bind_kafka(shards, config.broker.advertise_per_core, options)?;
     let _admin = addresses.bind_admin()?;
+    let _controller = addresses.bind_controller(&config.broker)?;
     address::advertised(&config.broker, &listeners)?;
     Ok(())
 }

@@ -45,11 +45,14 @@ pub(super) struct SimArgs {
 }
 
 fn parse_defect(name: &str) -> Result<Defect, String> {
-    let known = Defect::ALL.iter().copied();
-    let mut named = known.filter(|defect| format!("{defect:?}") == name);
+    let known = Defect::ALL
+        .iter()
+        .copied()
+        .filter(|it| !Defect::OF_QUORUMS.contains(it));
+    let mut named = known.clone().filter(|defect| format!("{defect:?}") == name);
     named
         .next()
-        .ok_or_else(|| format!("one of {:?}", Defect::ALL))
+        .ok_or_else(|| format!("one of {:?}", Vec::from_iter(known)))
 }
 
 /// Log lines have the simulated time in seconds, and the host.

@@ -157,7 +157,7 @@ fn add_stopped(args: &AddArgs, user: &NewUser) -> Result<bool, CliError> {
         config: args.config.clone(),
         ..ServeArgs::default()
     })?;
-    if !config.broker.is_controller() {
+    if !config.broker.is_alone() {
         return Err(UserError::InCluster.into());
     }
     if !user.acls.is_empty() && config.broker.authorizer.is_none() {

@@ -12,9 +12,6 @@ pub const SURVEY_STEP: usize = 512;
 /// How often a shard drops the counts of deleted topics.
 pub const TRAFFIC_CLEANUP_INTERVAL_MS: i64 = 60_000;
 
-/// Log lines of one shard about requests that it answered with an error.
-pub const REFUSAL_LOG_LINES_MAX: u32 = 20;
-
 /// Partitions of each shard on the console's map.
 pub const BIGGEST_PARTITIONS_MAX: usize = 32;
 

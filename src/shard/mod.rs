@@ -28,7 +28,6 @@ mod balance;
 pub(crate) mod buffers;
 pub mod calls;
 mod census;
-pub(crate) mod certificates;
 pub mod clients;
 mod coordinators;
 mod drain;
@@ -55,6 +54,8 @@ mod upkeep;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub use replicas::stream::wire::fuzz;
+
+pub(crate) use crate::net::listeners as certificates;
 
 use std::cell::{Cell, RefCell};
 use std::future::ready;

@@ -80,9 +80,24 @@ defects! {
     ReplayOverwritesOthers: "A replay writes an entry over another intact batch.";
     ReplayLeavesGap: "A replay writes entries to a segment that lacks the batch before them.";
     EntriesProveNothing: "A replay does not raise the recovery points.";
+    VoteIsForgotten: "A controller keeps its epoch on disk, but not its vote.";
+    BatchesAreConfirmedEarly: "A controller confirms batches of the metadata log before it has written them.";
+    EmptyVotersCount: "A controller with an empty directory votes at once.";
+    GuestsNeedNoCommit: "A controller that was emptied votes once it has caught up, before the others have committed without it.";
+    VotersChangeTogether: "A leader changes the voters before the last change is committed.";
 }
 
 impl Defect {
+    /// The defects of a quorum of controllers, which has a simulation of its own.
+    #[doc(hidden)]
+    pub const OF_QUORUMS: &[Defect] = &[
+        Defect::VoteIsForgotten,
+        Defect::BatchesAreConfirmedEarly,
+        Defect::EmptyVotersCount,
+        Defect::GuestsNeedNoCommit,
+        Defect::VotersChangeTogether,
+    ];
+
     /// The defects of replication. A single node does not show them.
     pub const OF_CLUSTERS: &[Defect] = &[
         Defect::ProposedDoNotCount,

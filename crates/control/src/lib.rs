@@ -14,3 +14,4 @@ use ringlog_metadata::{audit, kraft, metadata, metrics, quota, telemetry};
 use ringlog_net as net;
 use ringlog_node as node;
 use ringlog_protocol as protocol;
+use ringlog_quorum as quorum;

@@ -66,3 +66,7 @@ pub const SURVEY_REST_MS_MAX: u64 = 5_000;
 
 /// Log lines about topics and brokers. One request may create thousands of topics.
 pub const CHANGE_LOG_LINES_MAX: u32 = 200;
+
+/// How long a node that is a controller, too, tries to hand over its partitions without a quorum. An election takes half of it.
+#[doc(hidden)]
+pub const LEAVE_WITHOUT_QUORUM_MS_MAX: u64 = 3_000;

@@ -19,3 +19,10 @@ pub const AUDIT_RETRY_MS: u64 = 1000;
 /// How long a batch for the audit topic waits for replicas, and how long a shutdown waits for the last events.
 pub const AUDIT_PRODUCE_MS_MAX: u16 = 10_000;
 pub const AUDIT_STOP_MS_MAX: u64 = 2000;
+
+/// The time in which a new client must log in. Clients with slow cores need a second for a SCRAM password. Without this
+/// limit, strangers could hold connections until they count as idle.
+pub const LOGIN_MS_MAX: u64 = 20_000;
+
+/// Log lines of one shard, or of a controller, about requests that it answered with an error.
+pub const REFUSAL_LOG_LINES_MAX: u32 = 20;

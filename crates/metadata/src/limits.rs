@@ -217,3 +217,14 @@ pub const PROVIDED_BYTES_MAX: usize = 64 << 20;
 /// for each visitor with such a password.
 #[doc(hidden)]
 pub const REREAD_ACCOUNTS_MAX: usize = 256;
+
+/// The voters of a quorum. Each change waits for half of them, so three or five are usual.
+#[doc(hidden)]
+pub const VOTERS_MAX: usize = 15;
+
+/// The time between the heartbeats of a Ringlog broker to a Ringlog controller, and its session. A silent host is replaced within
+/// three seconds, and a few late heartbeats cost nothing.
+#[doc(hidden)]
+pub const QUICK_HEARTBEAT_MS: u64 = 250;
+#[doc(hidden)]
+pub const QUICK_SESSION_MS: i64 = 2_000;

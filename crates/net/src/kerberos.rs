@@ -10,7 +10,7 @@ use crate::sasl::kerberos::{Accepted, Identity, Service};
 
 /// Checks that the keytabs of the settings have the keys of their principals. Without GSSAPI, this loads no library.
 pub fn check(config: &BrokerConfig) -> Result<(), String> {
-    let of_listeners = config.listeners.iter().filter_map(|listener| {
+    let of_listeners = config.all_listeners().filter_map(|listener| {
         let logins = config.security(&listener.name)?.logins.as_ref()?;
         Some(&logins.kerberos.as_ref()?.identity)
     });

@@ -1,10 +1,12 @@
-//! Connections that Ringlog opens, and their protection: a client for any broker, TLS, Kerberos, and identity providers.
-//! [`settings`] reads the files that describe them.
+//! Connections and their protection: a client for any broker, TLS, Kerberos, and identity providers. [`settings`] reads the
+//! files that describe them. [`listeners`] and [`logins`] protect the connections that shards and controllers accept.
 #![forbid(unsafe_code)]
 
 pub mod client;
 pub mod kerberos;
 pub mod leaders;
+pub mod listeners;
+pub mod logins;
 pub mod provider;
 pub mod settings;
 pub mod tls;

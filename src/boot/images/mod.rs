@@ -195,7 +195,7 @@ impl Duties {
     /// Adds the users if the cluster is new. Later, an operator may have changed or removed them.
     pub(crate) fn add_users(&self, config: &BrokerConfig) -> Result<(), BootError> {
         let meta = DataPaths::of(config).metadata().join(META_PROPERTIES);
-        if !config.is_controller() || meta.exists() {
+        if !config.is_alone() || meta.exists() {
             return Ok(());
         }
         for user in &self.users {

@@ -7,8 +7,9 @@ pub mod peer;
 pub mod pressure;
 pub mod quotas;
 pub mod registry;
-pub mod session;
 pub mod share_sessions;
+
+pub use crate::net::logins as session;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

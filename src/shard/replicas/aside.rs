@@ -376,6 +376,7 @@ mod tests {
                 eligible: if leader < 0 { vec![1, 2] } else { Vec::new() },
                 last_known_eligible: Vec::new(),
                 directories: directories.into(),
+                ..Standing::default()
             };
             let info = PartitionInfo {
                 leader: NodeId(leader),
@@ -415,6 +416,7 @@ mod tests {
                 eligible: Vec::new(),
                 last_known_eligible: vec![last],
                 directories: vec![INCOMPLETE, TopicId([7; 16])],
+                ..Standing::default()
             };
             let info = PartitionInfo {
                 leader: NodeId(leader),
@@ -507,6 +509,7 @@ mod tests {
                 eligible: Vec::new(),
                 last_known_eligible: Vec::new(),
                 directories: marked.map(|it| if it { INCOMPLETE } else { LOST }).into(),
+                ..Standing::default()
             };
             let info = PartitionInfo {
                 leader: NodeId(leader),

@@ -150,7 +150,7 @@ impl Office {
         let (mut is_settled, mut is_broken) = (false, false);
         loop {
             let steps = match is_settled {
-                true => cluster.heartbeat_interval.as_millis() as u64 / HEARTBEAT_MS_IN_CHANGE,
+                true => cluster.heartbeat_interval().as_millis() as u64 / HEARTBEAT_MS_IN_CHANGE,
                 false => 1,
             };
             for _ in 0..steps {

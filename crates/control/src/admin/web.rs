@@ -41,7 +41,7 @@ use crate::node::metrics::ShardMetrics;
 use crate::telemetry::Telemetry;
 
 /// The pause between attempts to accept while the process has no free descriptor.
-const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
+pub(crate) const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
 
 /// The first byte of every TLS connection.
 const TLS_HANDSHAKE: u8 = 22;
@@ -103,11 +103,7 @@ pub fn spawn(
 ) -> io::Result<()> {
     let gate = Arc::new(Gate::new(image.clone(), audit).map_err(io::Error::other)?);
     listener.set_nonblocking(true)?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .thread_keep_alive(BLOCKING_THREAD_KEPT)
-        .build()?;
-    drop(runtime.spawn_blocking(|| {}));
+    let runtime = runtime()?;
     let serve = async move {
         let console = console(pages.clone(), image);
         let served = match TcpListener::from_std(listener) {
@@ -125,6 +121,16 @@ pub fn spawn(
     let thread = std::thread::Builder::new().name("admin".to_owned());
     thread.spawn(move || runtime.block_on(serve))?;
     Ok(())
+}
+
+/// A runtime for one thread, with a thread for blocking work.
+pub(crate) fn runtime() -> io::Result<tokio::runtime::Runtime> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .thread_keep_alive(BLOCKING_THREAD_KEPT)
+        .build()?;
+    drop(runtime.spawn_blocking(|| {}));
+    Ok(runtime)
 }
 
 async fn serve(

@@ -2,8 +2,10 @@
 //! any client or shard sees it.
 //!
 //! `__cluster_metadata-0/` holds segments `<offset>.log`, with one record batch for each change, and snapshots `<end
-//! offset>-<epoch>.checkpoint`. This node is the only voter of the quorum. So each start makes it the leader in a new
-//! epoch. When the log has grown enough, the broker writes a snapshot and deletes all older files. After each step, the
+//! offset>-<epoch>.checkpoint`. A quorum of several has the same files: see [`replicated`].
+//!
+//! A single node is the only voter. So each start makes it the leader in a new epoch.
+//! When the log has grown enough, the broker writes a snapshot and deletes all older files. After each step, the
 //! directory still contains the same state, so a crash between steps is harmless.
 //!
 //! The log reserves disk space after its end. Only changes that free space may use the last part of it. So topics can
@@ -14,6 +16,7 @@
 mod error;
 mod lead;
 mod load;
+pub(crate) mod replicated;
 mod upgrade;
 
 use std::fs;
@@ -35,6 +38,7 @@ use crate::metadata::ClusterImage;
 use error::io_error;
 use lead::new_quorum;
 pub use load::Loaded;
+pub(crate) use load::check_levels;
 use load::{BOOTSTRAP, Names, QUORUM_STATE, log_path};
 
 /// The size of a change of one partition's leader epoch. A start after a crash changes all epochs, even on a full disk.
@@ -270,20 +274,7 @@ impl MetadataLog {
     /// Removes the files before the newest segment, if a snapshot has their contents.
     fn remove_before(&self, base: Offset) -> io::Result<()> {
         let names = Names::read(&self.directory)?;
-        if let Some(newest) = names.snapshot().filter(|newest| newest.end >= base) {
-            let older = names.snapshots.iter().filter(|name| **name != newest);
-            let mut superfluous: Vec<PathBuf> = older
-                .map(|name| self.directory.join(name.to_string()))
-                .collect();
-            let logs = names.logs.iter().filter(|log| **log < base);
-            superfluous.extend(logs.map(|log| log_path(&self.directory, *log)));
-            let others = names
-                .others
-                .into_iter()
-                .filter(|(offset, _)| *offset < base);
-            superfluous.extend(others.map(|(_, path)| path));
-            superfluous.iter().try_for_each(|path| remove_file(path))?;
-        }
+        names.remove_before(&self.directory, base)?;
         names
             .leftovers
             .iter()

@@ -5,7 +5,8 @@
 //! | requests of shards, and their answers | [`calls::control`](crate::node::calls::control) |
 //! | how a request becomes a change | [`controller`], [`draft`], one file per API in `handlers/` |
 //! | how a change becomes durable | [`log_writer`], [`metadata_log`] |
-//! | a cluster with other controllers | [`member`] |
+//! | the broker of a cluster | [`member`] |
+//! | the controller of a cluster | [`voter`] |
 //! | the loop, signals, clean shutdown | [`run`](mod@run) |
 
 pub mod controller;
@@ -19,3 +20,4 @@ pub mod metadata_log;
 pub mod run;
 mod signals;
 pub mod story;
+pub mod voter;

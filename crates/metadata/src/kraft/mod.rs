@@ -1,9 +1,10 @@
-//! Kafka's metadata log (KRaft): its records, batches and snapshots, and the files of a quorum of one.
+//! Kafka's metadata log (KRaft): its records, batches and snapshots, and the files of its quorum.
 //!
 //! `__cluster_metadata-0` holds segments of record batches. A data batch is one change of the cluster's state. The
 //! quorum itself writes control batches: the leader, the voters, and the beginning and end of a snapshot. Apache Kafka
 //! and Ringlog can read each other's files.
 
+mod ballot;
 mod batch;
 mod control;
 mod features;
@@ -19,6 +20,8 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use ballot::Ballot;
 pub use batch::{Batch, ChangeError, Stamp, fuzz_metadata_batch};
 pub use control::ControlRecord;
 pub(crate) use features::feature;
@@ -28,6 +31,8 @@ pub use features::{
     follower_list_offsets_version, is_supported, loses_metadata, markers_version, new_cluster,
     oldest_kafka, share_state_version, supported_features,
 };
+#[doc(hidden)]
+pub use observer::METADATA_TOPIC;
 pub use observer::{Heard, ObserveError, Observer};
 pub use quorum::{Quorum, QuorumError, QuorumState, leader_change};
 pub use record::{Record, RecordError};

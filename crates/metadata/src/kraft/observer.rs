@@ -12,7 +12,7 @@ use crate::protocol::messages::fetch::{
 use crate::protocol::records::Batches;
 
 /// The id of the topic `__cluster_metadata` in every cluster.
-const METADATA_TOPIC: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
+pub const METADATA_TOPIC: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
 /// Records in one response.
 const FETCH_BYTES_MAX: i32 = 8 << 20;
@@ -142,7 +142,10 @@ impl Observer {
             | ErrorCode::NotLeaderOrFollower => {
                 let mut endpoints = response.node_endpoints.iter();
                 let endpoint = endpoints.find(|it| it.node_id == leader.leader_id);
-                let address = endpoint.map(|it| format!("{}:{}", it.host, it.port));
+                let address = endpoint.map(|it| match it.host.contains(':') {
+                    true => format!("[{}]:{}", it.host, it.port),
+                    false => format!("{}:{}", it.host, it.port),
+                });
                 return Ok(Heard::Leader(address));
             }
             other => return Err(ObserveError::Refused(other)),

@@ -6,7 +6,7 @@
 use serde_json::Value;
 use thiserror::Error;
 
-use super::ControlRecord;
+use super::{Ballot, ControlRecord};
 use crate::base::{LeaderEpoch, NodeId, TopicId};
 use crate::protocol::messages::quorum_records::{
     KRaftVersionFeature, KRaftVersionRecord, LeaderChangeMessage, QuorumVoter, Voter,
@@ -20,8 +20,8 @@ pub(super) const KRAFT_VERSION_MAX: i16 = 1;
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum QuorumError {
     #[error(
-        "the cluster has several controllers (nodes {0}), but Ringlog can be the controller of one node only: keep \
-         Kafka on this node, or first remove the others with kafka-metadata-quorum.sh"
+        "the cluster has several controllers (nodes {0}), but the settings are those of a single node: name them in \
+         controller.quorum.voters or controller.quorum.bootstrap.servers, or set ringlog.quorum.enable=true"
     )]
     Several(String),
     #[error(
@@ -40,7 +40,7 @@ pub enum QuorumError {
     /// It would be a second cluster with the id of the first.
     #[error(
         "the directory was formatted without initial controllers, to join those in controller.quorum.bootstrap.servers, but \
-         Ringlog can be the controller of one node only: use process.roles=broker, or format it with --standalone"
+         the settings are those of a single node: set ringlog.quorum.enable=true, or format it with --standalone"
     )]
     Joining,
 }
@@ -74,9 +74,24 @@ impl Quorum {
                 max_supported_version: KRAFT_VERSION_MAX,
             },
         };
+        Quorum::of(vec![voter])
+    }
+
+    /// A quorum whose voters the log names.
+    #[doc(hidden)]
+    pub fn of(voters: Vec<QuorumVoter>) -> Quorum {
         Quorum {
             version: KRAFT_VERSION_MAX,
-            voters: vec![voter],
+            voters,
+        }
+    }
+
+    /// The voters that the log names. With `kraft.version` 0, there are none.
+    #[doc(hidden)]
+    pub fn voters(&self) -> &[QuorumVoter] {
+        match self.version {
+            0 => &[],
+            _ => &self.voters,
         }
     }
 
@@ -87,7 +102,8 @@ impl Quorum {
     }
 
     /// Takes over what a control record says.
-    pub(super) fn note(&mut self, record: ControlRecord) {
+    #[doc(hidden)]
+    pub fn note(&mut self, record: ControlRecord) {
         match record {
             ControlRecord::KRaftVersion(record) => self.version = record.kraft_version,
             ControlRecord::Voters(record) => self.voters = record.voters,
@@ -152,15 +168,12 @@ impl Quorum {
 
     /// The text of `quorum-state` while `node` leads.
     pub fn state_of_leader(&self, node: NodeId, epoch: LeaderEpoch) -> String {
-        match self.version {
-            0 => format!(
-                r#"{{"clusterId":"","leaderId":{node},"leaderEpoch":{epoch},"votedId":-1,"appliedOffset":0,"currentVoters":[{{"voterId":{node}}}],"data_version":0}}"#
-            ),
-            _ => format!(
-                r#"{{"leaderId":{node},"leaderEpoch":{epoch},"votedId":-1,"votedDirectoryId":"{}","data_version":1}}"#,
-                TopicId::ZERO
-            ),
-        }
+        let ballot = Ballot {
+            epoch,
+            voted: None,
+            leader: Some(node),
+        };
+        ballot.format(self, &[node])
     }
 }
 

@@ -116,6 +116,7 @@ impl Draft {
                 self.put(it.topic_id, index, info)?;
             }
             Record::PartitionChange(it) => self.change(it)?,
+            Record::ClearElr(it) => self.clear_eligible(&it.topic_name)?,
             Record::ProducerIds(it) => {
                 self.image.next_producer_id = ProducerId(it.next_producer_id);
             }
@@ -295,6 +296,32 @@ impl Draft {
             }
         }
         self.topic(topic)?.partitions[index] = info;
+        Ok(())
+    }
+
+    /// An empty name stands for all topics.
+    fn clear_eligible(&mut self, name: &str) -> Result<(), ApplyError> {
+        let has_eligible = |topic: &&Arc<Topic>| {
+            let mut all = topic.partitions.iter().flat_map(|it| &it.standing);
+            all.any(|it| it.has_eligible())
+        };
+        let named = self
+            .image
+            .topics_from(name)
+            .take_while(|it| name.is_empty() || *it.name == *name);
+        for id in Vec::from_iter(named.filter(has_eligible).map(|it| it.id)) {
+            self.topic(id)?;
+        }
+        for topic in self
+            .changed
+            .values_mut()
+            .filter(|it| name.is_empty() || *it.name == *name)
+        {
+            topic
+                .partitions
+                .iter_mut()
+                .for_each(PartitionInfo::clear_eligible);
+        }
         Ok(())
     }
 

@@ -1,5 +1,4 @@
-//! The part of the cluster's state that Ringlog does not use, such as the registrations of controllers. Snapshots must
-//! keep it, because Kafka needs it when it takes over.
+//! The part of the cluster's state that stays in the form of its records, such as registrations and credentials.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -46,7 +45,7 @@ impl Carried {
         }
     }
 
-    /// All records, by type.
+    /// All records: first those of brokers, then those of controllers, then the others.
     pub(super) fn records(&self) -> impl Iterator<Item = &Record> {
         self.0.values()
     }

@@ -15,6 +15,9 @@ const NAMED_SINCE: i16 = 17;
 /// The first `metadata.version` in which brokers report cordoned directories.
 const CORDONED_SINCE: i16 = 30;
 
+/// The directory of a replica whose broker has not reported one (Kafka's `DirectoryId.UNASSIGNED`).
+pub(super) const UNASSIGNED: TopicId = TopicId(1_u128.to_be_bytes());
+
 /// The id of a data directory that is not online (Kafka's `DirectoryId.LOST`).
 pub const LOST: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2]);
 

@@ -76,6 +76,7 @@ pub struct ClusterImage {
     /// No topic is newer than this version.
     pub(super) newest_topic: i64,
     pub(super) cluster_id: Arc<str>,
+    pub(super) is_of_controller: bool,
     pub(super) brokers: BTreeMap<NodeId, Broker>,
     /// The data directories of these brokers that have not failed, in a cluster.
     pub(super) online_directories: BTreeMap<NodeId, Vec<TopicId>>,
@@ -117,6 +118,7 @@ impl ClusterImage {
             version: 0,
             newest_topic: 0,
             cluster_id: "".into(),
+            is_of_controller: false,
             brokers: BTreeMap::new(),
             online_directories: BTreeMap::new(),
             kafka_brokers: BTreeSet::new(),

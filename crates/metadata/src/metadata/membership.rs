@@ -1,4 +1,4 @@
-//! The image of a broker in a cluster. Controllers on other nodes write the metadata log, and other brokers have replicas.
+//! The image of a node in a cluster. A quorum of controllers writes the metadata log, and other brokers have replicas.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
 use crate::base::{NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::Record;
-use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
+use crate::protocol::messages::metadata_records::{RegisterBrokerRecord, RegisterControllerRecord};
 
 /// The start of each incarnation id of Ringlog. Kafka's are UUIDs of version 4, whose seventh byte is never a `g`.
 const OWN_INCARNATIONS: &[u8] = b"ringlog";
@@ -23,10 +23,59 @@ pub fn own_incarnation(mut random: TopicId) -> TopicId {
     random
 }
 
+/// The still longer start of those that send their heartbeats often to Ringlog's controllers.
+const QUICK_INCARNATIONS: &[u8] = b"ringlog+1!q";
+
+/// The same for a process that accepts a short session.
+pub fn quick_incarnation(mut random: TopicId) -> TopicId {
+    random.0[..QUICK_INCARNATIONS.len()].copy_from_slice(QUICK_INCARNATIONS);
+    random
+}
+
+pub fn is_quick(incarnation: TopicId) -> bool {
+    incarnation.0.starts_with(QUICK_INCARNATIONS)
+}
+
 impl ClusterImage {
-    /// True if this node leads the metadata log itself. Then it is the only broker.
+    /// True if this node is the only broker and the only controller.
     pub fn is_alone(&self) -> bool {
-        self.static_settings.is_controller()
+        self.static_settings.is_alone()
+    }
+
+    /// The same state for a controller of a cluster. It decides for all brokers, and has no replicas.
+    #[doc(hidden)]
+    pub fn of_controller(mut self, cluster_id: &str) -> ClusterImage {
+        (self.cluster_id, self.is_of_controller) = (cluster_id.into(), true);
+        self
+    }
+
+    /// The last registration of a broker, which may be fenced.
+    #[doc(hidden)]
+    pub fn registration(&self, node: NodeId) -> Option<&RegisterBrokerRecord> {
+        self.carried.registration(node)
+    }
+
+    #[doc(hidden)]
+    pub fn registrations(&self) -> impl Iterator<Item = &RegisterBrokerRecord> {
+        self.carried.records().map_while(|record| match record {
+            Record::RegisterBroker(it) => Some(it),
+            _ => None,
+        })
+    }
+
+    #[doc(hidden)]
+    pub fn registered_controllers(&self) -> impl Iterator<Item = &RegisterControllerRecord> {
+        let records = self.carried.records().skip(self.registrations().count());
+        records.map_while(|record| match record {
+            Record::RegisterController(it) => Some(it),
+            _ => None,
+        })
+    }
+
+    /// True if a broker of Kafka is registered.
+    #[doc(hidden)]
+    pub fn has_kafka_brokers(&self) -> bool {
+        !self.kafka_brokers.is_empty()
     }
 
     /// True if a partition has a replica on this node. In a cluster, it may have moved away while the node was stopped.
@@ -111,13 +160,10 @@ impl ClusterImage {
 
     /// The brokers that are registered, but do not run.
     pub fn fenced_brokers(&self) -> Vec<Broker> {
-        let fenced = self.carried.records().filter_map(|record| match record {
-            Record::RegisterBroker(it) if it.fenced && !self.is_alone() => {
-                Some(Broker::registered(it))
-            }
-            _ => None,
-        });
-        fenced.collect()
+        let fenced = self
+            .registrations()
+            .filter(|it| it.fenced && !self.is_alone());
+        fenced.map(Broker::registered).collect()
     }
 
     /// True if a broker with this node's id runs with other data directories.
@@ -143,6 +189,7 @@ impl ClusterImage {
         let empty = ClusterImage::empty(self.static_settings.clone());
         ClusterImage {
             cluster_id: self.cluster_id.clone(),
+            is_of_controller: self.is_of_controller,
             directory: self.directory,
             log_dirs: self.log_dirs.clone(),
             avoided_log_dirs: self.avoided_log_dirs.clone(),
@@ -262,6 +309,7 @@ mod tests {
     use crate::kraft::Record;
     use crate::metadata::config::{BrokerConfig, TopicConfig};
     use crate::metadata::controller::missing_topics;
+    use crate::metadata::directories::UNASSIGNED;
     use crate::metadata::testing;
     use crate::protocol::messages::metadata_records::{
         ConfigRecord, PartitionChangeRecord, PartitionRecord,
@@ -270,8 +318,6 @@ mod tests {
     const TOPIC: TopicId = TopicId([7; 16]);
     const IDS: [TopicId; 2] = [TopicId([0xa1; 16]), TopicId([0xa2; 16])];
     const OTHER: TopicId = TopicId([0xb1; 16]);
-    /// Kafka's value for a replica whose broker has not reported its directory.
-    const UNASSIGNED: TopicId = TopicId([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
     fn on_broker_2(partition_id: i32) -> Record {
         Record::Partition(PartitionRecord {

@@ -1,6 +1,6 @@
 //! Partitions in the metadata log.
 //!
-//! The log always describes this node as after a clean shutdown of Kafka: the node is fenced, and partitions that only
+//! The log of a single node always describes it as after a clean shutdown of Kafka: the node is fenced, and partitions that only
 //! it has are without a leader. So Kafka can start on the directory at any time, even after a crash. The image says
 //! that the node leads these partitions.
 
@@ -13,10 +13,10 @@ use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::{PartitionChangeRecord, PartitionRecord};
 
 /// The value for "no leader" in a record.
-const NO_LEADER: i32 = -1;
+pub(super) const NO_LEADER: i32 = -1;
 
 /// The leader of a [`PartitionChangeRecord`] that keeps the leader.
-const SAME_LEADER: i32 = -2;
+pub(super) const SAME_LEADER: i32 = -2;
 
 /// The value for "no shard" in a record. The shard is chosen at the creation of the partition, and at each start.
 const ANY_SHARD: i32 = -1;
@@ -58,6 +58,9 @@ impl PartitionInfo {
                     eligible: record.eligible_leader_replicas.clone().unwrap_or_default(),
                     last_known_eligible: record.last_known_elr.clone().unwrap_or_default(),
                     directories: record.directories.clone(),
+                    adding: record.adding_replicas.clone(),
+                    removing: record.removing_replicas.clone(),
+                    is_recovering: record.leader_recovery_state > 0,
                 })
             }),
         };
@@ -89,6 +92,11 @@ impl PartitionInfo {
                 record.last_known_elr.as_ref(),
             );
             renew(&mut standing.directories, record.directories.as_ref());
+            renew(&mut standing.adding, record.adding_replicas.as_ref());
+            renew(&mut standing.removing, record.removing_replicas.as_ref());
+            if record.leader_recovery_state >= 0 {
+                standing.is_recovering = record.leader_recovery_state > 0;
+            }
         }
         if record.leader != SAME_LEADER {
             self.leader = NodeId(record.leader);
@@ -97,6 +105,16 @@ impl PartitionInfo {
         self.partition_epoch = self.partition_epoch.saturating_add(1);
         if is_alone {
             self.lead_alone(me);
+        }
+    }
+
+    /// Forgets the eligible leaders. As in Kafka, that counts as a change.
+    pub(super) fn clear_eligible(&mut self) {
+        if let Some(standing) = self.standing.as_mut().filter(|it| it.has_eligible()) {
+            let standing = Arc::make_mut(standing);
+            standing.eligible.clear();
+            standing.last_known_eligible.clear();
+            self.partition_epoch = self.partition_epoch.saturating_add(1);
         }
     }
 
@@ -115,6 +133,12 @@ impl PartitionInfo {
 
     fn is_only_on(&self, me: NodeId) -> bool {
         self.replicas == [me]
+    }
+}
+
+impl Standing {
+    pub(super) fn has_eligible(&self) -> bool {
+        !self.eligible.is_empty() || !self.last_known_eligible.is_empty()
     }
 }
 
@@ -145,29 +169,42 @@ impl ClusterImage {
         index: PartitionIndex,
         info: &PartitionInfo,
     ) -> Record {
-        let me = self.settings().node_id;
-        let stopped = info.is_only_on(me).then(|| self.stopped(me));
-        let directory = |replica: &NodeId| match *replica == me {
-            true => info.directory,
-            false => TopicId::ZERO,
-        };
-        Record::Partition(PartitionRecord {
+        let mut record = PartitionRecord {
             partition_id: index.get(),
             topic_id: topic,
             replicas: ids(&info.replicas),
-            isr: stopped.as_ref().map_or(ids(&info.isr), |it| it.isr.clone()),
-            leader: stopped.as_ref().map_or(info.leader.get(), |_| NO_LEADER),
+            isr: ids(&info.isr),
+            leader: info.leader.get(),
             leader_epoch: info.leader_epoch.get(),
             partition_epoch: info.partition_epoch,
-            directories: info.replicas.iter().map(directory).collect(),
-            eligible_leader_replicas: stopped.as_ref().and_then(|it| it.eligible.clone()),
-            last_known_elr: stopped.and_then(|it| it.eligible),
             shard: match info.is_pinned {
                 true => info.shard.get().into(),
                 false => ANY_SHARD,
             },
             ..PartitionRecord::default()
-        })
+        };
+        let me = self.settings().node_id;
+        let directory = |replica: &NodeId| match info.standing {
+            None if *replica == me => info.directory,
+            _ => info.reported_directory(*replica).unwrap_or(TopicId::ZERO),
+        };
+        record.directories = info.replicas.iter().map(directory).collect();
+        if let Some(standing) = &info.standing {
+            let unless_empty = |all: &Vec<i32>| (!all.is_empty()).then(|| all.clone());
+            record.eligible_leader_replicas = unless_empty(&standing.eligible);
+            record.last_known_elr = unless_empty(&standing.last_known_eligible);
+            record.adding_replicas.clone_from(&standing.adding);
+            record.removing_replicas.clone_from(&standing.removing);
+            record.leader_recovery_state = standing.is_recovering.into();
+        } else if info.is_only_on(me) {
+            let stopped = self.stopped(me);
+            (record.leader, record.isr) = (NO_LEADER, stopped.isr);
+            record
+                .eligible_leader_replicas
+                .clone_from(&stopped.eligible);
+            record.last_known_elr = stopped.eligible;
+        }
+        Record::Partition(record)
     }
 
     /// The records that raise the leader epochs of a topic's partitions, if only this node has them.
@@ -221,6 +258,6 @@ fn nodes(ids: &[i32]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-fn ids(nodes: &[NodeId]) -> Vec<i32> {
+pub(super) fn ids(nodes: &[NodeId]) -> Vec<i32> {
     nodes.iter().map(|node| node.get()).collect()
 }

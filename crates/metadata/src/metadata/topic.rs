@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::config::TopicConfig;
+use super::config::{BrokerConfig, TopicConfig};
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::protocol::ErrorCode;
 
@@ -30,7 +30,7 @@ pub struct PartitionInfo {
 }
 
 /// The state of a partition's replicas, as the controllers of a cluster store it.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Standing {
     /// The replicas outside of the ISR that have all committed records (KIP-966).
     pub eligible: Vec<i32>,
@@ -38,6 +38,14 @@ pub struct Standing {
     pub last_known_eligible: Vec<i32>,
     /// The data directory of each replica.
     pub directories: Vec<TopicId>,
+    /// The replicas that a reassignment adds, and those that it removes.
+    #[doc(hidden)]
+    pub adding: Vec<i32>,
+    #[doc(hidden)]
+    pub removing: Vec<i32>,
+    /// True from an unclean election until the leader has reported (KIP-704).
+    #[doc(hidden)]
+    pub is_recovering: bool,
 }
 
 impl PartitionInfo {
@@ -89,6 +97,14 @@ impl Topic {
     pub fn is_tiered(&self) -> bool {
         let enabled = self.overrides.get("remote.storage.enable");
         enabled.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+    }
+
+    pub(super) fn allows_unclean_election(&self, settings: &BrokerConfig) -> bool {
+        const NAME: &str = "unclean.leader.election.enable";
+        match self.overrides.get(NAME) {
+            Some(own) => own.trim().eq_ignore_ascii_case("true"),
+            None => settings.flag(NAME),
+        }
     }
 
     /// The partition with this index.

@@ -38,7 +38,7 @@ static TOKENS: Store<Grant> = Store::new();
 
 /// Fetches everything that the settings name. As in Kafka, the broker does not start without it.
 pub fn start(config: &BrokerConfig) -> Result<(), String> {
-    for listener in &config.listeners {
+    for listener in config.all_listeners() {
         let security = config.security(&listener.name);
         let Some(tokens) = security.and_then(|it| it.logins.as_ref()?.tokens.as_ref()) else {
             continue;

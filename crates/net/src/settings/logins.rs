@@ -8,7 +8,7 @@ use super::jaas::{JaasFile, MODULES, SERVER};
 use super::{Given, value};
 use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::unknown::is_ignored;
-use crate::metadata::config::{SecurityProtocol, listener_names, security_protocol};
+use crate::metadata::config::{SecurityProtocol, VoterConfig, listener_names, security_protocol};
 use crate::sasl::Mechanism;
 use crate::sasl::jaas::Entry;
 
@@ -176,17 +176,16 @@ impl Used {
 
 /// The listeners with logins, by their names in lower case. The parser of the settings finds what is wrong with them.
 fn listeners(given: &[Given]) -> BTreeMap<String, Used> {
-    let list = |name| items(&value(given, name).unwrap_or_default().to_ascii_lowercase());
+    let list = |name: &str| items(&value(given, name).unwrap_or_default().to_ascii_lowercase());
+    let is_voter = VoterConfig::is_wanted(list, list("ringlog.quorum.enable") == ["true"]);
     let controllers = list("controller.listener.names");
     let own = listener_names(value(given, "listeners").unwrap_or_default());
     let own = own.map(str::to_ascii_lowercase);
     let mut uses = Vec::from_iter(
-        own.filter(|it| !controllers.contains(it))
+        own.filter(|it| is_voter || !controllers.contains(it))
             .map(|it| (it, ENABLED)),
     );
-    if list("process.roles").iter().any(|it| it == "broker")
-        && !list("process.roles").iter().any(|it| it == "controller")
-    {
+    if is_voter || list("process.roles") == ["broker"] {
         let brokers = [
             list("inter.broker.listener.name"),
             list("security.inter.broker.protocol"),
@@ -195,10 +194,12 @@ fn listeners(given: &[Given]) -> BTreeMap<String, Used> {
         let first = |names: &[String], default: &str| {
             names.first().map_or(default, String::as_str).to_owned()
         };
-        uses.push((
-            first(&brokers, "plaintext"),
-            "sasl.mechanism.inter.broker.protocol",
-        ));
+        if list("process.roles") != ["controller"] {
+            uses.push((
+                first(&brokers, "plaintext"),
+                "sasl.mechanism.inter.broker.protocol",
+            ));
+        }
         uses.push((
             first(&controllers, "controller"),
             "sasl.mechanism.controller.protocol",

@@ -13,7 +13,7 @@ pub(super) fn of_broker(
     config: &BrokerConfig,
     java: &SystemProperties,
 ) -> Result<Vec<String>, String> {
-    let listeners = config.listeners.iter();
+    let listeners = config.all_listeners();
     let (mut serves, mut verifies) = (false, false);
     for security in listeners.filter_map(|it| config.security(&it.name)) {
         let tls = security.tls.as_ref();

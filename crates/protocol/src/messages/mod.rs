@@ -2,6 +2,7 @@
 
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;
+pub mod add_raft_voter;
 pub mod allocate_producer_ids;
 pub mod alter_client_quotas;
 pub mod alter_configs;
@@ -12,6 +13,7 @@ pub mod alter_share_group_offsets;
 pub mod alter_user_scram_credentials;
 pub mod api_versions;
 pub mod assign_replicas_to_dirs;
+pub mod begin_quorum_epoch;
 pub mod broker_heartbeat;
 pub mod broker_registration;
 pub mod consumer_group_describe;
@@ -19,6 +21,7 @@ pub mod consumer_group_heartbeat;
 pub mod consumer_group_records;
 pub mod consumer_protocol_assignment;
 pub mod consumer_protocol_subscription;
+pub mod controller_registration;
 pub mod create_acls;
 pub mod create_delegation_token;
 pub mod create_partitions;
@@ -44,6 +47,7 @@ pub mod describe_topic_partitions;
 pub mod describe_transactions;
 pub mod describe_user_scram_credentials;
 pub mod elect_leaders;
+pub mod end_quorum_epoch;
 pub mod end_txn;
 pub mod envelope;
 pub mod expire_delegation_token;
@@ -74,7 +78,10 @@ pub mod push_telemetry;
 pub mod quorum_records;
 pub mod read_share_group_state;
 pub mod read_share_group_state_summary;
+pub mod remove_raft_voter;
 pub mod renew_delegation_token;
+pub mod ringlog_hello;
+pub mod ringlog_quorum;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
 pub mod share_acknowledge;
@@ -91,12 +98,16 @@ pub mod sync_group;
 pub mod transaction_records;
 pub mod txn_offset_commit;
 pub mod unregister_broker;
+pub mod unregister_controller;
 pub mod update_features;
+pub mod update_raft_voter;
+pub mod vote;
 pub mod write_share_group_state;
 pub mod write_txn_markers;
 
 pub use add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 pub use add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+pub use add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 pub use allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 pub use alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 pub use alter_configs::{AlterConfigsRequest, AlterConfigsResponse};
@@ -113,6 +124,7 @@ pub use alter_user_scram_credentials::{
 };
 pub use api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 pub use assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
+pub use begin_quorum_epoch::{BeginQuorumEpochRequest, BeginQuorumEpochResponse};
 pub use broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 pub use broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 pub use consumer_group_describe::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse};
@@ -125,6 +137,7 @@ pub use consumer_group_records::{
 };
 pub use consumer_protocol_assignment::ConsumerProtocolAssignment;
 pub use consumer_protocol_subscription::ConsumerProtocolSubscription;
+pub use controller_registration::{ControllerRegistrationRequest, ControllerRegistrationResponse};
 pub use create_acls::{CreateAclsRequest, CreateAclsResponse};
 pub use create_delegation_token::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 pub use create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse};
@@ -160,6 +173,7 @@ pub use describe_user_scram_credentials::{
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
 };
 pub use elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
+pub use end_quorum_epoch::{EndQuorumEpochRequest, EndQuorumEpochResponse};
 pub use end_txn::{EndTxnRequest, EndTxnResponse};
 pub use envelope::{EnvelopeRequest, EnvelopeResponse};
 pub use expire_delegation_token::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
@@ -212,7 +226,10 @@ pub use read_share_group_state::{ReadShareGroupStateRequest, ReadShareGroupState
 pub use read_share_group_state_summary::{
     ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse,
 };
+pub use remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 pub use renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
+pub use ringlog_hello::{RinglogHelloRequest, RinglogHelloResponse};
+pub use ringlog_quorum::{RinglogQuorumRequest, RinglogQuorumResponse};
 pub use sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 pub use sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 pub use share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
@@ -238,7 +255,10 @@ pub use sync_group::{SyncGroupRequest, SyncGroupResponse};
 pub use transaction_records::{TransactionLogKey, TransactionLogValue};
 pub use txn_offset_commit::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 pub use unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
+pub use unregister_controller::{UnregisterControllerRequest, UnregisterControllerResponse};
 pub use update_features::{UpdateFeaturesRequest, UpdateFeaturesResponse};
+pub use update_raft_voter::{UpdateRaftVoterRequest, UpdateRaftVoterResponse};
+pub use vote::{VoteRequest, VoteResponse};
 pub use write_share_group_state::{WriteShareGroupStateRequest, WriteShareGroupStateResponse};
 pub use write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
@@ -249,6 +269,7 @@ macro_rules! every_message {
         requests: [
         AddOffsetsToTxnRequest,
         AddPartitionsToTxnRequest,
+        AddRaftVoterRequest,
         AllocateProducerIdsRequest,
         AlterClientQuotasRequest,
         AlterConfigsRequest,
@@ -259,10 +280,12 @@ macro_rules! every_message {
         AlterUserScramCredentialsRequest,
         ApiVersionsRequest,
         AssignReplicasToDirsRequest,
+        BeginQuorumEpochRequest,
         BrokerHeartbeatRequest,
         BrokerRegistrationRequest,
         ConsumerGroupDescribeRequest,
         ConsumerGroupHeartbeatRequest,
+        ControllerRegistrationRequest,
         CreateAclsRequest,
         CreateDelegationTokenRequest,
         CreatePartitionsRequest,
@@ -287,6 +310,7 @@ macro_rules! every_message {
         DescribeTransactionsRequest,
         DescribeUserScramCredentialsRequest,
         ElectLeadersRequest,
+        EndQuorumEpochRequest,
         EndTxnRequest,
         EnvelopeRequest,
         ExpireDelegationTokenRequest,
@@ -314,7 +338,10 @@ macro_rules! every_message {
         PushTelemetryRequest,
         ReadShareGroupStateRequest,
         ReadShareGroupStateSummaryRequest,
+        RemoveRaftVoterRequest,
         RenewDelegationTokenRequest,
+        RinglogHelloRequest,
+        RinglogQuorumRequest,
         SaslAuthenticateRequest,
         SaslHandshakeRequest,
         ShareAcknowledgeRequest,
@@ -327,13 +354,17 @@ macro_rules! every_message {
         SyncGroupRequest,
         TxnOffsetCommitRequest,
         UnregisterBrokerRequest,
+        UnregisterControllerRequest,
         UpdateFeaturesRequest,
+        UpdateRaftVoterRequest,
+        VoteRequest,
         WriteShareGroupStateRequest,
         WriteTxnMarkersRequest,
         ]
         responses: [
         AddOffsetsToTxnResponse,
         AddPartitionsToTxnResponse,
+        AddRaftVoterResponse,
         AllocateProducerIdsResponse,
         AlterClientQuotasResponse,
         AlterConfigsResponse,
@@ -344,10 +375,12 @@ macro_rules! every_message {
         AlterUserScramCredentialsResponse,
         ApiVersionsResponse,
         AssignReplicasToDirsResponse,
+        BeginQuorumEpochResponse,
         BrokerHeartbeatResponse,
         BrokerRegistrationResponse,
         ConsumerGroupDescribeResponse,
         ConsumerGroupHeartbeatResponse,
+        ControllerRegistrationResponse,
         CreateAclsResponse,
         CreateDelegationTokenResponse,
         CreatePartitionsResponse,
@@ -372,6 +405,7 @@ macro_rules! every_message {
         DescribeTransactionsResponse,
         DescribeUserScramCredentialsResponse,
         ElectLeadersResponse,
+        EndQuorumEpochResponse,
         EndTxnResponse,
         EnvelopeResponse,
         ExpireDelegationTokenResponse,
@@ -399,7 +433,10 @@ macro_rules! every_message {
         PushTelemetryResponse,
         ReadShareGroupStateResponse,
         ReadShareGroupStateSummaryResponse,
+        RemoveRaftVoterResponse,
         RenewDelegationTokenResponse,
+        RinglogHelloResponse,
+        RinglogQuorumResponse,
         SaslAuthenticateResponse,
         SaslHandshakeResponse,
         ShareAcknowledgeResponse,
@@ -412,7 +449,10 @@ macro_rules! every_message {
         SyncGroupResponse,
         TxnOffsetCommitResponse,
         UnregisterBrokerResponse,
+        UnregisterControllerResponse,
         UpdateFeaturesResponse,
+        UpdateRaftVoterResponse,
+        VoteResponse,
         WriteShareGroupStateResponse,
         WriteTxnMarkersResponse,
         ]

@@ -120,7 +120,8 @@ macro_rules! theirs {
             match name {
                 $(stringify!($name) => their_transcode::<messages::$name>(version, bytes),)*
                 // The crate does not know these yet.
-                name if name.starts_with("StreamsGroup") => None,
+                name if name.starts_with("StreamsGroup") || name.starts_with("UnregisterController") => None,
+                name if name.starts_with("Ringlog") => None,
                 name if name.ends_with("Request") || name.ends_with("Response") => {
                     panic!("add {name} to the list of `theirs!`")
                 }
@@ -136,6 +137,8 @@ theirs! {
     AddOffsetsToTxnResponse
     AddPartitionsToTxnRequest
     AddPartitionsToTxnResponse
+    AddRaftVoterRequest
+    AddRaftVoterResponse
     AllocateProducerIdsRequest
     AllocateProducerIdsResponse
     AlterClientQuotasRequest
@@ -156,6 +159,8 @@ theirs! {
     ApiVersionsResponse
     AssignReplicasToDirsRequest
     AssignReplicasToDirsResponse
+    BeginQuorumEpochRequest
+    BeginQuorumEpochResponse
     BrokerHeartbeatRequest
     BrokerHeartbeatResponse
     BrokerRegistrationRequest
@@ -166,6 +171,8 @@ theirs! {
     ConsumerGroupHeartbeatResponse
     ConsumerProtocolAssignment
     ConsumerProtocolSubscription
+    ControllerRegistrationRequest
+    ControllerRegistrationResponse
     CreateAclsRequest
     CreateAclsResponse
     CreateDelegationTokenRequest
@@ -214,6 +221,8 @@ theirs! {
     DescribeUserScramCredentialsResponse
     ElectLeadersRequest
     ElectLeadersResponse
+    EndQuorumEpochRequest
+    EndQuorumEpochResponse
     EndTxnRequest
     EndTxnResponse
     EnvelopeRequest
@@ -264,24 +273,26 @@ theirs! {
     ProduceResponse
     PushTelemetryRequest
     PushTelemetryResponse
-    RenewDelegationTokenRequest
-    RenewDelegationTokenResponse
     ReadShareGroupStateRequest
     ReadShareGroupStateResponse
     ReadShareGroupStateSummaryRequest
     ReadShareGroupStateSummaryResponse
+    RemoveRaftVoterRequest
+    RemoveRaftVoterResponse
+    RenewDelegationTokenRequest
+    RenewDelegationTokenResponse
     SaslAuthenticateRequest
     SaslAuthenticateResponse
     SaslHandshakeRequest
     SaslHandshakeResponse
-    ShareGroupDescribeRequest
-    ShareGroupDescribeResponse
-    ShareGroupHeartbeatRequest
-    ShareGroupHeartbeatResponse
     ShareAcknowledgeRequest
     ShareAcknowledgeResponse
     ShareFetchRequest
     ShareFetchResponse
+    ShareGroupDescribeRequest
+    ShareGroupDescribeResponse
+    ShareGroupHeartbeatRequest
+    ShareGroupHeartbeatResponse
     SyncGroupRequest
     SyncGroupResponse
     TxnOffsetCommitRequest
@@ -290,6 +301,10 @@ theirs! {
     UnregisterBrokerResponse
     UpdateFeaturesRequest
     UpdateFeaturesResponse
+    UpdateRaftVoterRequest
+    UpdateRaftVoterResponse
+    VoteRequest
+    VoteResponse
     WriteShareGroupStateRequest
     WriteShareGroupStateResponse
     WriteTxnMarkersRequest

@@ -119,7 +119,7 @@ fn alter_allowed(
 }
 
 /// The error code and the message for a response.
-fn error_fields<T>(result: &Result<T, ApiError>) -> (i16, Option<&str>) {
+pub(super) fn error_fields<T>(result: &Result<T, ApiError>) -> (i16, Option<&str>) {
     match result {
         Ok(_) => (ErrorCode::None.code(), None),
         Err(error) => (error.code.code(), error.message.as_deref()),

@@ -8,12 +8,19 @@ use crate::io::dial::dial;
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::config::PeerSecurity;
 use crate::net::client::blocking::{self, Patience, Stream, host_of};
-pub(super) use crate::net::client::session::Answer;
+pub(crate) use crate::net::client::session::Answer;
 use crate::net::client::session::Session;
 use crate::protocol::Message;
+use crate::protocol::messages::RinglogQuorumRequest;
 
 /// The patience for whatever takes the controller no work.
-const SOON: Patience<'static> = Patience::of(Duration::from_millis(CONTROLLER_SILENCE_MS_MAX));
+pub(super) const SOON: Patience<'static> =
+    Patience::of(Duration::from_millis(CONTROLLER_SILENCE_MS_MAX));
+
+/// True if a controller with these versions is Ringlog.
+pub(crate) fn is_ringlog(versions: &BTreeMap<i16, (i16, i16)>) -> bool {
+    RinglogQuorumRequest::API_KEY.is_some_and(|key| versions.contains_key(&key))
+}
 
 pub struct Connection(blocking::Connection);
 

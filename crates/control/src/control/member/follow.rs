@@ -4,13 +4,14 @@ use std::io;
 use std::thread::sleep;
 use std::time::Duration;
 
-use super::connection::Connection;
+use super::connection::{Connection, SOON};
 use super::link::Cluster;
 use super::{MemberError, News};
 use crate::base::LeaderEpoch;
 use crate::kraft::{Heard, ObserveError, Observer, SnapshotName};
-use crate::limits::{CONTROLLER_RETRY_MS, METADATA_SNAPSHOT_BYTES_MAX};
+use crate::limits::METADATA_SNAPSHOT_BYTES_MAX;
 use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::net::client::blocking::Patience;
 use crate::protocol::messages::fetch::FetchResponse;
 use crate::protocol::messages::fetch_snapshot::{
     FetchSnapshotRequest, FetchSnapshotResponse, SnapshotPartition, SnapshotToFetch, SnapshotTopic,
@@ -47,20 +48,27 @@ pub(super) fn run(cluster: &Cluster) {
     loop {
         let address = cluster.active().or_else(|| turns.next().cloned());
         let Some(address) = address else { return };
+        let epoch = observer.epoch();
         let (ended, has_read) = follow(cluster, &mut observer, &address);
         is_lost &= !has_read;
         match ended {
             Ended::Leader(Some(leader)) if leader != address => cluster.set_active(Some(leader)),
+            // It leads, but in a newer epoch than the request had.
+            Ended::Leader(Some(leader)) if observer.epoch() > epoch => {
+                cluster.set_active(Some(leader))
+            }
             Ended::Leader(_) => {
-                cluster.set_active(None);
-                sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+                cluster.lose(&address);
+                cluster.await_successor(None);
             }
             Ended::Lost(error) => {
                 if !std::mem::replace(&mut is_lost, true) {
                     tracing::warn!(target: "ringlog::control::member::follow", controller = %address, %error, "lost the controller: looking for another one");
                 }
-                cluster.set_active(None);
-                sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+                cluster.lose(&address);
+                if !has_read {
+                    cluster.await_successor(None);
+                }
             }
             Ended::Fatal(why) => {
                 cluster.tell(News::Failed(MemberError::Observe(why)));
@@ -79,7 +87,7 @@ fn follow(cluster: &Cluster, observer: &mut Observer, address: &str) -> (Ended, 
     };
     let mut has_read = false;
     loop {
-        match step(cluster, observer, &mut connection) {
+        match step(cluster, observer, &mut connection, address) {
             Ok(()) if !has_read => {
                 has_read = true;
                 *cluster.versions() = connection.versions().clone().into();
@@ -95,8 +103,17 @@ fn step(
     cluster: &Cluster,
     observer: &mut Observer,
     connection: &mut Connection,
+    address: &str,
 ) -> Result<(), Ended> {
-    let answer = connection.call(&observer.request())?;
+    // A controller in this process hears of a new leader long before a silent one is given up.
+    let is_wanted = || cluster.check_active(address);
+    let answer = connection.call_while(
+        &observer.request(),
+        Patience {
+            is_wanted: &is_wanted,
+            ..SOON
+        },
+    )?;
     let response: FetchResponse<'_> = answer.read()?;
     let heard = match observer.take(&response) {
         Err(why @ (ObserveError::Refused(_) | ObserveError::Older)) => {

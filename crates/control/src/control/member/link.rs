@@ -2,16 +2,18 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::connection::{Answer, Connection};
+use super::connection::{Answer, Connection, is_ringlog};
 use super::{MemberError, News, client_name};
 use crate::base::{NodeId, Offset, TopicId};
-use crate::limits::{CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX};
+use crate::limits::{
+    CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX, QUICK_HEARTBEAT_MS,
+};
 use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::net::client::blocking::Patience;
@@ -21,7 +23,7 @@ use crate::protocol::Message;
 use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
 /// The endpoint type of controllers in DescribeCluster.
-const CONTROLLERS: i8 = 2;
+pub(in crate::control) const CONTROLLERS: i8 = 2;
 
 /// The facts that all threads share.
 pub struct Cluster {
@@ -29,9 +31,14 @@ pub struct Cluster {
     pub id: String,
     /// The addresses to ask first, as `host:port`.
     pub bootstrap: Vec<String>,
-    pub heartbeat_interval: Duration,
+    heartbeat_interval: Duration,
+    /// True if the broker has promised frequent heartbeats to Ringlog's controllers.
+    is_quick: bool,
+    /// True if this process is a controller, too.
+    pub is_voter: bool,
     security: PeerSecurity,
     active: Mutex<Option<String>>,
+    has_new_active: Condvar,
     cordoned: Mutex<Option<Vec<TopicId>>>,
     versions: Mutex<ApiRanges>,
     /// True if the registration must be sent again.
@@ -49,8 +56,11 @@ impl Cluster {
             id: id.to_owned(),
             bootstrap: config.bootstrap_controllers.clone(),
             heartbeat_interval: config.heartbeat_interval(),
+            is_quick: config.beats_quickly(),
+            is_voter: config.voter().is_some(),
             security: config.peers().controllers.clone(),
             active: Mutex::default(),
+            has_new_active: Condvar::new(),
             cordoned: Mutex::default(),
             versions: Mutex::default(),
             is_outdated: AtomicBool::new(false),
@@ -73,7 +83,45 @@ impl Cluster {
 
     pub fn set_active(&self, address: Option<String>) {
         let mut active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
-        *active = address;
+        if *active != address {
+            *active = address;
+            self.has_new_active.notify_all();
+        }
+    }
+
+    /// Forgets a controller, unless its successor is known already.
+    pub(super) fn lose(&self, address: &str) {
+        let mut active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
+        active.take_if(|it| it == address);
+    }
+
+    /// Waits before another attempt, but not if another controller than the one that has failed is known.
+    pub(super) fn await_successor(&self, failed: Option<&str>) {
+        let active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
+        let pause = Duration::from_millis(CONTROLLER_RETRY_MS);
+        let is_old = |it: &mut Option<String>| it.is_none() || it.as_deref() == failed;
+        drop(
+            self.has_new_active
+                .wait_timeout_while(active, pause, is_old),
+        );
+    }
+
+    /// Fails once another controller is known to be active. Without a successor, this one may still answer.
+    pub(super) fn check_active(&self, address: &str) -> io::Result<()> {
+        match self.active() {
+            Some(active) if active != address => {
+                Err(io::Error::other("another controller may have taken over"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The time between two heartbeats to the active controller.
+    pub fn heartbeat_interval(&self) -> Duration {
+        match self.is_quick && is_ringlog(&self.versions()) {
+            true => Duration::from_millis(QUICK_HEARTBEAT_MS),
+            false => self.heartbeat_interval,
+        }
     }
 
     /// The versions of the active controller.
@@ -114,6 +162,8 @@ impl Cluster {
 #[derive(Default)]
 pub(crate) struct Link {
     open: Option<(String, Connection)>,
+    /// The controller of the last call.
+    called: Option<String>,
 }
 
 impl Link {
@@ -142,7 +192,8 @@ impl Link {
         silence_ms_max: u64,
     ) -> io::Result<Answer> {
         let none = || io::Error::other("the cluster has no active controller");
-        let active = cluster.active().ok_or_else(none)?;
+        self.called = cluster.active();
+        let active = self.called.clone().ok_or_else(none)?;
         self.open.take_if(|(address, _)| *address != active);
         let (address, connection) = match &mut self.open {
             Some(open) => open,
@@ -151,13 +202,7 @@ impl Link {
                 none.insert((active, connection))
             }
         };
-        // Without a successor, the controller may still answer.
-        let is_wanted = || match cluster.active() {
-            Some(active) if active != *address => {
-                Err(io::Error::other("another controller may have taken over"))
-            }
-            _ => Ok(()),
-        };
+        let is_wanted = || cluster.check_active(address);
         let patience = Patience {
             silence: Duration::from_millis(silence_ms_max),
             is_wanted: &is_wanted,
@@ -170,9 +215,9 @@ impl Link {
     }
 
     /// Waits before another attempt, because the controller has failed or is about to change.
-    pub(crate) fn pause(&mut self) {
+    pub(crate) fn pause(&mut self, cluster: &Cluster) {
         self.open = None;
-        sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+        cluster.await_successor(self.called.as_deref());
     }
 }
 
@@ -211,6 +256,10 @@ fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
     let open = || Connection::open(address, &client_name(config.node_id), security);
     let is_refused = |why: &io::Error| why.get_ref().is_some_and(|it| it.is::<Fault>());
     let mut connection = in_both_readings(security, is_refused, open)?;
+    described_cluster(&mut connection)
+}
+
+pub(in crate::control) fn described_cluster(connection: &mut Connection) -> io::Result<String> {
     let answer = connection.call(&DescribeClusterRequest {
         endpoint_type: CONTROLLERS,
         ..DescribeClusterRequest::default()

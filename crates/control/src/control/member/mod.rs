@@ -1,4 +1,4 @@
-//! The broker's part in a cluster whose controllers are other nodes. It has a few threads of its own, so that heartbeats
+//! The broker's part in a cluster. It calls the active controller, even if that is in its own process. It has a few threads of its own, so that heartbeats
 //! go on while the broker recovers its partitions.
 //!
 //! | to see | look at |
@@ -8,7 +8,7 @@
 //! | requests that the controller decides | [`requests`], [`stand_in`] |
 //! | connections to controllers | [`link`], [`connection`] |
 
-mod connection;
+pub(super) mod connection;
 mod follow;
 pub mod link;
 pub mod presence;
@@ -57,6 +57,10 @@ pub enum MemberError {
     Replaced(NodeId),
     #[error("all data directories have failed: other brokers take over the partitions")]
     Disks,
+    /// The controller in this process cannot go on.
+    #[doc(hidden)]
+    #[error("{0}")]
+    Voter(String),
     #[error("cannot start the threads for the cluster's controllers: {0}")]
     Threads(#[from] io::Error),
     #[error(transparent)]
@@ -76,6 +80,8 @@ pub enum News {
     },
     /// These records replace the whole state.
     Snapshot { records: Vec<Record>, end: Offset },
+    /// The broker has a new epoch.
+    Registered,
     /// The broker may lead partitions now.
     Unfenced,
     /// Other brokers lead all partitions, so the shutdown can go on.
@@ -140,6 +146,11 @@ impl Member {
             admin,
         };
         (member, work)
+    }
+
+    /// The way for a controller in this process to say who leads.
+    pub fn cluster(&self) -> Arc<Cluster> {
+        self.cluster.clone()
     }
 
     /// Waits for the cluster's state. `empty` is the image of this node without topics.
@@ -289,7 +300,7 @@ fn next_image(
     })
 }
 
-fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
+pub(super) fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
     let thread = thread::Builder::new().name(name.to_owned());
     thread.spawn(work).map(drop)
 }

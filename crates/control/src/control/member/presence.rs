@@ -4,13 +4,13 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::link::{Cluster, Link};
 use super::{MemberError, News};
 use crate::base::TopicId;
 use crate::kraft::supported_features;
-use crate::limits::HEARTBEAT_MS_IN_CHANGE;
+use crate::limits::{HEARTBEAT_MS_IN_CHANGE, LEAVE_WITHOUT_QUORUM_MS_MAX};
 use crate::metadata::Broker;
 use crate::node::log_dirs::LogDirs;
 use crate::protocol::ErrorCode;
@@ -57,7 +57,10 @@ pub(crate) fn run(cluster: &Cluster, registration: &Registration, wishes: &Recei
     let mut wish = Wish::Fence;
     loop {
         match register(cluster, &mut link, registration) {
-            Ok(epoch) => cluster.set_broker_epoch(epoch),
+            Ok(epoch) => {
+                cluster.set_broker_epoch(epoch);
+                cluster.tell(News::Registered);
+            }
             Err(why) => {
                 cluster.tell(News::Failed(why));
                 return;
@@ -90,7 +93,7 @@ fn register(
             },
             Err(error) => {
                 tracing::debug!(target: "ringlog::control::member::presence", %error, "cannot register the broker yet");
-                link.pause();
+                link.pause(cluster);
                 continue;
             }
         };
@@ -115,7 +118,7 @@ fn register(
             _ => {}
         }
         last = Some(code);
-        link.pause();
+        link.pause(cluster);
     }
 }
 
@@ -160,9 +163,10 @@ fn beat(
 ) -> Ended {
     // After a failure, or while the broker is fenced, the next heartbeat comes soon: the session may be about to end.
     let (mut is_settled, mut is_broken) = (false, false);
+    let mut answered = Instant::now();
     loop {
         let pause = match is_settled && *wish != Wish::Leave {
-            true => cluster.heartbeat_interval,
+            true => cluster.heartbeat_interval(),
             false => Duration::from_millis(HEARTBEAT_MS_IN_CHANGE),
         };
         match wishes.recv_timeout(pause) {
@@ -173,6 +177,12 @@ fn beat(
         if cluster.is_outdated.swap(false, Ordering::Relaxed) {
             return Ended::Forgotten;
         }
+        // The last nodes of a cluster that stops have no quorum any more.
+        let is_deserted = answered.elapsed() > Duration::from_millis(LEAVE_WITHOUT_QUORUM_MS_MAX);
+        if *wish == Wish::Leave && cluster.is_voter && !is_settled && is_deserted {
+            cluster.tell(News::MayStop);
+            return Ended::Left;
+        }
         let all_failed = log_dirs.iter().all(|log_dir| log_dir.has_failed());
         if all_failed && !std::mem::replace(&mut is_broken, true) {
             cluster.tell(News::Failed(MemberError::Disks));
@@ -182,18 +192,18 @@ fn beat(
             Err(error) => {
                 tracing::debug!(target: "ringlog::control::member::presence", %error, "a heartbeat has failed");
                 is_settled = false;
-                link.pause();
+                link.pause(cluster);
                 continue;
             }
         };
         match ErrorCode::from_code(response.error_code) {
-            Some(ErrorCode::None) => {}
+            Some(ErrorCode::None) => answered = Instant::now(),
             Some(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => {
                 return Ended::Forgotten;
             }
             _ => {
                 is_settled = false;
-                link.pause();
+                link.pause(cluster);
                 continue;
             }
         }

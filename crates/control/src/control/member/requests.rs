@@ -143,7 +143,7 @@ impl Asker<'_> {
                     tracing::debug!(target: "ringlog::control::member::requests", %error, "the controller does not answer")
                 }
             }
-            self.link.pause();
+            self.link.pause(self.cluster);
         }
         None
     }
@@ -237,7 +237,7 @@ impl Asker<'_> {
             Ok(reply) => reply,
             Err(error) => {
                 tracing::debug!(target: "ringlog::control::member::requests", %error, "the controller has not changed the ISR");
-                self.link.pause();
+                self.link.pause(self.cluster);
                 IsrAltered {
                     refused: Vec::new(),
                     unsent: changes.to_vec(),
@@ -259,7 +259,7 @@ impl Asker<'_> {
                 let response = answer.and_then(|it| it.read::<AssignReplicasToDirsResponse>());
                 match decision(response.map(|it| known(it.error_code))) {
                     Some(code) => break code,
-                    None => self.link.pause(),
+                    None => self.link.pause(self.cluster),
                 }
             };
             if code != ErrorCode::None {

@@ -77,9 +77,8 @@ pub enum MetadataLogError {
     Feature { name: String, level: i16 },
     /// Other brokers have replicas. They would need a controller.
     #[error(
-        "partition {partition} of topic {topic} has replicas on the nodes {replicas}, but Ringlog can be the \
-         controller of one node only: use process.roles=broker with Kafka's controllers, or first move all \
-         partitions to this node with kafka-reassign-partitions.sh"
+        "partition {partition} of topic {topic} has replicas on the nodes {replicas}, but the settings are those of a single \
+         node: set ringlog.quorum.enable=true, or first move all partitions to this node with kafka-reassign-partitions.sh"
     )]
     Cluster {
         topic: String,

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::MetadataLogError;
 use super::error::{apply_error, io_error};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
+use crate::io::files::remove_file;
 use crate::io::segment_file::SegmentFile;
 use crate::kraft::{
     Batch, METADATA_VERSION, METADATA_VERSIONS, QuorumError, QuorumState, Record, RecordError,
@@ -73,6 +74,21 @@ impl Names {
         Ok(names)
     }
 
+    /// Removes the files before the segment at `base`, if a snapshot has their contents.
+    pub(super) fn remove_before(&self, directory: &Path, base: Offset) -> io::Result<()> {
+        let Some(newest) = self.snapshot().filter(|newest| newest.end >= base) else {
+            return Ok(());
+        };
+        let older = self.snapshots.iter().filter(|name| **name != newest);
+        let older = older.map(|name| directory.join(name.to_string()));
+        let logs = self.logs.iter().filter(|log| **log < base);
+        let others = self.others.iter().filter(|(offset, _)| *offset < base);
+        let mut all = older
+            .chain(logs.map(|log| log_path(directory, *log)))
+            .chain(others.map(|it| it.1.clone()));
+        all.try_for_each(|path| remove_file(&path))
+    }
+
     /// The newest snapshot, except for the one that `kafka-storage format` writes.
     pub(super) fn snapshot(&self) -> Option<SnapshotName> {
         let newest = self.snapshots.last().copied();
@@ -122,7 +138,7 @@ impl Loaded {
             newest: None,
             first: Vec::new(),
         };
-        loaded.formatted(directory, names)?;
+        loaded.first = read_formatted(directory, names, &mut loaded.replay)?;
         if let Some(snapshot) = names.snapshot() {
             loaded.snapshot(directory, snapshot)?;
         }
@@ -137,44 +153,11 @@ impl Loaded {
         Ok(loaded)
     }
 
-    /// Reads the first voters and features, which `kafka-storage format` has written.
-    fn formatted(&mut self, directory: &Path, names: &Names) -> Result<(), MetadataLogError> {
-        if names.snapshots.first() == Some(&SnapshotName::BOOTSTRAP) {
-            self.read_snapshot(&directory.join(SnapshotName::BOOTSTRAP.to_string()))?;
-        }
-        self.first = self.replay.take();
-        let older = directory.with_file_name(BOOTSTRAP);
-        if self.first.is_empty() && older.exists() {
-            self.read_snapshot(&older)?;
-            self.first = self.replay.take();
-        }
-        Ok(())
-    }
-
     fn snapshot(&mut self, directory: &Path, name: SnapshotName) -> Result<(), MetadataLogError> {
         let path = directory.join(name.to_string());
-        self.read_snapshot(&path)?;
+        read_snapshot(&path, &mut self.replay)?;
         (self.end, self.epoch) = (name.end, name.epoch);
         self.apply(&path)
-    }
-
-    fn read_snapshot(&mut self, path: &Path) -> Result<(), MetadataLogError> {
-        let replay = &mut self.replay;
-        replay.footer = false;
-        let (position, cut) =
-            read_batches(path, Offset::ZERO, |batch| -> Result<(), RecordError> {
-                replay.push(Batch::decode(batch)?);
-                Ok(())
-            })?;
-        match cut {
-            Some(cut) => Err(damaged(path, &cut)),
-            None if !self.replay.footer => Err(MetadataLogError::Damaged {
-                path: path.to_owned(),
-                position,
-                reason: "the end is missing".to_owned(),
-            }),
-            None => Ok(()),
-        }
     }
 
     /// Applies the records of a segment that are after the current state.
@@ -185,47 +168,13 @@ impl Loaded {
         is_newest: bool,
     ) -> Result<Segment, MetadataLogError> {
         let path = log_path(directory, base);
-        let (mut gap, mut last) = (None, base);
-        let Loaded {
-            replay, end, epoch, ..
-        } = self;
-        let (position, cut) = read_batches(&path, base, |batch| -> Result<(), RecordError> {
-            let header = batch.header();
-            last = header.next_offset();
-            if header.next_offset() <= *end || gap.is_some() {
-                return Ok(());
-            }
-            if header.base_offset != *end {
-                gap = Some((*end, header.base_offset));
-                return Ok(());
-            }
-            replay.push(Batch::decode(batch)?);
-            (*end, *epoch) = (header.next_offset(), header.leader_epoch);
+        let segment = read_segment(&path, base, is_newest, self.end, |batch| {
+            self.replay.push(Batch::decode(batch)?);
+            (self.end, self.epoch) = (batch.header().next_offset(), batch.header().leader_epoch);
             Ok(())
         })?;
-        if let Some((expected, found)) = gap {
-            return Err(MetadataLogError::Gap {
-                path,
-                expected,
-                found,
-            });
-        }
-        if let Some(cut) = cut {
-            if !is_newest || !is_torn(&path, &cut)? {
-                return Err(damaged(&path, &cut));
-            }
-            tracing::warn!(
-                target: "ringlog::control::metadata_log::load",
-                file = %path.display(), position = cut.position, bytes = cut.bytes, reason = %cut.reason,
-                "ignored an incomplete batch that a crash left at the end of the metadata log"
-            );
-        }
         self.apply(&path)?;
-        Ok(Segment {
-            base,
-            end: last,
-            position,
-        })
+        Ok(segment)
     }
 
     /// Applies the records of a whole file together, because each call copies parts of the state.
@@ -289,21 +238,109 @@ impl Loaded {
         let finalized = self.image.features();
         let formatted = formatted.filter(|_| finalized.is_empty());
         let finalized = finalized.iter().map(|(name, level)| (name, *level));
-        for (name, level) in finalized.chain(formatted) {
-            if name == METADATA_VERSION && !METADATA_VERSIONS.contains(&level) {
-                return Err(MetadataLogError::MetadataVersion(level));
-            }
-            if !is_supported(name, level) {
-                let name = name.clone();
-                return Err(MetadataLogError::Feature { name, level });
-            }
-        }
-        Ok(())
+        check_levels(finalized.chain(formatted))
     }
 }
 
+/// Checks that this release can run with features at these levels.
+pub(crate) fn check_levels<'a>(
+    levels: impl Iterator<Item = (&'a String, i16)>,
+) -> Result<(), MetadataLogError> {
+    for (name, level) in levels {
+        if name == METADATA_VERSION && !METADATA_VERSIONS.contains(&level) {
+            return Err(MetadataLogError::MetadataVersion(level));
+        }
+        if !is_supported(name, level) {
+            let name = name.clone();
+            return Err(MetadataLogError::Feature { name, level });
+        }
+    }
+    Ok(())
+}
+
+/// Reads the first voters, which `kafka-storage format` has written. Returns its first features.
+pub(super) fn read_formatted(
+    directory: &Path,
+    names: &Names,
+    replay: &mut Replay,
+) -> Result<Vec<Record>, MetadataLogError> {
+    if names.snapshots.first() == Some(&SnapshotName::BOOTSTRAP) {
+        read_snapshot(&directory.join(SnapshotName::BOOTSTRAP.to_string()), replay)?;
+    }
+    let (first, older) = (replay.take(), directory.with_file_name(BOOTSTRAP));
+    if !first.is_empty() || !older.exists() {
+        return Ok(first);
+    }
+    read_snapshot(&older, replay)?;
+    Ok(replay.take())
+}
+
+fn read_snapshot(path: &Path, replay: &mut Replay) -> Result<(), MetadataLogError> {
+    replay.footer = false;
+    let (position, cut) = read_batches(path, Offset::ZERO, |batch| -> Result<(), RecordError> {
+        replay.push(Batch::decode(batch)?);
+        Ok(())
+    })?;
+    match cut {
+        Some(cut) => Err(damaged(path, &cut)),
+        None if !replay.footer => Err(MetadataLogError::Damaged {
+            path: path.to_owned(),
+            position,
+            reason: "the end is missing".to_owned(),
+        }),
+        None => Ok(()),
+    }
+}
+
+/// Calls `each` for the batches of a segment from the offset `next` on. Only the newest segment may end inside a batch.
+pub(super) fn read_segment(
+    path: &Path,
+    base: Offset,
+    is_newest: bool,
+    mut next: Offset,
+    mut each: impl FnMut(&BatchView<'_>) -> Result<(), RecordError>,
+) -> Result<Segment, MetadataLogError> {
+    let (mut gap, mut end) = (None, base);
+    let (position, cut) = read_batches(path, base, |batch| {
+        let header = batch.header();
+        end = header.next_offset();
+        if end <= next || gap.is_some() {
+            return Ok(());
+        }
+        if header.base_offset != next {
+            gap = Some((next, header.base_offset));
+            return Ok(());
+        }
+        next = end;
+        each(batch)
+    })?;
+    if let Some((expected, found)) = gap {
+        let path = path.to_owned();
+        return Err(MetadataLogError::Gap {
+            path,
+            expected,
+            found,
+        });
+    }
+    if let Some(cut) = cut {
+        if !is_newest || !is_torn(path, &cut)? {
+            return Err(damaged(path, &cut));
+        }
+        tracing::warn!(
+            target: "ringlog::control::metadata_log::load",
+            file = %path.display(), position = cut.position, bytes = cut.bytes, reason = %cut.reason,
+            "ignored an incomplete batch that a crash left at the end of the metadata log"
+        );
+    }
+    Ok(Segment {
+        base,
+        end,
+        position,
+    })
+}
+
 /// The offset up to which Ringlog has synced the log, at least.
-fn recovery_point(directory: &Path) -> Option<Offset> {
+pub(super) fn recovery_point(directory: &Path) -> Option<Offset> {
     parse_recovery_point(&fs::read_to_string(directory.join(RECOVERY_POINT)).ok()?)
 }
 

@@ -17,6 +17,7 @@ use super::security::{self, ListenerSecurity};
 use super::topic_table::{TOPIC_CONFIGS, Unit};
 use super::unknown::{self, setting_def};
 use super::values::{Values, all_defs};
+use super::voter::VoterConfig;
 use crate::access::Authorizer;
 use crate::base::{CollectMap, NodeId};
 use crate::limits::CORE_NODE_ID_STEP;
@@ -72,6 +73,7 @@ pub struct ConfigWarning {
 pub struct BrokerConfig {
     pub node_id: NodeId,
     is_controller: bool,
+    pub(super) voter: Option<VoterConfig>,
     pub broker_rack: Option<String>,
     /// The addresses to listen on, without those of controllers.
     pub listeners: Vec<Listener>,
@@ -88,7 +90,7 @@ pub struct BrokerConfig {
     pub bootstrap_controllers: Vec<String>,
     /// The listener for connections between brokers.
     pub inter_broker_listener: String,
-    /// The address of this node's controller, if Kafka ran here. Ringlog does not listen there.
+    /// The address of this node's controller. A single node does not listen there.
     pub controller_listener: Listener,
     /// The data directories (`log.dirs`, else `log.dir`).
     pub log_dirs: Vec<String>,
@@ -211,16 +213,13 @@ impl BrokerConfig {
             BrokerConfig::typed(Values::new(given.values), given.texts).map_err(problem)?;
         config.authorizer = authorizer.unwrap_or_default();
         let protocols = config.text("listener.security.protocol.map").to_owned();
-        let security = security::of_listeners(&config.listeners, &protocols, pairs);
+        let security = security::of_listeners(config.with_unmapped(), &protocols, pairs);
         config.security = security.map_err(|problem| vec![problem])?;
         let for_brokers = &config.inter_broker_listener;
         let limits = connections::read(&config.values, &config.listeners, for_brokers, pairs);
         config.connection_limits = limits.map_err(|problem| vec![problem])?;
-        if !config.is_controller() {
-            let names = [
-                &*config.inter_broker_listener,
-                &*config.controller_listener.name,
-            ];
+        if !config.is_alone() {
+            let names = config.peer_listeners();
             let peers = peers::read(names, &protocols, config.unmapped_protocol(), pairs);
             config.peers = peers.map_err(|problem| vec![problem])?;
         }
@@ -230,7 +229,12 @@ impl BrokerConfig {
         config.of_listeners = of_listeners
             .map(|(name, text)| ((*name).to_owned(), (*text).to_owned()))
             .collect_map();
-        let listeners = config.listeners.iter().chain([&config.controller_listener]);
+        let listeners = config.all_listeners().chain(
+            config
+                .voter
+                .is_none()
+                .then_some(&config.controller_listener),
+        );
         let idle = security::of_missing_listeners(listeners, pairs).into_iter();
         let idle = idle.chain(security::misleading(&config.security, pairs));
         let idle = idle.chain(config.other_controller(pairs));
@@ -239,7 +243,7 @@ impl BrokerConfig {
             instead: Some(why),
         }));
         config.check_together().map_err(problem)?;
-        if !config.is_controller() {
+        if !config.is_alone() {
             // In a cluster, topics have their replicas.
             let is_met = |warning: &ConfigWarning| {
                 let name = pairs[warning.pair].0;
@@ -256,6 +260,10 @@ impl BrokerConfig {
             Value::Number(number) => Some(*number),
             _ => None,
         }
+    }
+
+    pub(in crate::metadata) fn flag(&self, name: &str) -> bool {
+        self.values.flag(name)
     }
 
     /// The value in effect of a setting that is text, or an empty one.
@@ -281,18 +289,17 @@ impl BrokerConfig {
         self.given.contains_key(name)
     }
 
-    /// False if other nodes are to lead the cluster's metadata.
+    /// True if the node has the role of a controller, alone or in a quorum.
     pub fn is_controller(&self) -> bool {
         self.is_controller
     }
 
     fn typed(v: Values, given: BTreeMap<&'static str, String>) -> Result<BrokerConfig, String> {
-        // The file of a controller has no listener for clients, which is not its fault.
-        let is_controller = v.is_controller()?;
         let (listeners, advertised_listeners) = v.listeners()?;
         Ok(BrokerConfig {
             node_id: v.node_id()?,
-            is_controller,
+            is_controller: v.has_role("controller"),
+            voter: VoterConfig::read(&v)?,
             broker_rack: v.text("broker.rack"),
             listeners,
             advertised_listeners,

@@ -16,12 +16,16 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Decides who may do what. Ringlog has Kafka's StandardAuthorizer. Without it, everyone may do everything.");
     boolean "auto.create.topics.enable" = "true",
         in_effect("Creates a topic when a client first asks for its metadata.");
+    boolean "auto.leader.rebalance.enable" = "true",
+        in_effect("In a cluster, leaders return to their preferred replicas 30 seconds after these are in sync.");
     int "broker.heartbeat.interval.ms" = "2000",
         in_effect("The time between two heartbeats to the controller.");
     int "broker.id" = "-1",
         in_effect("The older name of node.id. If both are set, they must be equal.");
     string "broker.rack",
         in_effect("The rack of this node. Clients use it to fetch from the closest replica.");
+    int "broker.session.timeout.ms" = "9000",
+        in_effect("How long a controller waits for a broker's heartbeat. Unless this or the interval is set, Ringlog's brokers get 2 seconds.");
     int "compression.gzip.level" = "-1", check(Check::Level(1, 9)), dynamic,
         in_effect("The gzip level for batches that the broker recompresses.");
     string "compression.type" = "producer", one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]), dynamic,
@@ -37,7 +41,9 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     long "connections.max.reauth.ms" = "0",
         in_effect("The time after which a client must log in again. 0: never.");
     list "controller.listener.names", distinct,
-        in_effect("Listeners for controllers only. Ringlog does not open them.");
+        in_effect("Listeners for controllers only. A single node does not open them.");
+    boolean "controller.quorum.auto.join.enable" = "false",
+        in_effect("Lets a controller become a voter by itself. Unless this is set, one that began with an empty directory does so once.");
     list "controller.quorum.bootstrap.servers" = "",
         in_effect("The addresses at which a broker asks for the cluster's controllers, as host:port.");
     list "controller.quorum.voters" = "",
@@ -176,6 +182,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("How often members with the streams protocol report the offsets of their state stores.");
     string "inter.broker.listener.name",
         in_effect("The listener for connections between brokers. It must be one of listeners.");
+    long "leader.imbalance.check.interval.seconds" = "300", at_least(1),
+        in_effect("The longest time between two checks for leaders that should return to their preferred replicas.");
     string "listener.security.protocol.map" = "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", dynamic,
         in_effect("The security protocol of each listener name.");
     list "listeners" = "PLAINTEXT://127.0.0.1:9092", distinct_some, dynamic,
@@ -260,6 +268,10 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The largest batch of records that topics accept.");
     string "metadata.log.dir",
         in_effect("The directory of the metadata log. Default: the first data directory.");
+    long "metadata.log.max.record.bytes.between.snapshots" = "20971520", at_least(1),
+        in_effect("The distance between the snapshots of a quorum's log. Unless this is set, it is twice a snapshot, and at least 4 MiB.");
+    int "metadata.max.idle.interval.ms" = "500", at_least(0),
+        in_effect("While a cluster has Kafka's brokers, its metadata log gets a record at least this often. 0: never.");
     int "min.insync.replicas" = "1", at_least(1), dynamic,
         in_effect("The in-sync replicas that acks=all needs.");
     int "node.id" = "1", at_least(0),
@@ -283,7 +295,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     int "offsets.topic.segment.bytes" = "104857600", at_least(1),
         in_effect("The segment size of __consumer_offsets.");
     list "process.roles" = "broker,controller", check(Check::Distinct { of: &["broker", "controller"], empty: false }),
-        in_effect("With 'broker' alone, this node joins a cluster whose controllers are other nodes. Otherwise it is a single node.");
+        in_effect("A broker has partitions. A controller decides the cluster's metadata, alone or with those that controller.quorum.* names.");
     int "producer.id.expiration.check.interval.ms" = "600000", at_least(1), internal,
         in_effect("The time between two checks for idle producers.");
     int "producer.id.expiration.ms" = "86400000", at_least(1), dynamic,
@@ -450,6 +462,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Lets producers ask for transactions in two phases, which never time out.");
     int "transactional.id.expiration.ms" = "604800000", at_least(1),
         in_effect("How long an unused transactional id is kept.");
+    boolean "unclean.leader.election.enable" = "false", dynamic,
+        in_effect("In a cluster, a replica that lacks records may lead if no other is left. That loses records.");
     boolean "unstable.api.versions.enable" = "false", internal,
         in_effect("Serves versions of APIs that Kafka may still change: InitProducerId 6.");
     string "fetch.zero.copy" = "auto", one_of(&["auto", "always", "never"]),
@@ -477,7 +491,9 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     string "ringlog.audit.topic",
         in_effect("The topic for the audit log. The broker creates it if it is missing.");
     string "ringlog.cluster.id",
-        in_effect("The id of a new single node's cluster, as for kafka-storage.sh. Data directories that exist keep theirs.");
+        in_effect("The id of a new cluster, as for kafka-storage.sh. Data directories that exist keep theirs.");
+    boolean "ringlog.quorum.enable" = "false",
+        in_effect("Runs the controller as part of a quorum although the settings name at most one, so that other nodes can join.");
     boolean "ringlog.core.dumps.enable" = "false",
         in_effect("Allows core dumps and debuggers although the broker has keys or passwords.");
     boolean "ringlog.ssl.kernel.enable" = "true",

@@ -22,16 +22,22 @@ impl BrokerConfig {
         Duration::from_millis(HEARTBEAT_MS_IN_CHANGE.max(ms as u64))
     }
 
+    /// True unless the settings choose the time between heartbeats. Ringlog's controllers then get them often.
+    #[doc(hidden)]
+    pub fn beats_quickly(&self) -> bool {
+        !self.is_given("broker.heartbeat.interval.ms")
+    }
+
     /// How long a request to a coordinator waits for other replicas. A single node waits only for its disk.
     pub fn commit_timeout_ms(&self) -> Option<u64> {
-        (!self.is_controller()).then(|| self.within("offsets.commit.timeout.ms", i32::MAX) as u64)
+        (!self.is_alone()).then(|| self.within("offsets.commit.timeout.ms", i32::MAX) as u64)
     }
 
     /// The time between two writes of high watermarks that have moved. A single node commits all its records at a start.
     #[doc(hidden)]
     pub fn high_watermark_interval_ms(&self) -> Option<i64> {
         let name = "replica.high.watermark.checkpoint.interval.ms";
-        (!self.is_controller()).then(|| self.within(name, i32::MAX).into())
+        (!self.is_alone()).then(|| self.within(name, i32::MAX).into())
     }
 
     pub fn follower_limits(&self) -> FetchLimits {
@@ -60,25 +66,35 @@ impl BrokerConfig {
             .then_some(SecurityProtocol::Plaintext)
     }
 
-    /// Checks that a controller is the only one. Ringlog has no quorum, so each node would lead a cluster of its own.
-    fn check_only_controller(&self) -> Result<(), String> {
-        const ADVICE: &str =
-            "use process.roles=broker with Kafka's controllers, or name only this node";
-        let several = |name: &str| {
-            Err(format!(
-                "{name} names several controllers, but Ringlog can be the controller of one node only: {ADVICE}"
-            ))
+    /// All listeners, each with the protocol that it has if the map lacks it.
+    pub(super) fn with_unmapped(
+        &self,
+    ) -> impl Iterator<Item = (&Listener, Option<SecurityProtocol>)> {
+        let unmapped = |it| {
+            self.unmapped_protocol()
+                .filter(|_| !self.listeners.contains(it))
         };
+        self.all_listeners().map(move |it| (it, unmapped(it)))
+    }
+
+    /// The names of the listeners at which this node calls brokers and controllers. A mere controller calls no broker.
+    pub(super) fn peer_listeners(&self) -> [Option<&str>; 2] {
+        let own = self.voter().map(|it| &it.listeners[0]);
+        let brokers = (!self.listeners.is_empty()).then_some(&*self.inter_broker_listener);
+        [
+            brokers,
+            Some(&own.unwrap_or(&self.controller_listener).name),
+        ]
+    }
+
+    /// Checks that the settings of a single node name no other one as its controller.
+    fn check_only_controller(&self) -> Result<(), String> {
         match self.controllers[..] {
-            [_, _, ..] => several("controller.quorum.voters"),
             [other] if other != self.node_id => Err(format!(
-                "node {other} is the cluster's controller in controller.quorum.voters, but this is node {}: {ADVICE}",
+                "node {other} is the cluster's controller in controller.quorum.voters, but this is node {}: use \
+                 process.roles=broker, or name this node",
                 self.node_id
             )),
-            // The only voter needs no other addresses, and Kafka ignores them.
-            [] if self.bootstrap_controllers.len() > 1 => {
-                several("controller.quorum.bootstrap.servers")
-            }
             _ => Ok(()),
         }
     }
@@ -96,10 +112,10 @@ impl BrokerConfig {
         let is_own_host = ["localhost", "127.0.0.1", "::1"].contains(&named.host.as_str())
             || own.any(|it| it.host.eq_ignore_ascii_case(&named.host));
         let is_own = is_own_host && named.port == self.controller_listener.port;
-        (self.is_controller() && !is_own).then(|| {
+        (self.is_alone() && !is_own).then(|| {
             let why = format!(
-                "{NAME} is {address}, which seems to be another node, but this one is a cluster of its own: to join Kafka's \
-                 controllers, use process.roles=broker"
+                "{NAME} is {address}, which seems to be another node, but this one is a cluster of its own: to join that \
+                 node, use process.roles=broker, or ringlog.quorum.enable=true"
             );
             (pair, why)
         })
@@ -107,15 +123,18 @@ impl BrokerConfig {
 
     /// Checks what a broker needs that joins a cluster.
     pub(super) fn check_cluster(&self) -> Result<(), String> {
-        if self.is_controller() {
+        if self.is_alone() {
             return self.check_only_controller();
         }
-        if self.bootstrap_controllers.is_empty() {
+        if self.voter().is_some_and(|it| !it.is_broker) {
+            return Ok(());
+        }
+        if self.bootstrap_controllers.is_empty() && !self.is_controller() {
             return Err("process.roles=broker needs the addresses of the cluster's controllers: set \
                  controller.quorum.bootstrap.servers, or add the role controller for a cluster of one node"
                 .to_owned());
         }
-        if self.controllers.contains(&self.node_id) {
+        if self.controllers.contains(&self.node_id) && !self.is_controller() {
             let id = self.node_id;
             return Err(format!(
                 "controller.quorum.voters has a controller with the id {id}: choose another node.id for the broker"
@@ -139,35 +158,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_controller_that_is_no_broker_is_refused() {
-        let problems = BrokerConfig::parse(&[
-            ("process.roles", "controller"),
-            ("listeners", "CONTROLLER://:9093"),
-            ("controller.listener.names", "CONTROLLER"),
-        ])
-        .err();
-        assert!(problems.unwrap()[0].message.contains("always a broker"));
-    }
-
-    #[test]
-    fn a_controller_must_be_the_only_one() {
-        const VOTERS: &str = "controller.quorum.voters";
-        const SERVERS: &str = "controller.quorum.bootstrap.servers";
-        for (name, text, is_accepted) in [
-            (VOTERS, "1@a:9093", true),
-            (VOTERS, "1@a:9093,2@b:9093,3@c:9093", false),
-            (VOTERS, "7@a:9093", false),
-            (SERVERS, "a:9093", true),
-            (SERVERS, "a:9093,b:9093", false),
-        ] {
-            let error =
-                BrokerConfig::parse(&[("process.roles", "broker,controller"), (name, text)]).err();
-            assert_eq!(error.is_none(), is_accepted, "{text}");
-            assert!(
-                error.is_none_or(|it| it[0].message.contains(name)),
-                "{text}"
-            );
-        }
+    fn a_single_node_must_be_its_own_controller() {
+        let parse = |voters| BrokerConfig::parse(&[("controller.quorum.voters", voters)]);
+        assert!(parse("1@a:9093").is_ok());
+        assert!(parse("7@a:9093").unwrap_err()[0].message.contains("node 7"));
     }
 
     #[test]

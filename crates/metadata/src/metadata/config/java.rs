@@ -108,7 +108,7 @@ impl SystemProperties {
 
     /// Fails if the broker would ask an identity provider that the operator has not listed.
     pub fn check_urls(&self, config: &BrokerConfig) -> Result<(), String> {
-        for listener in &config.listeners {
+        for listener in config.all_listeners() {
             let security = config.security(&listener.name);
             if let Some(tokens) = security.and_then(|it| it.logins.as_ref()?.tokens.as_ref()) {
                 self.check_url(&tokens.keys.endpoint)?;

@@ -18,6 +18,15 @@ pub struct Listener {
 }
 
 impl Listener {
+    /// `host:port`, as a client dials it.
+    #[doc(hidden)]
+    pub fn address(&self) -> String {
+        match self.host.contains(':') {
+            true => format!("[{}]:{}", self.host, self.port),
+            false => format!("{}:{}", self.host, self.port),
+        }
+    }
+
     /// Parses `NAME://host:port`. As in Kafka, an IPv6 address needs no brackets.
     pub(super) fn parse(text: &str) -> Result<Listener, String> {
         let wrong = || format!("Unable to parse '{text}': a listener is written NAME://host:port");
@@ -48,11 +57,7 @@ impl Listener {
 
 impl fmt::Display for Listener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Listener { name, host, port } = self;
-        match host.contains(':') {
-            true => write!(f, "{name}://[{host}]:{port}"),
-            false => write!(f, "{name}://{host}:{port}"),
-        }
+        write!(f, "{}://{}", self.name, self.address())
     }
 }
 

@@ -53,6 +53,7 @@ mod topic_table;
 #[doc(hidden)]
 pub mod unknown;
 mod values;
+mod voter;
 
 #[cfg(test)]
 mod tests;
@@ -91,3 +92,5 @@ pub use tokens::TokenSettings;
 pub use topic::{ThrottledReplicas, TopicConfig};
 pub use topic_table::{TOPIC_CONFIGS, topic_config_def};
 pub use unknown::unknown_setting;
+#[doc(hidden)]
+pub use voter::VoterConfig;

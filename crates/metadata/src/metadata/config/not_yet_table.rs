@@ -8,16 +8,13 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "add.partitions.to.txn.retry.backoff.max.ms" = "100", at_least(0);
     int "add.partitions.to.txn.retry.backoff.ms" = "20", at_least(1);
     class "alter.config.policy.class.name";
-    boolean "auto.leader.rebalance.enable" = "true";
     int "background.threads" = "10", at_least(1), dynamic;
-    int "broker.session.timeout.ms" = "9000";
     class "client.quota.callback.class";
     int "compression.lz4.level" = "9", between(1, 17), dynamic;
     boolean "controlled.shutdown.enable" = "true";
     long "controller.performance.always.log.threshold.ms" = "2000", at_least(0), internal;
     long "controller.performance.sample.period.ms" = "60000", at_least(100), internal;
     int "controller.quorum.append.linger.ms" = "25", at_least(0);
-    boolean "controller.quorum.auto.join.enable" = "false";
     int "controller.quorum.election.backoff.max.ms" = "1000", at_least(0);
     int "controller.quorum.election.timeout.ms" = "1000", at_least(0);
     int "controller.quorum.fetch.max.bytes" = "1048576", at_least(1);
@@ -53,7 +50,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "internal.metadata.max.batch.size.in.bytes" = "8388608", internal;
     int "kafka.metrics.polling.interval.secs" = "10", at_least(1);
     list "kafka.metrics.reporters" = "", distinct;
-    long "leader.imbalance.check.interval.seconds" = "300", at_least(1);
     double "log.cleaner.io.buffer.load.factor" = "0.9", dynamic;
     int "log.cleaner.io.buffer.size" = "524288", at_least(0), dynamic;
     int "log.cleaner.threads" = "1", at_least(0), dynamic;
@@ -65,11 +61,9 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     long "log.local.retention.ms" = "-2", at_least(-2), dynamic;
     long "log.remote.copy.lag.bytes" = "-1", at_least(-1), dynamic;
     long "log.remote.copy.lag.ms" = "0", at_least(-1), dynamic;
-    long "metadata.log.max.record.bytes.between.snapshots" = "20971520", at_least(1);
     long "metadata.log.max.snapshot.interval.ms" = "3600000", at_least(0);
     int "metadata.log.segment.bytes" = "1073741824", at_least(8_388_608);
     long "metadata.log.segment.ms" = "604800000";
-    int "metadata.max.idle.interval.ms" = "500", at_least(0);
     long "metadata.max.retention.bytes" = "104857600";
     long "metadata.max.retention.ms" = "604800000";
     list "metric.reporters" = "org.apache.kafka.common.metrics.JmxReporter", distinct, dynamic;
@@ -158,7 +152,6 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     string "ssl.secure.random.implementation", dynamic;
     string "ssl.trustmanager.algorithm" = "PKIX", dynamic;
     int "transaction.state.log.load.buffer.size" = "5242880", at_least(1);
-    boolean "unclean.leader.election.enable" = "false", dynamic;
     long "unclean.leader.election.interval.ms" = "300000", at_least(1), internal;
     boolean "unstable.feature.versions.enable" = "false", internal;
 };

@@ -28,12 +28,15 @@ pub struct PeerSecurity {
 
 /// Reads the settings for the listeners of brokers and of controllers. `unmapped` is the protocol of one that the map lacks.
 pub(super) fn read(
-    [brokers, controllers]: [&str; 2],
+    [brokers, controllers]: [Option<&str>; 2],
     protocols: &str,
     unmapped: Option<SecurityProtocol>,
     pairs: &[(&str, &str)],
 ) -> Result<Peers, ConfigProblem> {
-    let security = |listener: &str, mechanism: &str| {
+    let security = |listener: Option<&str>, mechanism: &str| {
+        let Some(listener) = listener else {
+            return Ok(PeerSecurity::default());
+        };
         let settings = Settings { listener, pairs };
         let protocol = settings.peer_protocol(protocols, unmapped)?;
         let tls = protocol.has_tls().then(|| settings.peer_tls());

@@ -7,7 +7,7 @@ use super::security::SecurityProtocol;
 impl BrokerConfig {
     /// True if the process has keys or passwords, and the operator has not asked for core dumps anyway.
     pub fn forbids_core_dumps(&self) -> bool {
-        let protections = self.listeners.iter();
+        let protections = self.all_listeners();
         let mut protections = protections.filter_map(|it| self.security(&it.name));
         let has_secrets = protections.any(|it| it.protocol != SecurityProtocol::Plaintext)
             || *self.peers() != Peers::default();

@@ -93,18 +93,20 @@ pub struct Logins {
     pub tokens: Option<Tokens>,
 }
 
-/// Reads the protection of every listener, by name.
-pub(super) fn of_listeners(
-    listeners: &[Listener],
+/// Reads the protection of every listener, by name. Each comes with its protocol for the case that the map lacks it.
+pub(super) fn of_listeners<'a>(
+    listeners: impl Iterator<Item = (&'a Listener, Option<SecurityProtocol>)>,
     protocols: &str,
     pairs: &[(&str, &str)],
 ) -> Result<BTreeMap<String, Arc<ListenerSecurity>>, ConfigProblem> {
-    let security = |listener: &Listener| {
+    let security = |(listener, unmapped): (&Listener, Option<SecurityProtocol>)| {
         let settings = Settings {
             listener: &listener.name,
             pairs,
         };
-        let protocol = settings.protocol(protocols, listener)?;
+        let protocol = settings
+            .protocol(protocols, listener)
+            .or_else(|it| unmapped.ok_or(it))?;
         let logins = match protocol.has_logins() {
             true => Some(settings.logins()?),
             false => None,
@@ -120,7 +122,7 @@ pub(super) fn of_listeners(
         };
         Ok((listener.name.clone(), Arc::new(security)))
     };
-    listeners.iter().map(security).collect()
+    listeners.map(security).collect()
 }
 
 /// The settings that apply to one listener.

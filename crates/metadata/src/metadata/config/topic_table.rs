@@ -41,7 +41,7 @@ pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
     list "cleanup.policy" = "delete", check(Check::Distinct { of: &["compact", "delete"], empty: true }),
         in_effect("The treatment of old records: delete, compact or both.");
     boolean "unclean.leader.election.enable" = "false",
-        not_yet("Allows a replica outside the in-sync set to become leader if no other can.");
+        in_effect("In a cluster, allows a replica outside the in-sync set to become leader if no other can.");
     int "min.insync.replicas" = "1", at_least(1),
         in_effect("The in-sync replicas that acks=all needs.");
     string "compression.type" = "producer", one_of(CODECS),

@@ -92,14 +92,8 @@ impl Values {
         Ok(NodeId(node))
     }
 
-    pub(super) fn is_controller(&self) -> Result<bool, String> {
-        let has = |role| self.items("process.roles").iter().any(|it| it == role);
-        if !has("broker") {
-            return Err("process.roles=controller is not supported: Ringlog is always a broker, so keep Apache Kafka on \
-                 the controllers of a cluster"
-                .to_owned());
-        }
-        Ok(has("controller"))
+    pub(super) fn has_role(&self, role: &str) -> bool {
+        self.items("process.roles").iter().any(|it| it == role)
     }
 
     pub(super) fn log_dirs(&self) -> Vec<String> {
@@ -111,6 +105,9 @@ impl Values {
 
     /// The listeners to open and those to advertise, without those of controllers.
     pub(super) fn listeners(&self) -> Result<(Vec<Listener>, Vec<Listener>), String> {
+        if !self.has_role("broker") {
+            return Ok(Default::default());
+        }
         let controllers = self.items("controller.listener.names");
         let is_broker = |l: &Listener| {
             !controllers

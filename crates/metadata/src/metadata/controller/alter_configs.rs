@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::broker_checks::check_settings;
+use super::cluster::cleared_eligible;
 use super::group_configs::{check_client_metrics, check_group};
 use super::{ApiError, Outcome, batch_too_large, invalid_request, resource};
 use crate::access::{Access, Operation, ResourceType};
@@ -152,7 +153,8 @@ pub fn alter_configs(
         once?;
         let changes = alter(image, resource, replace)?;
         room.take(resource, &changes)?;
-        records.extend(changes);
+        let cleared = cleared_eligible(image, &changes);
+        records.extend(changes.into_iter().chain(cleared));
         Ok(())
     };
     let result = resources.iter().zip(once).map(alter).collect();
@@ -254,15 +256,19 @@ fn alter_broker(
     let none = Configs::new();
     let before = image.broker_configs(broker).unwrap_or(&none);
     let after = altered(before, resource, replace, broker_config_def)?;
-    // The other refusals point to server.properties, where such a setting would stop the start.
-    if let Some(why) = differences(before, &after).find_map(|it| guards::refusal(&it.0, &it.1?)) {
-        return invalid_request(why);
-    }
-    check_dynamic(&after, broker)?;
-    check_protection(before, &after)?;
-    match settings_with(image, broker, after.clone()) {
-        Ok(settings) => check_settings(image.settings(), &settings)?,
-        Err(why) => return invalid_request(why.to_string()),
+    // A cluster's controller leaves this to the brokers, which know their own settings, and may be Kafka's.
+    if !image.is_of_controller {
+        // The other refusals point to server.properties, where such a setting would stop the start.
+        if let Some(why) = differences(before, &after).find_map(|it| guards::refusal(&it.0, &it.1?))
+        {
+            return invalid_request(why);
+        }
+        check_dynamic(&after, broker)?;
+        check_protection(before, &after)?;
+        match settings_with(image, broker, after.clone()) {
+            Ok(settings) => check_settings(image.settings(), &settings)?,
+            Err(why) => return invalid_request(why.to_string()),
+        }
     }
     check_min_isr(image, resource, broker, before, &after)?;
     let record =
@@ -356,7 +362,21 @@ fn broker_of(image: &ClusterImage, name: &str) -> Result<Option<NodeId>, ApiErro
     let Ok(id) = name.parse::<i32>() else {
         return invalid_request(format!("Node id must be an integer, but it is: {name}"));
     };
+    let is_controller = || {
+        image
+            .registered_controllers()
+            .any(|it| it.controller_id == id)
+    };
     match image.place_of(NodeId(id)) {
+        _ if image.is_of_controller => {
+            match image.registration(NodeId(id)).is_some() || is_controller() {
+                true => Ok(Some(NodeId(id))),
+                false => Err(ApiError::new(
+                    ErrorCode::BrokerIdNotRegistered,
+                    format!("No node with id {id} found."),
+                )),
+            }
+        }
         Some(place) if place.broker == node => Ok(Some(node)),
         _ => invalid_request(format!(
             "Unexpected broker id, expected {node}, but received {name}"

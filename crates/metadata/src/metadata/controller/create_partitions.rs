@@ -134,11 +134,16 @@ fn placements(
         .first()
         .map_or(1, |first| first.replicas.len());
     if let Some(assignments) = &request.assignments {
-        let place = |nodes: &Vec<NodeId>| place_manually(image, nodes, Some(factor));
-        return assignments.iter().map(place).collect();
+        let place = |(index, nodes): (usize, &Vec<NodeId>)| {
+            place_manually(image, nodes, Some(factor))?.led(image, index)
+        };
+        return (topic.partitions.len()..)
+            .zip(assignments)
+            .map(place)
+            .collect();
     }
     let additional = i32::try_from(additional).expect("the count is an INT");
     let factor = i32::try_from(factor).unwrap_or(i32::MAX);
-    place_replicas(image, topic.partitions.len(), additional, factor)
+    place_replicas(image, topic.id, topic.partitions.len(), additional, factor)
         .map_err(|why| ApiError::new(ErrorCode::InvalidReplicationFactor, why))
 }

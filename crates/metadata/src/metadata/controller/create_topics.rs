@@ -181,7 +181,7 @@ impl Request<'_> {
     fn create(&mut self, topic: &CreateTopic, id: TopicId) -> Result<CreatedTopic, ApiError> {
         self.check_name(&topic.name)?;
         let overrides = check_configs(topic, self.image)?;
-        let placements = self.placements(topic)?;
+        let placements = self.placements(topic, id)?;
         self.mutations.take(placements.len())?;
         let configs = describe_created_topic(&overrides, self.image.settings());
         let created = CreatedTopic {
@@ -212,7 +212,7 @@ impl Request<'_> {
     }
 
     /// The place of each partition. The request or this function chooses it.
-    fn placements(&self, topic: &CreateTopic) -> Result<Vec<Placement>, ApiError> {
+    fn placements(&self, topic: &CreateTopic, id: TopicId) -> Result<Vec<Placement>, ApiError> {
         if !topic.assignments.is_empty() {
             return manual_placements(topic, self.image);
         }
@@ -235,13 +235,12 @@ impl Request<'_> {
         } else {
             partitions
         };
-        let factor = if factor == -1 {
-            let brokers = count_i32(self.image.brokers().len());
-            settings.default_replication_factor.min(brokers.max(1))
-        } else {
-            factor.into()
+        let factor = match factor {
+            -1 if self.image.is_alone() => 1,
+            -1 => settings.default_replication_factor,
+            given => given.into(),
         };
-        place_replicas(self.image, 0, partitions, factor).map_err(|why| {
+        place_replicas(self.image, id, 0, partitions, factor).map_err(|why| {
             let message = format!("Unable to replicate the partition {factor} time(s): {why}");
             ApiError::new(ErrorCode::InvalidReplicationFactor, message)
         })
@@ -317,7 +316,7 @@ fn manual_placements(
                 format!("Found multiple manual partition assignments for partition {partition}");
             return refuse(ErrorCode::InvalidReplicaAssignment, &message);
         }
-        let placement = place_manually(image, brokers, factor)?;
+        let placement = place_manually(image, brokers, factor)?.led(image, partition)?;
         factor = Some(brokers.len());
         by_index.insert(*partition, placement);
     }

@@ -10,6 +10,8 @@ mod alter_client_quotas;
 mod alter_configs;
 mod alter_scram_credentials;
 mod broker_checks;
+#[doc(hidden)]
+pub mod cluster;
 mod create_partitions;
 mod create_topics;
 mod delegation_tokens;

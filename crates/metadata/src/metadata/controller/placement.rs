@@ -1,6 +1,9 @@
 //! Assigns the replicas of a partition to brokers.
 
+use std::fmt::Display;
+
 use super::ApiError;
+use super::cluster::stripes::{Stripes, new_partition};
 use crate::base::{NodeId, PartitionIndex, ShardId, TopicId};
 use crate::kraft::Record;
 use crate::metadata::directories::Directories;
@@ -22,6 +25,26 @@ impl Placement {
         self.replicas.len()
     }
 
+    /// Checks that the partition with this index would have a leader.
+    pub(super) fn led(
+        self,
+        image: &ClusterImage,
+        index: impl Display,
+    ) -> Result<Placement, ApiError> {
+        if image.is_alone()
+            || self
+                .replicas
+                .iter()
+                .any(|it| image.active_epoch(*it).is_some())
+        {
+            return Ok(self);
+        }
+        let message = format!(
+            "All brokers specified in the manual partition assignment for partition {index} are fenced or in controlled shutdown."
+        );
+        Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message))
+    }
+
     /// The record that creates the partition.
     pub(super) fn record(
         self,
@@ -30,6 +53,9 @@ impl Placement {
         topic: TopicId,
         index: i32,
     ) -> Record {
+        if !image.is_alone() {
+            return new_partition(image, topic, index, &self.replicas);
+        }
         let mut info = PartitionInfo::new(self.replicas, directories.next());
         info.is_pinned = self.shard.is_some();
         info.shard = self.shard.unwrap_or(info.shard);
@@ -37,43 +63,46 @@ impl Placement {
     }
 }
 
-/// Chooses replicas for `count` partitions from index `start` on. Each partition begins one broker further. Errors have
-/// Kafka's text.
+/// Chooses replicas for `count` partitions of a topic, from index `start` on. Errors have Kafka's text.
 pub(super) fn place_replicas(
     image: &ClusterImage,
+    topic: TopicId,
     start: usize,
     count: i32,
     factor: i32,
 ) -> Result<Vec<Placement>, String> {
-    let brokers: Vec<NodeId> = image.brokers().map(|broker| broker.id).collect();
-    let replicas = match usize::try_from(factor) {
-        Ok(n) if n > 0 => n,
-        _ => {
-            return Err(format!(
-                "Invalid replication factor {factor}: the replication factor must be positive."
-            ));
-        }
+    let Ok(replicas @ 1..) = usize::try_from(factor) else {
+        return Err(format!(
+            "Invalid replication factor {factor}: the replication factor must be positive."
+        ));
     };
-    if brokers.is_empty() || image.settings().cordons_all() {
+    let stripes = (!image.is_alone()).then(|| Stripes::of(image));
+    let (brokers, running) = match &stripes {
+        Some(stripes) => (stripes.len(), stripes.running),
+        None if image.settings().cordons_all() => (0, 0),
+        None => (1, image.brokers().len()),
+    };
+    if running == 0 {
         let why = "All brokers are currently fenced, or have all their log directories cordoned.";
         return Err(why.to_owned());
     }
-    if replicas > brokers.len() {
+    if replicas > brokers {
         return Err(format!(
-            "The target replication factor of {factor} cannot be reached because only {} broker(s) are \
-             registered or some brokers have all their log directories cordoned.",
-            brokers.len()
+            "The target replication factor of {factor} cannot be reached because only {brokers} broker(s) are \
+             registered or some brokers have all their log directories cordoned."
         ));
     }
-    let count = usize::try_from(count).unwrap_or(0);
-    let of_partition = |index: usize| {
-        let from = brokers.iter().cycle().skip((start + index) % brokers.len());
-        Placement {
-            replicas: from.take(replicas).copied().collect(),
-            shard: None,
-        }
+    let partitions = start..start + usize::try_from(count).unwrap_or(0);
+    let on = |replicas| Placement {
+        replicas,
+        shard: None,
     };
-    Ok((0..count).map(of_partition).collect())
+    Ok(match stripes {
+        Some(stripes) => stripes.place(topic, partitions, replicas).map(on).collect(),
+        None => partitions
+            .map(|_| on(vec![image.settings().node_id]))
+            .collect(),
+    })
 }
 
 /// Places a partition on these nodes. All partitions of a topic must have the same number of replicas. If cores are
@@ -87,11 +116,19 @@ pub(super) fn place_manually(
         let message = format!("The manual partition assignment includes {why}");
         Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message))
     };
+    // In a cluster, a fenced broker may get replicas, too.
+    let place_of = |node| match image.is_alone() {
+        true => image.place_of(node),
+        false => image.registration(node).map(|_| Place {
+            broker: node,
+            shard: None,
+        }),
+    };
     let mut sorted = nodes.to_vec();
     sorted.sort();
     let mut seen = Vec::new();
     for node in sorted {
-        let Some(place) = image.place_of(node) else {
+        let Some(place) = place_of(node) else {
             return refuse(format!("broker {node}, but no such broker is registered."));
         };
         if seen.contains(&place.broker) {
@@ -99,10 +136,7 @@ pub(super) fn place_manually(
         }
         seen.push(place.broker);
     }
-    let places: Vec<Place> = nodes
-        .iter()
-        .filter_map(|node| image.place_of(*node))
-        .collect();
+    let places: Vec<Place> = nodes.iter().filter_map(|node| place_of(*node)).collect();
     match (places.first(), factor) {
         (None, _) => refuse("an empty replica list.".to_owned()),
         (_, Some(factor)) if factor != nodes.len() => refuse(format!(

@@ -1,4 +1,4 @@
-//! Elections and reassignments of partitions. A partition has one replica, so both only check the request.
+//! Elections and reassignments on a single node. A partition has one replica, so both only check the request.
 
 use super::placement::place_manually;
 use super::{ApiError, invalid_request};

@@ -85,10 +85,11 @@ fn share_min_insync_replicas(image: &ClusterImage, records: &mut Vec<Record>) {
     if !is_set(None) {
         records.extend(first_settings(image.static_settings(), records));
     }
-    let node = Some(image.settings().node_id);
-    if is_set(node) {
-        records.push(broker_config(node, MIN_INSYNC_REPLICAS, None));
-    }
+    let brokers = image
+        .broker_configs
+        .keys()
+        .filter(|it| it.is_some() && is_set(**it));
+    records.extend(brokers.map(|it| broker_config(*it, MIN_INSYNC_REPLICAS, None)));
 }
 
 fn check(
@@ -151,6 +152,9 @@ fn check_level(
             "Local controller {node} only supports versions {lowest}-{highest}"
         ));
     }
+    if !image.is_alone() {
+        check_nodes(image, name, update.level)?;
+    }
     let now = before.get(name).copied().unwrap_or(0);
     let is_upgrade = update.upgrade_type == UPGRADE;
     if update.level < now && is_upgrade {
@@ -165,4 +169,30 @@ fn check_level(
         true => Err("Can't downgrade the version of this feature.".to_owned()),
         false => Ok(()),
     }
+}
+
+/// Checks that all registered nodes of a cluster support a level, also those that do not run.
+fn check_nodes(image: &ClusterImage, name: &str, level: i16) -> Result<(), String> {
+    let check = |kind: &str, node: i32, levels: Option<(i16, i16)>| match levels.unwrap_or_default()
+    {
+        (lowest, highest) if (lowest..=highest).contains(&level) => Ok(()),
+        (_, 0) => Err(format!("{kind} {node} does not support this feature.")),
+        (lowest, highest) => Err(format!(
+            "{kind} {node} only supports versions {lowest}-{highest}"
+        )),
+    };
+    for broker in image.registrations() {
+        let known = broker.features.iter().find(|it| it.name == name);
+        check(
+            "Broker",
+            broker.broker_id,
+            known.map(|it| (it.min_supported_version, it.max_supported_version)),
+        )?;
+    }
+    for controller in image.registered_controllers() {
+        let known = controller.features.iter().find(|it| it.name == name);
+        let levels = known.map(|it| (it.min_supported_version, it.max_supported_version));
+        check("Controller", controller.controller_id, levels)?;
+    }
+    Ok(())
 }

@@ -9,7 +9,7 @@ use rustls::ServerConfig;
 
 use crate::certificates::{Rules, alternative_names, subject};
 use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
-use crate::net::tls::{
+use crate::tls::{
     client_config, listener_warnings, own_certificate, peer_warnings, server_config, shake_hands,
 };
 
@@ -45,7 +45,7 @@ pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
     for why in peers.controllers.tls.iter().flat_map(peer_warnings) {
         tracing::warn!(target: "ringlog::shard::clients::certificates", "connections to controllers: {why}");
     }
-    let listeners = config.listeners.iter();
+    let listeners = config.all_listeners();
     let with_tls = listeners.filter_map(|listener| {
         let tls = tls_of(config, &listener.name)?;
         Some((listener.name.clone(), tls))

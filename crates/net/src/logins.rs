@@ -9,7 +9,6 @@ use crate::io::{blocking, random};
 use crate::limits::LOGIN_INTERVAL_MS_MIN;
 use crate::metadata::config::{ListenerSecurity, Logins};
 use crate::metadata::{ClusterImage, split_principal};
-use crate::net::{kerberos, provider};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use crate::sasl::kerberos::Accepted;
@@ -17,6 +16,7 @@ use crate::sasl::oauth::exchange::Opening;
 use crate::sasl::oauth::token::Identity;
 use crate::sasl::scram::Hash;
 use crate::sasl::{Delegation, Login, Mechanism, Passwords, Refusal, Step, Users};
+use crate::{kerberos, provider};
 
 /// The login of a connection.
 pub struct Session {
@@ -25,6 +25,8 @@ pub struct Session {
     /// The last login that succeeded.
     known: RefCell<Option<Known>>,
     last_begin: Cell<Option<MonoMs>>,
+    /// True for a connection to a controller, which no shard serves.
+    is_on_tokio: bool,
 }
 
 enum State {
@@ -87,6 +89,15 @@ impl Session {
             security,
             known: RefCell::default(),
             last_begin: Cell::default(),
+            is_on_tokio: false,
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn on_tokio(self) -> Session {
+        Session {
+            is_on_tokio: true,
+            ..self
         }
     }
 
@@ -162,7 +173,8 @@ impl Session {
     }
 
     /// The time at which the login expires, if it does.
-    pub(crate) fn end(&self) -> Option<MonoMs> {
+    #[doc(hidden)]
+    pub fn end(&self) -> Option<MonoMs> {
         self.known.borrow().as_ref()?.expires
     }
 
@@ -201,7 +213,10 @@ impl Session {
         if let Some(tokens) = tokens.filter(|_| is_due)
             && let Some(opening) = Opening::parse(message)
         {
-            provider::await_key(tokens, opening.token, sleep).await;
+            match self.is_on_tokio {
+                true => provider::await_key(tokens, opening.token, tokio::time::sleep).await,
+                false => provider::await_key(tokens, opening.token, sleep).await,
+            }
         }
     }
 
@@ -227,7 +242,7 @@ impl Session {
             security,
             now: now.wall,
         };
-        let stepped = step(begun.login, message, users).await;
+        let stepped = step(begun.login, message, users, self.is_on_tokio).await;
         let outcome;
         (begun.login, outcome) = stepped.map_err(|refusal| self.refused(mechanism, refusal))?;
         match outcome {
@@ -329,13 +344,23 @@ impl Session {
 }
 
 /// Passes a message to the login: on the core, or on a blocking thread if that takes long.
-async fn step(mut login: Login, message: &[u8], users: Listed) -> Result<(Login, Step), Refusal> {
+async fn step(
+    mut login: Login,
+    message: &[u8],
+    users: Listed,
+    is_on_tokio: bool,
+) -> Result<(Login, Step), Refusal> {
     if !login.is_slow(message) {
         return login.step(message, &users).map(|step| (login, step));
     }
     let message = message.to_vec();
     let job = move || Ok(login.step(&message, &users).map(|step| (login, step)));
-    let stepped = blocking::login(job).await;
+    let stepped = match is_on_tokio {
+        true => tokio::task::spawn_blocking(job)
+            .await
+            .unwrap_or_else(|why| Err(why.into())),
+        false => blocking::login(job).await,
+    };
     stepped.map_err(|error| Refusal::untold(error.to_string()))?
 }
 

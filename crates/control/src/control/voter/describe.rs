@@ -1,0 +1,184 @@
+//! DescribeQuorum and DescribeCluster, as a controller answers them.
+
+use super::apis::Api;
+use super::machine::Machine;
+use super::shared::{Asked, Frame};
+use crate::base::{NodeId, Offset, TopicId};
+use crate::control::member::link::CONTROLLERS;
+use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::protocol::messages::describe_cluster::{
+    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
+};
+use crate::protocol::messages::describe_quorum::{
+    DescribeQuorumRequest, DescribeQuorumResponse, Listener, Node, ObserverState, PartitionData,
+    ReplicaState, TopicData,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+use crate::quorum::message::Peer;
+
+impl Machine {
+    pub(super) fn describe_cluster(&self, asked: &Asked) -> Frame {
+        let request: DescribeClusterRequest = asked.decode()?;
+        if request.endpoint_type != CONTROLLERS {
+            return Api::DescribeCluster.bare(asked, ErrorCode::MismatchedEndpointType);
+        }
+        let image = self.shared.image.borrow().clone();
+        let registered = image
+            .registered_controllers()
+            .map(|it| NodeId(it.controller_id));
+        let mut nodes = Vec::from_iter(
+            self.replica
+                .voters()
+                .iter()
+                .map(|it| it.node)
+                .chain(registered),
+        );
+        nodes.sort_unstable();
+        nodes.dedup();
+        let endpoints = nodes
+            .into_iter()
+            .filter_map(|it| Some((it, self.endpoint_of(it, &asked.caller.listener)?)));
+        let endpoints = Vec::from_iter(endpoints);
+        let controllers = endpoints.iter().map(|(node, it)| DescribeClusterBroker {
+            broker_id: node.get(),
+            host: &it.host,
+            port: it.port.into(),
+            ..Default::default()
+        });
+        let mut response = DescribeClusterResponse {
+            endpoint_type: CONTROLLERS,
+            cluster_id: &self.home.cluster_id,
+            controller_id: self.replica.leader().map_or(-1, NodeId::get),
+            brokers: controllers.collect(),
+            ..Default::default()
+        };
+        if request.include_cluster_authorized_operations {
+            response.cluster_authorized_operations = asked
+                .caller
+                .access(&image, ApiKey::DescribeCluster)
+                .cluster_operations();
+        }
+        asked.frame(&response)
+    }
+
+    pub(super) fn describe_quorum(&self, asked: &Asked) -> Frame {
+        let request: DescribeQuorumRequest<'_> = asked.decode()?;
+        let mut named = request.topics.iter().flat_map(|topic| {
+            topic
+                .partitions
+                .iter()
+                .map(|it| (topic.topic_name, it.partition_index))
+        });
+        let (topic_name, partition_index) = named.next().unwrap_or_default();
+        let mut data = PartitionData {
+            partition_index,
+            error_message: Some(""),
+            ..Default::default()
+        };
+        let mut addresses = Vec::new();
+        if (topic_name, partition_index) != (CLUSTER_METADATA, 0) || named.next().is_some() {
+            data.error_code = ErrorCode::UnknownTopicOrPartition.code();
+        } else if !self.replica.leads() {
+            data.error_code = ErrorCode::NotLeaderOrFollower.code();
+        } else {
+            self.describe_replicas(&mut data, asked.version);
+            let voters = self
+                .replica
+                .voters()
+                .into_iter()
+                .filter(|_| asked.version >= 2);
+            addresses.extend(voters.map(|it| (it.node, self.endpoints_of(it.node))));
+        }
+        let nodes = addresses.iter().map(|(node, endpoints)| Node {
+            node_id: node.get(),
+            listeners: endpoints
+                .iter()
+                .map(|it| Listener {
+                    name: &it.name,
+                    host: &it.host,
+                    port: it.port,
+                })
+                .collect(),
+        });
+        asked.frame(&DescribeQuorumResponse {
+            topics: vec![TopicData {
+                topic_name,
+                partitions: vec![data],
+            }],
+            nodes: nodes.collect(),
+            ..Default::default()
+        })
+    }
+
+    fn describe_replicas(&self, data: &mut PartitionData<'_>, version: i16) {
+        (data.leader_id, data.leader_epoch) =
+            (self.shared.node().get(), self.replica.epoch().get());
+        data.high_watermark = self.state.end().get();
+        let followers = self.replica.followers();
+        // Ringlog's controllers get the log from Raft, and all other nodes fetch it.
+        let only_fetch = self
+            .fetchers
+            .iter()
+            .filter(|(node, _)| followers.iter().all(|it| it.0.node != **node));
+        let only_fetch =
+            only_fetch.map(|(node, it)| (Peer::voter(*node, it.directory), Offset::ZERO));
+        let voters = self.replica.voters();
+        for (peer, end) in followers.iter().copied().chain(only_fetch) {
+            let (log_end_offset, last_fetch_timestamp, last_caught_up_timestamp) =
+                self.progress(peer.node, end);
+            let replica_id = peer.node.get();
+            let replica_directory_id = if version >= 2 {
+                peer.directory
+            } else {
+                TopicId::ZERO
+            };
+            match voters.contains(&peer) {
+                true => data.current_voters.push(ReplicaState {
+                    replica_id,
+                    replica_directory_id,
+                    log_end_offset,
+                    last_fetch_timestamp,
+                    last_caught_up_timestamp,
+                }),
+                false => data.observers.push(ObserverState {
+                    replica_id,
+                    replica_directory_id,
+                    log_end_offset,
+                    last_fetch_timestamp,
+                    last_caught_up_timestamp,
+                }),
+            }
+        }
+    }
+
+    /// The end of a node's log, the time of its last word, and the last time at which it had everything. Each is -1 if unknown.
+    fn progress(&self, node: NodeId, confirmed: Offset) -> (i64, i64, i64) {
+        let now = self.now.wall.0;
+        let contact = self.contacts.get(&node).filter(|it| it.is_ringlog);
+        let heard =
+            contact.map(|it| now - self.now.mono.0.saturating_sub(it.heard.0).cast_signed());
+        let heard = heard.or((node == self.shared.node()).then_some(now));
+        // A fetch of a node that answers Raft is its broker's.
+        let fetcher = self
+            .fetchers
+            .get(&node)
+            .filter(|it| heard.is_none_or(|heard| it.fetched.wall.0 > heard + 1000));
+        match (fetcher, heard) {
+            (Some(it), _) => (
+                it.offset.get(),
+                it.fetched.wall.0,
+                it.caught_up.map_or(-1, |it| it.0),
+            ),
+            (_, Some(heard)) => (
+                confirmed.get(),
+                heard,
+                if confirmed >= self.state.end() {
+                    heard
+                } else {
+                    -1
+                },
+            ),
+            _ => (-1, -1, -1),
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! What a controller tells the voters that run Kafka, while a cluster moves from one to the other.
+//!
+//! The two exchange no votes and no confirmations. To Raft, that is a cut in the network, and the side with most of the
+//! directories leads. But they tell each other their epochs and leaders, so that Kafka's nodes can follow Ringlog's log.
+
+use super::apis::Api;
+use super::links::Errand;
+use super::machine::Machine;
+use super::shared::{Asked, Frame, endpoint};
+use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
+use crate::limits::CONTROLLER_SILENCE_MS_MAX;
+use crate::metadata::config::Listener;
+use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::{begin_quorum_epoch, end_quorum_epoch, vote};
+
+/// The leader, as a response names it.
+pub(super) struct Leader {
+    /// -1 if none is known.
+    pub id: i32,
+    pub epoch: i32,
+    pub endpoint: Option<Listener>,
+}
+
+/// The three responses have the same fields, but their own types.
+macro_rules! respond {
+    ($self:ident, $asked:ident, $api:ident::{$Response:ident, $Topic:ident, $Result:ident}, $asker:expr, $epoch:expr) => {{
+        let leader = $self.leader_for(NodeId($asker), &$asked.caller.listener);
+        let mut result = $api::$Result::default();
+        (result.leader_id, result.leader_epoch) = (leader.id, leader.epoch);
+        if $epoch < leader.epoch {
+            result.error_code = ErrorCode::FencedLeaderEpoch.code();
+        }
+        let endpoints = leader.endpoint.iter().filter(|_| $asked.version >= 1);
+        let endpoints = endpoints.map(|it| $api::NodeEndpoint {
+            node_id: leader.id,
+            host: &it.host,
+            port: it.port,
+        });
+        $asked.frame(&$api::$Response {
+            error_code: 0,
+            topics: vec![$api::$Topic {
+                topic_name: CLUSTER_METADATA,
+                partitions: vec![result],
+            }],
+            node_endpoints: endpoints.collect(),
+        })
+    }};
+}
+
+fn lacks_partition() -> String {
+    "a request about the quorum without a partition".to_owned()
+}
+
+impl Machine {
+    pub(super) fn is_other_cluster(&self, id: Option<&str>) -> bool {
+        id.is_some_and(|it| it != self.home.cluster_id)
+    }
+
+    /// Checks that this node leads the epoch of a request.
+    pub(super) fn check_leads(&self, epoch: LeaderEpoch) -> Result<(), ErrorCode> {
+        match epoch.cmp(&self.replica.epoch()) {
+            std::cmp::Ordering::Less => Err(ErrorCode::FencedLeaderEpoch),
+            std::cmp::Ordering::Greater => Err(ErrorCode::UnknownLeaderEpoch),
+            _ if !self.replica.leads() => Err(ErrorCode::NotLeaderOrFollower),
+            _ => Ok(()),
+        }
+    }
+
+    /// Kafka ends if another node names it as the leader, which it may have been before a restart.
+    pub(super) fn leader_for(&self, asker: NodeId, listener: &str) -> Leader {
+        let leader = self
+            .replica
+            .leader()
+            .filter(|it| *it != asker || self.replica.leads());
+        Leader {
+            id: leader.map_or(-1, NodeId::get),
+            epoch: self.replica.epoch().get(),
+            endpoint: leader.and_then(|it| self.endpoint_of(it, listener)),
+        }
+    }
+
+    /// Refuses the vote. Before Kafka 4.0, a lone voter's epoch keeps rising, and it follows only a leader of a higher one.
+    pub(super) fn vote(&mut self, asked: &Asked) -> Frame {
+        let request: vote::VoteRequest<'_> = asked.decode()?;
+        let candidacy = request
+            .topics
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .next()
+            .ok_or_else(lacks_partition)?;
+        if self.is_other_cluster(request.cluster_id) {
+            return Api::Vote.bare(asked, ErrorCode::InconsistentClusterId);
+        }
+        if self.is_voter(NodeId(candidacy.replica_id)) {
+            self.replica
+                .hear_of(LeaderEpoch(candidacy.replica_epoch), None);
+        }
+        respond!(self, asked, vote::{VoteResponse, VoteTopicResult, VoteResult}, candidacy.replica_id, candidacy.replica_epoch)
+    }
+
+    pub(super) fn begin_epoch(&mut self, asked: &Asked, connection: u64) -> Frame {
+        let request: begin_quorum_epoch::BeginQuorumEpochRequest<'_> = asked.decode()?;
+        let claim = request
+            .topics
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .next()
+            .ok_or_else(lacks_partition)?;
+        if self.is_other_cluster(request.cluster_id) {
+            return Api::BeginEpoch.bare(asked, ErrorCode::InconsistentClusterId);
+        }
+        let (leader, epoch) = (NodeId(claim.leader_id), LeaderEpoch(claim.leader_epoch));
+        if leader.get() >= 0 && epoch >= self.replica.epoch() {
+            let endpoints = request
+                .leader_endpoints
+                .iter()
+                .map(|it| endpoint(it.name, it.host, it.port));
+            self.note_contact(leader, TopicId::ZERO, endpoints.collect(), connection);
+            self.replica.hear_of(epoch, Some(leader));
+        }
+        respond!(self, asked, begin_quorum_epoch::{BeginQuorumEpochResponse, EpochTopicResult, EpochResult}, leader.get(), epoch.get())
+    }
+
+    pub(super) fn end_epoch(&mut self, asked: &Asked) -> Frame {
+        let request: end_quorum_epoch::EndQuorumEpochRequest<'_> = asked.decode()?;
+        let claim = request
+            .topics
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .next()
+            .ok_or_else(lacks_partition)?;
+        if self.is_other_cluster(request.cluster_id) {
+            return Api::EndEpoch.bare(asked, ErrorCode::InconsistentClusterId);
+        }
+        let (leader, epoch) = (NodeId(claim.leader_id), LeaderEpoch(claim.leader_epoch));
+        if leader.get() >= 0 && epoch >= self.replica.epoch() {
+            self.replica.hear_of(epoch, Some(leader));
+            self.replica.suspect(leader);
+        }
+        respond!(self, asked, end_quorum_epoch::{EndQuorumEpochResponse, EpochTopicResult, EpochResult}, leader.get(), epoch.get())
+    }
+
+    /// Tells the voters that neither answer nor fetch that this node leads. Only Kafka's get it.
+    pub(super) fn announce(&mut self) {
+        let Some(epoch) = self.active.as_ref().map(|it| it.office.epoch) else {
+            return;
+        };
+        let is_recent =
+            |at: MonoMs| self.now.mono < at.plus_ms(CONTROLLER_SILENCE_MS_MAX.cast_signed());
+        let mut voters = self.replica.voters();
+        voters.retain(|voter| {
+            let answers = self
+                .contacts
+                .get(&voter.node)
+                .is_some_and(|it| it.is_ringlog && is_recent(it.heard));
+            let fetches = self
+                .fetchers
+                .get(&voter.node)
+                .is_some_and(|it| is_recent(it.fetched.mono));
+            voter.node != self.shared.node() && !answers && !fetches
+        });
+        voters
+            .into_iter()
+            .for_each(|it| self.send(it.node, Errand::Announce(it, epoch)));
+    }
+}

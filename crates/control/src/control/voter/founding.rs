@@ -1,0 +1,234 @@
+//! The first start of a cluster, without a step that formats its directories.
+//!
+//! An empty node cannot tell a new cluster from one that has lost it. So it founds a cluster only with *all* other first voters,
+//! and only while none of them has ever had a part in a quorum. Otherwise it waits for a leader, and joins as a guest.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::atomic::Ordering;
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::limits::{FOUNDING_PAUSE_MS, FOUNDING_ROUNDS_UNTOLD};
+use super::links::{check_code, connect};
+use super::shared::{Event, Shared};
+use crate::control::member::connection::{Connection, is_ringlog};
+use crate::control::member::link::described_cluster;
+use crate::node::ids::fresh_id;
+use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
+
+/// What another controller says of itself.
+#[derive(Clone, Default)]
+struct Hello {
+    node: i32,
+    is_me: bool,
+    cluster_id: Option<String>,
+    is_fresh: bool,
+    has_first_voters: bool,
+}
+
+/// The answer of each address.
+type Round<'a> = Vec<(&'a str, Result<Hello, String>)>;
+
+/// The id of the cluster: that of the settings, that of any other controller, or a new one if this node is the first of all.
+pub(super) fn find_cluster(shared: &Shared) -> String {
+    if let Some(given) = shared.config.new_cluster_id() {
+        return given.to_owned();
+    }
+    let voters = shared.config.voter().into_iter().flat_map(|it| &it.voters);
+    let mut addresses = Vec::from_iter(voters.map(|it| it.1.address()));
+    if addresses.is_empty() {
+        addresses.clone_from(&shared.config.bootstrap_controllers);
+    }
+    ask_until(shared, &addresses, |round| {
+        let known = round
+            .iter()
+            .find_map(|it| it.1.as_ref().ok()?.cluster_id.clone());
+        known.map_or_else(|| check_first(round).map(|()| fresh_id().to_string()), Ok)
+    })
+}
+
+/// Lets the node found the cluster, unless it finds a living one first. `voters` are the addresses of the other first voters,
+/// if the settings or the directory name any.
+pub(super) fn found(shared: &Shared, voters: Option<Vec<String>>) {
+    let mut addresses = shared.config.bootstrap_controllers.clone();
+    addresses.extend(voters.iter().flatten().cloned());
+    addresses.sort_unstable();
+    addresses.dedup();
+    ask_until(shared, &addresses, |round| {
+        if shared.is_fresh.load(Ordering::SeqCst) {
+            check_fresh(round, shared.cluster_id.get(), voters.as_deref())?;
+            shared.tell(Event::Found);
+        }
+        Ok(())
+    });
+}
+
+fn check_fresh(
+    round: &Round<'_>,
+    cluster_id: Option<&String>,
+    voters: Option<&[String]>,
+) -> Result<(), String> {
+    for (address, answer) in round {
+        let is_needed = voters.is_none_or(|voters| voters.iter().any(|it| it == address));
+        let why = match answer {
+            Err(why) if is_needed => why,
+            Ok(hello) if hello.cluster_id.is_none() && is_needed => "it is still starting",
+            Ok(Hello {
+                cluster_id: Some(theirs),
+                ..
+            }) if Some(theirs) != cluster_id => "it belongs to another cluster",
+            Ok(hello) if hello.cluster_id.is_some() && !hello.is_fresh => {
+                "it has data of the cluster, whose other voters must elect a leader"
+            }
+            Ok(hello) if hello.has_first_voters && voters.is_none() => {
+                "it was formatted as one of the first voters"
+            }
+            _ => continue,
+        };
+        return Err(format!("{address}: {why}"));
+    }
+    voters.map_or_else(|| check_first(round), |_| Ok(()))
+}
+
+/// Checks that all have answered, and that this node is the one of them with the lowest id.
+fn check_first(round: &Round<'_>) -> Result<(), String> {
+    let answers = round
+        .iter()
+        .map(|(address, it)| it.as_ref().map_err(|why| format!("{address}: {why}")));
+    let answers: Vec<&Hello> = answers.collect::<Result<_, _>>()?;
+    let Some(lowest) = answers.iter().map(|it| it.node).min() else {
+        return Ok(());
+    };
+    match answers.iter().all(|it| it.node > lowest || it.is_me) {
+        true => Ok(()),
+        false => Err(format!(
+            "node {lowest} has the lowest id, so it must begin, and no other node may have its node.id"
+        )),
+    }
+}
+
+/// Asks all addresses again and again, until `judge` finds no reason to wait.
+fn ask_until<T>(
+    shared: &Shared,
+    addresses: &[String],
+    mut judge: impl FnMut(&Round<'_>) -> Result<T, String>,
+) -> T {
+    let (mut connections, mut rounds, mut told) = (BTreeMap::new(), 0, String::new());
+    loop {
+        let mut ask = |address: &String| {
+            let mut connection = connections
+                .remove(address)
+                .map_or_else(|| connect(shared, address), Ok)?;
+            let hello = hello(shared, &mut connection)?;
+            connections.insert(address.clone(), connection);
+            Ok(hello)
+        };
+        let round = addresses.iter().map(|it| {
+            (
+                it.as_str(),
+                ask(it).map_err(|why: io::Error| why.to_string()),
+            )
+        });
+        rounds += 1;
+        match judge(&round.collect()) {
+            Ok(found) => return found,
+            Err(why) if rounds > FOUNDING_ROUNDS_UNTOLD && why != told => {
+                tracing::warn!(
+                    target: "ringlog::control::voter",
+                    why, "this controller is empty: it waits for the cluster's leader, or for all controllers of a new cluster"
+                );
+                (told, rounds) = (why, 0);
+            }
+            Err(_) => {}
+        }
+        sleep(Duration::from_millis(FOUNDING_PAUSE_MS));
+    }
+}
+
+fn hello(shared: &Shared, connection: &mut Connection) -> io::Result<Hello> {
+    if !is_ringlog(connection.versions()) {
+        let cluster_id = Some(described_cluster(connection)?);
+        return Ok(Hello {
+            cluster_id,
+            ..Hello::default()
+        });
+    }
+    let answer = connection.call(&RinglogHelloRequest {
+        node_id: shared.node().get(),
+    })?;
+    let response: RinglogHelloResponse<'_> = answer.read()?;
+    check_code(response.error_code)?;
+    Ok(Hello {
+        node: response.node_id,
+        is_me: response.incarnation_id == shared.incarnation,
+        cluster_id: response.cluster_id.map(str::to_owned),
+        is_fresh: response.is_fresh,
+        has_first_voters: response.has_first_voters,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_nodes_that_are_all_fresh_found_a_cluster() {
+        let cluster = "c".to_owned();
+        let fresh = |node| Hello {
+            node,
+            is_me: node == 1,
+            cluster_id: Some(cluster.clone()),
+            is_fresh: true,
+            has_first_voters: false,
+        };
+        let (b, none) = (["b".to_owned()], []);
+        let check = |other: Result<Hello, String>, voters: Option<&[String]>| {
+            check_fresh(
+                &vec![("a", Ok(fresh(1))), ("b", other)],
+                Some(&cluster),
+                voters,
+            )
+            .is_ok()
+        };
+        for (other, expected) in [
+            (Ok(fresh(2)), [true, true, true]),
+            (Ok(fresh(0)), [false, true, true]),
+            (
+                Ok(Hello {
+                    is_me: false,
+                    ..fresh(1)
+                }),
+                [false, true, true],
+            ),
+            (
+                Ok(Hello {
+                    has_first_voters: true,
+                    ..fresh(2)
+                }),
+                [false, true, true],
+            ),
+            (
+                Ok(Hello {
+                    is_fresh: false,
+                    ..fresh(2)
+                }),
+                [false, false, false],
+            ),
+            (
+                Ok(Hello {
+                    cluster_id: Some("d".to_owned()),
+                    ..fresh(2)
+                }),
+                [false, false, false],
+            ),
+            (Ok(Hello::default()), [false, false, true]),
+            (Err("refused".to_owned()), [false, false, true]),
+        ] {
+            assert_eq!(
+                [None, Some(&b[..]), Some(&none[..])].map(|voters| check(other.clone(), voters)),
+                expected
+            );
+        }
+    }
+}

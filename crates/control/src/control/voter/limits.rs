@@ -1,0 +1,56 @@
+//! The bounds and times of a cluster's controller, each with its reason. Those of Raft are in `ringlog_quorum::limits`.
+
+/// Connections to a controller. A broker has up to five, and each other controller one.
+pub(super) const CONNECTIONS_MAX: usize = 2_048;
+
+/// A request of a client that may not act as a broker. It fits the changes of 10,000 partitions.
+pub(super) const STRANGER_REQUEST_BYTES_MAX: usize = 1 << 20;
+
+/// A batch of the metadata log, as in Kafka.
+pub(super) const BATCH_RECORDS_MAX: usize = 10_000;
+pub(super) const BATCH_BYTES_MAX: usize = 8 << 20;
+
+/// Events that share one write. Beyond that, timers get their turn.
+pub(super) const EVENTS_PER_TURN_MAX: usize = 256;
+
+/// Messages that wait for one controller. Raft repeats what is dropped.
+pub(super) const LINK_QUEUE_MAX: usize = 128;
+
+/// Nodes whose last fetch or message a controller remembers, and for how long. Kafka shows observers as long.
+pub(super) const CONTACTS_MAX: usize = 1_000;
+pub(super) const CONTACT_MS_MAX: i64 = 300_000;
+
+/// How long a fetch waits for new records, whatever it asks for, and how long for the end of an election.
+pub(super) const FETCH_WAIT_MS_MAX: i64 = 2_000;
+pub(super) const ELECTION_WAIT_MS_MAX: i64 = 250;
+
+/// After a node's connection has closed, its port is tried this often, and so many times. The port of a killed process may outlive
+/// the connection.
+pub(super) const PROBE_PAUSE_MS: u64 = 10;
+pub(super) const PROBES_MAX: usize = 100;
+
+/// How much longer a session may last because the controller itself was late. Together, that is Kafka's session.
+pub(super) const SESSION_GRACE_MS_MAX: i64 = 7_000;
+
+/// The time from a replica's return to the ISR until it leads again. A broker that fails again at once then costs no second pause.
+pub(super) const LEADER_RETURN_MS: i64 = 30_000;
+
+/// Leaders that return together, as in Kafka, and the pause before the next ones.
+pub(super) const LEADERS_RETURNED_MAX: usize = 1_000;
+pub(super) const LEADER_RETURN_PAUSE_MS: i64 = 100;
+
+/// The time between two looks for expired tokens, and for partitions that may elect any replica.
+pub(super) const SWEEP_MS: i64 = 60_000;
+
+/// How long a voter's directory must have been silent before a new one with its node id replaces it.
+pub(super) const REPLACEMENT_MS: i64 = 2_000;
+
+/// How long a controller that stops waits for its successor.
+pub(super) const HAND_OVER_MS_MAX: u64 = 1_000;
+
+/// The pause between two rounds of questions of an empty node, and the rounds after which it says whom it waits for.
+pub(super) const FOUNDING_PAUSE_MS: u64 = 50;
+pub(super) const FOUNDING_ROUNDS_UNTOLD: usize = 40;
+
+/// The pause after a full disk, or a lack of descriptors, before the controller reads its directory again.
+pub(super) const SHORTAGE_PAUSE_MS: u64 = 1_000;

@@ -1,0 +1,247 @@
+//! Calls to other nodes. Each address has a thread, so one that is silent delays no other.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::limits::{CONTACT_MS_MAX, LINK_QUEUE_MAX, PROBE_PAUSE_MS, PROBES_MAX};
+use super::shared::{Event, Finding, Shared};
+use crate::base::{LeaderEpoch, MonoMs, NodeId};
+use crate::control::member::connection::{Connection, is_ringlog};
+use crate::control::member::spawn;
+use crate::io::clock;
+use crate::io::dial::dial;
+use crate::limits::CONTROLLER_SILENCE_MS_MAX;
+use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::net::client::in_both_readings;
+use crate::net::client::session::Fault;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::ApiVersionsRequest;
+use crate::protocol::messages::begin_quorum_epoch::{
+    BeginQuorumEpochRequest, BeginQuorumEpochResponse, EpochPartition, EpochTopic, LeaderEndpoint,
+};
+use crate::protocol::messages::ringlog_quorum::{
+    RinglogQuorumRequest, RinglogQuorumResponse, SenderListener,
+};
+use crate::quorum::message::{Message, Peer};
+
+/// Something for another controller. Each kind is for one make, and the other never gets it.
+pub(super) enum Errand {
+    /// For Ringlog.
+    Message(Message),
+    /// Register this controller with Ringlog's leader.
+    Register,
+    /// Tell a voter of Kafka that this node leads.
+    Announce(Peer, LeaderEpoch),
+}
+
+pub(super) struct Links {
+    shared: Arc<Shared>,
+    /// The way to each thread, and the time of its last errand.
+    open: BTreeMap<String, (SyncSender<Errand>, MonoMs)>,
+}
+
+impl Links {
+    pub(super) fn new(shared: Arc<Shared>) -> Links {
+        Links {
+            shared,
+            open: BTreeMap::new(),
+        }
+    }
+
+    /// Passes an errand on, without waiting. It may get lost.
+    pub(super) fn send(&mut self, address: String, errand: Errand) {
+        let now = clock::now().mono;
+        if !self.open.contains_key(&address) {
+            self.open.retain(|_, it| now < it.1.plus_ms(CONTACT_MS_MAX));
+            let (sender, errands) = sync_channel(LINK_QUEUE_MAX);
+            let link = Link {
+                shared: self.shared.clone(),
+                address: address.clone(),
+                connection: None,
+            };
+            if spawn("controller-link", move || link.run(&errands)).is_ok() {
+                self.open.insert(address.clone(), (sender, now));
+            }
+        }
+        if let Some((sender, used)) = self.open.get_mut(&address) {
+            *used = now;
+            let _ = sender.try_send(errand);
+        }
+    }
+
+    /// Tries the port of a node, once or until it refuses. [`Event::Probed`] follows, unless this returns false.
+    pub(super) fn probe(&self, node: NodeId, address: String, is_suspected: bool) -> bool {
+        let (shared, began) = (self.shared.clone(), clock::now().mono);
+        let probe = move || {
+            let mut finding = Finding::Unclear;
+            for _ in 0..if is_suspected { PROBES_MAX } else { 1 } {
+                finding = match dial(&*address, Duration::from_millis(CONTROLLER_SILENCE_MS_MAX))
+                    .map_err(|it| it.kind())
+                {
+                    // A process that dies resets the connections that it has not accepted.
+                    Ok(_) | Err(io::ErrorKind::ConnectionReset) => Finding::Open,
+                    Err(io::ErrorKind::ConnectionRefused) => Finding::Refused,
+                    Err(_) => Finding::Unclear,
+                };
+                if finding != Finding::Open {
+                    break;
+                }
+                sleep(Duration::from_millis(PROBE_PAUSE_MS));
+            }
+            shared.tell(Event::Probed(node, began, finding));
+        };
+        spawn("controller-probe", probe).is_ok()
+    }
+}
+
+/// Connects to another controller, and logs in.
+pub(super) fn connect(shared: &Shared, address: &str) -> io::Result<Connection> {
+    let (security, name) = (
+        &shared.config.peers().controllers,
+        format!("controller-{}", shared.node()),
+    );
+    let is_refused = |why: &io::Error| why.get_ref().is_some_and(|it| it.is::<Fault>());
+    in_both_readings(security, is_refused, || {
+        Connection::open(address, &name, security)
+    })
+}
+
+/// Turns the error code of another controller into an error that names its cure.
+pub(super) fn check_code(code: i16) -> io::Result<()> {
+    Err(io::Error::other(match ErrorCode::from_code(code) {
+        Some(ErrorCode::None) => return Ok(()),
+        Some(ErrorCode::InconsistentClusterId) => {
+            "it belongs to another cluster: check the addresses and the data directories"
+        }
+        Some(ErrorCode::ClusterAuthorizationFailed) => {
+            "it denies ClusterAction to this node: add the node's user to super.users"
+        }
+        other => other.unwrap_or(ErrorCode::UnknownServerError).name(),
+    }))
+}
+
+struct Link {
+    shared: Arc<Shared>,
+    address: String,
+    connection: Option<Connection>,
+}
+
+impl Link {
+    fn run(mut self, errands: &Receiver<Errand>) {
+        let mut trouble = None;
+        while let Ok(first) = errands.recv() {
+            let all = Vec::from_iter(
+                [first]
+                    .into_iter()
+                    .chain(errands.try_iter().take(LINK_QUEUE_MAX)),
+            );
+            // A connection between two followers is unused until an election, and may have ended long ago.
+            let was_open = self.connection.is_some();
+            let mut sent = self.deliver(&all);
+            if was_open
+                && sent
+                    .as_ref()
+                    .is_err_and(|it| it.kind() != io::ErrorKind::TimedOut)
+            {
+                sent = self.deliver(&all);
+            }
+            let (controller, before) = (&self.address, trouble);
+            trouble = sent.as_ref().err().map(io::Error::kind);
+            match sent {
+                Err(why) if trouble != before => {
+                    tracing::warn!(target: "ringlog::control::voter", controller, %why, "cannot reach a controller")
+                }
+                Ok(()) if before.is_some() => {
+                    tracing::info!(target: "ringlog::control::voter", controller, "a controller answers again")
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn deliver(&mut self, errands: &[Errand]) -> io::Result<()> {
+        let mut connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => connect(&self.shared, &self.address)?,
+        };
+        let code = match is_ringlog(connection.versions()) {
+            true => self.tell_ringlog(&mut connection, errands)?,
+            false => self.tell_kafka(&mut connection, errands)?,
+        };
+        self.connection = Some(connection);
+        check_code(code)
+    }
+
+    fn tell_ringlog(&self, connection: &mut Connection, errands: &[Errand]) -> io::Result<i16> {
+        if errands.iter().any(|it| matches!(it, Errand::Register)) {
+            // It is repeated until the log has it.
+            connection.call(&self.shared.registration())?;
+        }
+        let messages = errands.iter().filter_map(|errand| match errand {
+            Errand::Message(message) => Some(message.to_wire()),
+            _ => None,
+        });
+        let listeners = self.shared.endpoints.iter().map(|it| SenderListener {
+            name: &it.name,
+            host: &it.host,
+            port: it.port,
+        });
+        let answer = connection.call(&RinglogQuorumRequest {
+            cluster_id: self.shared.cluster_id.get().map_or("", String::as_str),
+            listeners: listeners.collect(),
+            wants_to_vote: self.shared.wants_to_vote.load(Ordering::Relaxed),
+            messages: messages.collect(),
+        })?;
+        Ok(answer.read::<RinglogQuorumResponse>()?.error_code)
+    }
+
+    fn tell_kafka(&self, connection: &mut Connection, errands: &[Errand]) -> io::Result<i16> {
+        let announcement = errands.iter().rev().find_map(|errand| match errand {
+            Errand::Announce(voter, epoch) => Some((*voter, *epoch)),
+            _ => None,
+        });
+        let Some((voter, epoch)) = announcement else {
+            // Only a request shows when Ringlog has taken the place of this process.
+            let (client_software_name, client_software_version) =
+                ("ringlog", env!("CARGO_PKG_VERSION"));
+            connection.call(&ApiVersionsRequest {
+                client_software_name,
+                client_software_version,
+                ..Default::default()
+            })?;
+            return Ok(0);
+        };
+        let partition = EpochPartition {
+            partition_index: 0,
+            voter_directory_id: voter.directory,
+            leader_id: self.shared.node().get(),
+            leader_epoch: epoch.get(),
+        };
+        let endpoints = self.shared.endpoints.iter().map(|it| LeaderEndpoint {
+            name: &it.name,
+            host: &it.host,
+            port: it.port,
+        });
+        let answer = connection.call(&BeginQuorumEpochRequest {
+            cluster_id: self.shared.cluster_id.get().map(String::as_str),
+            voter_id: voter.node.get(),
+            topics: vec![EpochTopic {
+                topic_name: CLUSTER_METADATA,
+                partitions: vec![partition],
+            }],
+            leader_endpoints: endpoints.collect(),
+        })?;
+        let response: BeginQuorumEpochResponse<'_> = answer.read()?;
+        let mut results = response.topics.iter().flat_map(|it| &it.partitions);
+        if let Some(newer) = results.find(|it| it.leader_epoch > epoch.get()) {
+            self.shared
+                .tell(Event::Epoch(LeaderEpoch(newer.leader_epoch)));
+        }
+        Ok(response.error_code)
+    }
+}

@@ -1,0 +1,374 @@
+//! The connections of a controller, on a thread of their own. Each has one request at a time.
+
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::oneshot;
+use tokio::task::{LocalSet, spawn_blocking, spawn_local};
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_rustls::TlsAcceptor;
+
+use super::apis::{self, Api};
+use super::limits::{
+    CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_ROUNDS_UNTOLD, STRANGER_REQUEST_BYTES_MAX,
+};
+use super::shared::{Asked, Call, Caller, Event, Frame, Shared};
+use crate::access::{Operation, Principal};
+use crate::admin::web::{EXHAUSTED_PAUSE, runtime};
+use crate::base::LogLimit;
+use crate::certificates::subject;
+use crate::control::member::spawn;
+use crate::io::clock;
+use crate::io::tls::faults::explained;
+use crate::limits::{
+    CERTIFICATE_CHECK_MS, LOGIN_MS_MAX, METADATA_SNAPSHOT_BYTES_MAX, REFUSAL_LOG_LINES_MAX,
+    STORY_WINDOW_MS,
+};
+use crate::metadata::ClusterImage;
+use crate::net::listeners::{Certificates, reload};
+use crate::net::logins::{Form, Session};
+use crate::protocol::messages::{
+    RinglogHelloResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
+    SaslHandshakeResponse,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// What the connections share.
+struct Gate {
+    shared: Arc<Shared>,
+    certificates: RefCell<Certificates>,
+    open: Cell<usize>,
+    accepted: Cell<u64>,
+    refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
+}
+
+pub(super) fn start(
+    shared: &Arc<Shared>,
+    sockets: Vec<(Arc<str>, std::net::TcpListener)>,
+    mut certificates: Certificates,
+) -> io::Result<()> {
+    certificates.retain(|name, _| sockets.iter().any(|it| *it.0 == **name));
+    let (runtime, shared) = (runtime()?, shared.clone());
+    let adopt = |(name, socket): (Arc<str>, std::net::TcpListener)| {
+        let _within = runtime.enter();
+        socket.set_nonblocking(true)?;
+        Ok((name, TcpListener::from_std(socket)?))
+    };
+    let sockets: Vec<_> = sockets.into_iter().map(adopt).collect::<io::Result<_>>()?;
+    spawn("controller-net", move || {
+        let gate = Rc::new(Gate {
+            shared,
+            certificates: RefCell::new(certificates),
+            open: Cell::new(0),
+            accepted: Cell::new(0),
+            refusals: RefCell::default(),
+        });
+        let tasks = LocalSet::new();
+        for (name, socket) in sockets {
+            tasks.spawn_local(accept(gate.clone(), name, socket));
+        }
+        tasks.block_on(&runtime, gate.renew_certificates());
+    })
+}
+
+async fn accept(gate: Rc<Gate>, listener: Arc<str>, socket: TcpListener) {
+    loop {
+        let Ok((stream, address)) = socket.accept().await else {
+            sleep(EXHAUSTED_PAUSE).await;
+            continue;
+        };
+        if gate.open.get() >= CONNECTIONS_MAX {
+            gate.complain(
+                address,
+                &format!("the controller has {CONNECTIONS_MAX} connections already"),
+            );
+            continue;
+        }
+        gate.open.update(|it| it + 1);
+        gate.accepted.update(|it| it + 1);
+        let connection = Connection {
+            gate: gate.clone(),
+            number: gate.accepted.get(),
+            session: Session::new(gate.shared.config.security(&listener).cloned()).on_tokio(),
+            caller: Caller {
+                listener: listener.clone(),
+                principal: Arc::new(Principal::anonymous()),
+                host: address.ip().to_canonical(),
+            },
+            login_ends: Instant::now() + Duration::from_millis(LOGIN_MS_MAX),
+            last_words: None,
+        };
+        spawn_local(connection.run(stream, address));
+    }
+}
+
+impl Gate {
+    fn image(&self) -> Arc<ClusterImage> {
+        self.shared.image.borrow().clone()
+    }
+
+    async fn renew_certificates(&self) {
+        loop {
+            sleep(Duration::from_millis(CERTIFICATE_CHECK_MS)).await;
+            let (old, image) = (self.certificates.borrow().clone(), self.image());
+            if !old.is_empty()
+                && let Ok(new) = spawn_blocking(move || reload(old, image.settings(), true)).await
+            {
+                self.certificates.replace(new);
+            }
+        }
+    }
+
+    fn complain(&self, client: SocketAddr, why: &str) {
+        if let Some(suppressed) = self.refusals.borrow_mut().admit(clock::now().mono) {
+            tracing::warn!(
+                target: "ringlog::control::voter",
+                %client, why, suppressed = (suppressed > 0).then_some(suppressed), "closed a connection to the controller"
+            );
+        }
+    }
+}
+
+struct Connection {
+    gate: Rc<Gate>,
+    number: u64,
+    session: Session,
+    caller: Caller,
+    login_ends: Instant,
+    /// The reason to close the connection after the next response.
+    last_words: Option<String>,
+}
+
+impl Connection {
+    async fn run(mut self, stream: TcpStream, address: SocketAddr) {
+        if let Err(why) = self.protect_and_serve(stream).await {
+            self.gate.complain(address, &why);
+        }
+        self.gate.open.update(|it| it - 1);
+        self.gate.shared.tell(Event::Closed(self.number));
+    }
+
+    async fn protect_and_serve(&mut self, stream: TcpStream) -> Result<(), String> {
+        let _ = stream.set_nodelay(true);
+        let tls = self
+            .gate
+            .certificates
+            .borrow()
+            .get(&*self.caller.listener)
+            .cloned();
+        let Some(tls) = tls else {
+            return self.serve(stream).await;
+        };
+        let stream = match timeout_at(
+            self.login_ends,
+            TlsAcceptor::from(tls.config).accept(stream),
+        )
+        .await
+        {
+            Ok(Ok(stream)) => stream,
+            Ok(Err(why)) if why.kind() == io::ErrorKind::InvalidData => {
+                return Err(explained(why).to_string());
+            }
+            // A probe of the port leaves at once.
+            _ => return Ok(()),
+        };
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        if let Some(own) = chain.first().filter(|_| self.session.logins().is_none()) {
+            let subject = subject(own).unwrap_or_default();
+            let user = tls.rules.user(&subject);
+            let user = user.ok_or_else(|| {
+                format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}")
+            })?;
+            self.caller.principal = Arc::new(Principal::user(&user));
+        }
+        self.serve(stream).await
+    }
+
+    /// Serves requests until the client leaves, or is silent for too long. An error is the client's fault.
+    async fn serve(&mut self, stream: impl AsyncRead + AsyncWrite + Unpin) -> Result<(), String> {
+        let mut stream = BufReader::new(stream);
+        loop {
+            let Ok(Ok(frame)) = timeout_at(self.deadline(), self.receive(&mut stream)).await else {
+                return Ok(());
+            };
+            let asked = apis::read(&frame?, self.caller.clone())?;
+            let Some(response) = self.answer(asked).await else {
+                return Ok(());
+            };
+            let response = response?;
+            let send = async { stream.write_all(&response).await.and(stream.flush().await) };
+            if !matches!(timeout_at(self.deadline(), send).await, Ok(Ok(()))) {
+                return Ok(());
+            }
+            if let Some(why) = self.last_words.take() {
+                return Err(why);
+            }
+        }
+    }
+
+    fn deadline(&self) -> Instant {
+        let idle_ms = self.gate.shared.config.connections_max_idle_ms;
+        let idle_ms = idle_ms
+            .and_then(|it| u32::try_from(it).ok())
+            .unwrap_or(u32::MAX);
+        match self.session.is_stranger() {
+            true => self.login_ends,
+            false => Instant::now() + Duration::from_millis(idle_ms.into()),
+        }
+    }
+
+    async fn receive(
+        &self,
+        stream: &mut (impl AsyncRead + Unpin),
+    ) -> io::Result<Result<Bytes, String>> {
+        let (claimed, key) = (stream.read_i32().await?, stream.read_i16().await?);
+        let Some(len) = usize::try_from(claimed)
+            .ok()
+            .filter(|it| (2..=self.bytes_max(key)).contains(it))
+        else {
+            return Ok(Err(format!(
+                "a request of {claimed} bytes: does the client use the listener's security protocol?"
+            )));
+        };
+        // The memory follows the bytes that have arrived.
+        let mut frame = key.to_be_bytes().to_vec();
+        stream.take(len as u64 - 2).read_to_end(&mut frame).await?;
+        match frame.len() == len {
+            true => Ok(Ok(frame.into())),
+            false => Err(io::ErrorKind::UnexpectedEof.into()),
+        }
+    }
+
+    fn bytes_max(&self, key: i16) -> usize {
+        let image = self.gate.image();
+        match self.session.logins().filter(|_| !self.session.is_open()) {
+            Some(logins) => logins.receive_bytes_max,
+            None if !self.caller.may(&image, Operation::ClusterAction) => {
+                STRANGER_REQUEST_BYTES_MAX
+            }
+            None if Api::of(key) == Some(Api::Quorum) => METADATA_SNAPSHOT_BYTES_MAX,
+            None => usize::try_from(image.settings().socket_request_max_bytes).unwrap_or(0),
+        }
+    }
+
+    /// `None` if the controller does not run.
+    async fn answer(&mut self, asked: Asked) -> Option<Frame> {
+        // The requests that only controllers have need a login, like Fetch.
+        let api = ApiKey::from_code(asked.key).unwrap_or(ApiKey::Fetch);
+        if let Err(why) = self.session.admit(api, clock::now().mono) {
+            return Some(Err(why));
+        }
+        Some(match api {
+            ApiKey::ApiVersions => apis::api_versions(&asked, &self.gate.image()),
+            ApiKey::SaslHandshake => self.begin_login(&asked),
+            ApiKey::SaslAuthenticate => self.log_in(&asked).await,
+            _ if Api::of(asked.key) == Some(Api::Hello) => self.hello(&asked),
+            _ => {
+                // The nodes of a new cluster begin a moment apart.
+                let has_begun = || self.gate.shared.cluster_id.get().is_some();
+                for _ in (0..FOUNDING_ROUNDS_UNTOLD / 2).take_while(|_| !has_begun()) {
+                    sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
+                }
+                has_begun().then_some(())?;
+                let (reply, answer) = oneshot::channel();
+                self.gate.shared.tell(Event::Call(Call {
+                    asked,
+                    connection: self.number,
+                    reply,
+                }));
+                answer.await.ok()?
+            }
+        })
+    }
+
+    fn hello(&self, asked: &Asked) -> Frame {
+        let shared = &self.gate.shared;
+        if !self.caller.may(&self.gate.image(), Api::Hello.needs()) {
+            return Api::Hello.bare(asked, ErrorCode::ClusterAuthorizationFailed);
+        }
+        asked.frame(&RinglogHelloResponse {
+            error_code: 0,
+            node_id: shared.node().get(),
+            incarnation_id: shared.incarnation,
+            cluster_id: shared.cluster_id.get().map(String::as_str),
+            is_fresh: shared.is_fresh.load(Ordering::SeqCst),
+            has_first_voters: shared.has_first_voters.load(Ordering::SeqCst),
+        })
+    }
+
+    fn begin_login(&mut self, asked: &Asked) -> Frame {
+        let (request, now): (SaslHandshakeRequest<'_>, _) = (asked.decode()?, clock::now().mono);
+        let logins = self
+            .session
+            .logins()
+            .filter(|_| self.session.may_begin(now));
+        let error = match logins {
+            None => ErrorCode::IllegalSaslState,
+            Some(_) if self.session.begin(request.mechanism, Form::Requests, now) => {
+                ErrorCode::None
+            }
+            Some(_) => {
+                self.last_words = Some(
+                    "it asked for a SASL mechanism that its listener does not offer".to_owned(),
+                );
+                ErrorCode::UnsupportedSaslMechanism
+            }
+        };
+        let offered = logins.into_iter().flat_map(|it| &it.mechanisms);
+        asked.frame(&SaslHandshakeResponse {
+            error_code: error.code(),
+            mechanisms: offered.map(|it| it.0.name()).collect(),
+        })
+    }
+
+    async fn log_in(&mut self, asked: &Asked) -> Frame {
+        let request: SaslAuthenticateRequest<'_> = asked.decode()?;
+        if self.session.is_open() {
+            let error_code = ErrorCode::IllegalSaslState.code();
+            return asked.frame(&SaslAuthenticateResponse {
+                error_code,
+                ..Default::default()
+            });
+        }
+        self.session.await_key(request.auth_bytes).await;
+        match self
+            .session
+            .log_in(request.auth_bytes, self.gate.image(), clock::now())
+            .await
+        {
+            Ok(progress) => {
+                if let Some(user) = &progress.user {
+                    self.caller.principal =
+                        Arc::new(Principal::user(user).in_groups(progress.groups));
+                }
+                asked.frame(&SaslAuthenticateResponse {
+                    auth_bytes: &progress.message,
+                    session_lifetime_ms: progress.lifetime_ms,
+                    ..Default::default()
+                })
+            }
+            Err(refused) => {
+                let delay_ms = self
+                    .gate
+                    .shared
+                    .config
+                    .connection_failed_authentication_delay_ms;
+                sleep(Duration::from_millis(delay_ms.unsigned_abs())).await;
+                self.last_words = Some(format!("its login failed: {}", refused.reason));
+                asked.frame(&SaslAuthenticateResponse {
+                    error_code: ErrorCode::SaslAuthenticationFailed.code(),
+                    error_message: Some(&refused.told),
+                    ..Default::default()
+                })
+            }
+        }
+    }
+}

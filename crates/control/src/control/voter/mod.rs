@@ -1,0 +1,176 @@
+//! The controller of a cluster: one member of its quorum, on threads of its own. A broker in the same process calls it over the
+//! network, as it would call any other.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | the loop, and what each event does | [`machine`] |
+//! | the requests, and who may send them | [`apis`], [`listener`], [`requests`] |
+//! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
+//! | how brokers and Kafka's voters read the log | [`fetch`] |
+//! | what Kafka's voters are told | [`foreign`] |
+//! | changes of the voters, and their description | [`voters`], [`describe`] |
+//! | calls to other controllers, and evidence that a node is gone | [`links`] |
+//! | the first start of a cluster | [`founding`] |
+
+mod admin;
+mod apis;
+mod chores;
+mod describe;
+mod fetch;
+mod foreign;
+mod founding;
+mod limits;
+mod links;
+mod listener;
+mod machine;
+mod office;
+mod requests;
+mod sessions;
+mod shared;
+mod state;
+mod voters;
+
+use std::io::{self, Write};
+use std::net::TcpListener;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use super::member::link::Cluster;
+use super::member::{MemberError, News, spawn};
+use super::run::ControlError;
+use super::signals::Signals;
+use crate::admin::surveyor::Surveyor;
+use crate::admin::web::{self, Launch, Pages};
+use crate::io::supervisor;
+use crate::metadata::ClusterImage;
+use crate::metadata::config::{BrokerConfig, Listener};
+use crate::net::listeners::Certificates;
+use crate::node::audit::Audit;
+use crate::node::log_dirs::LogDirs;
+use limits::HAND_OVER_MS_MAX;
+use machine::Machine;
+use shared::{Event, Shared, Status};
+pub use state::{Home, VoterError, check};
+
+/// A socket for controllers and brokers.
+pub struct VoterSocket {
+    pub socket: TcpListener,
+    /// Its listener, with the address at which others reach it.
+    pub advertised: Listener,
+}
+
+/// The handle of the controller's threads.
+pub struct Voter {
+    shared: Arc<Shared>,
+    /// `None` once the controller runs.
+    events: Option<Receiver<Event>>,
+}
+
+impl Voter {
+    /// Opens the listeners. Until [`Voter::begin`], they only tell other new nodes that this one knows no cluster.
+    pub fn listen(
+        config: &BrokerConfig,
+        sockets: Vec<VoterSocket>,
+        certificates: Certificates,
+    ) -> Result<Voter, VoterError> {
+        let (sender, events) = channel();
+        let endpoints = sockets.iter().map(|it| it.advertised.clone()).collect();
+        let shared = Arc::new(Shared::new(config, endpoints, sender));
+        let sockets = sockets
+            .into_iter()
+            .map(|it| (it.advertised.name.into(), it.socket));
+        listener::start(&shared, sockets.collect(), certificates).map_err(VoterError::Threads)?;
+        Ok(Voter {
+            shared,
+            events: Some(events),
+        })
+    }
+
+    /// Waits for the id of the cluster, for a node with empty directories.
+    pub fn find_cluster(&self) -> String {
+        founding::find_cluster(&self.shared)
+    }
+
+    /// Reads the metadata log, and takes part in the quorum. `broker` learns who leads, and if the controller fails.
+    pub fn begin(&mut self, home: Home, broker: Option<Arc<Cluster>>) -> Result<(), VoterError> {
+        let events = self.events.take().expect("a controller begins once");
+        let machine = Machine::open(self.shared.clone(), home, broker.clone())?;
+        let shared = self.shared.clone();
+        let run = move || {
+            let failure = machine.run(&events).err().map(|why| why.to_string());
+            if let (Some(why), Some(broker)) = (&failure, broker) {
+                broker.tell(News::Failed(MemberError::Voter(why.clone())));
+            }
+            shared
+                .status
+                .send_replace(failure.map_or(Status::Stopped, Status::Failed));
+        };
+        spawn("controller", run).map_err(VoterError::Threads)
+    }
+
+    /// Lets another controller take over, if this one is active.
+    pub fn stop(&self) {
+        let (done, is_done) = channel();
+        self.shared.tell(Event::Stop(done));
+        let _ = is_done.recv_timeout(Duration::from_millis(2 * HAND_OVER_MS_MAX));
+    }
+
+    /// Runs a node that is only a controller until a signal. Its admin port has no console.
+    pub fn run_alone(
+        &self,
+        admin: TcpListener,
+        launch: Launch,
+        audit: Option<Arc<Audit>>,
+        ready_line: &str,
+    ) -> Result<(), ControlError> {
+        let image: watch::Receiver<Arc<ClusterImage>> = self.shared.image.subscribe();
+        let ready = Arc::new(AtomicBool::new(false));
+        let pages = Pages {
+            metrics: Arc::default(),
+            surveyor: Surveyor::new(&image.borrow().clone(), &LogDirs::new(Vec::new())),
+            listeners: Arc::default(),
+            telemetry: Arc::default(),
+            ready: ready.clone(),
+            launch: Arc::new(launch),
+        };
+        web::spawn(admin, pages, |_, _| axum::Router::new(), image, audit)?;
+        let mut status = self.shared.status.subscribe();
+        let serve = async {
+            let _ = status.wait_for(|it| *it != Status::Seeking).await;
+            if *status.borrow() == Status::Led {
+                let _ = writeln!(io::stdout(), "{ready_line}");
+                ready.store(true, Ordering::Relaxed);
+                supervisor::ready(ready_line);
+            }
+            match status
+                .wait_for(|it| matches!(it, Status::Failed(_)))
+                .await
+                .as_deref()
+            {
+                Ok(Status::Failed(why)) => why.clone(),
+                _ => "the controller has ended".to_owned(),
+            }
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        runtime.block_on(async {
+            let mut signals = Signals::new()?;
+            tokio::select! {
+                why = serve => Err(ControlError::from(MemberError::Voter(why))),
+                name = signals.next() => {
+                    tracing::info!(target: "ringlog::control::voter", signal = name, "received a signal: shutting down");
+                    Ok(())
+                }
+            }
+        })?;
+        ready.store(false, Ordering::Relaxed);
+        supervisor::stopping();
+        self.stop();
+        Ok(())
+    }
+}

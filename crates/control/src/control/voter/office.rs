@@ -1,0 +1,177 @@
+//! The active controller's changes, from their decision to their commit.
+//!
+//! Each decision sees those before it, committed or not. So each answer waits until the log is committed as far as it has seen.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use super::limits::{BATCH_BYTES_MAX, BATCH_RECORDS_MAX};
+use super::shared::{Call, Frame};
+use crate::base::{LeaderEpoch, MonoMs, Now, Offset};
+use crate::control::draft::Draft;
+use crate::kraft::{Batch, ChangeError, Quorum, Record, Stamp};
+use crate::metadata::ClusterImage;
+use crate::metadata::controller::cluster::Decider;
+use crate::quorum::log::Stored;
+
+pub(super) struct Office {
+    pub epoch: LeaderEpoch,
+    /// The state after all decisions. Its version is the offset of the next record.
+    pub head: Arc<ClusterImage>,
+    pub now: Now,
+    /// Until then, a broker is fenced that may still have a session.
+    pub doubt_ends: MonoMs,
+    /// The end of the last batch that names voters.
+    pub voters_end: Offset,
+    /// The time of the last change.
+    pub changed: MonoMs,
+    unproposed: Vec<Stored>,
+    /// The states at the ends of the proposals.
+    proposed: VecDeque<Arc<ClusterImage>>,
+    waiting: VecDeque<(Offset, Call, Vec<u8>)>,
+}
+
+impl Office {
+    pub(super) fn new(epoch: LeaderEpoch, head: Arc<ClusterImage>, now: Now) -> Office {
+        Office {
+            epoch,
+            head,
+            now,
+            doubt_ends: now.mono,
+            voters_end: Offset::ZERO,
+            changed: now.mono,
+            unproposed: Vec::new(),
+            proposed: VecDeque::new(),
+            waiting: VecDeque::new(),
+        }
+    }
+
+    pub(super) fn end(&self) -> Offset {
+        Offset(self.head.version())
+    }
+
+    pub(super) fn decider(&self) -> Decider<'_> {
+        Decider {
+            image: &self.head,
+            may_be_unclean: self.now.mono >= self.doubt_ends,
+        }
+    }
+
+    /// Makes a decision on a draft. After an error, nothing has changed.
+    pub(super) fn decide<T>(
+        &mut self,
+        decide: impl FnOnce(&mut Draft) -> Result<T, String>,
+    ) -> Result<T, String> {
+        let mut draft = Draft::new(self.head.clone());
+        let decided = decide(&mut draft)?;
+        let (head, mut batches) = (draft.image().clone(), Vec::new());
+        let mut version = self.head.metadata_version();
+        for change in draft.into_changes() {
+            for records in change.chunks(BATCH_RECORDS_MAX) {
+                let encoded = self.encode(records, &mut version, &mut batches);
+                encoded.map_err(|why| format!("a change cannot be written: {why}"))?;
+            }
+        }
+        self.add(head, batches);
+        Ok(decided)
+    }
+
+    pub(super) fn change(&mut self, records: Vec<Record>) -> Result<(), String> {
+        self.decide(|draft| {
+            draft
+                .change(records)
+                .map_err(|why| format!("internal error: {why}"))
+        })
+    }
+
+    /// Adds one batch, or several if it would be too large. `version` follows the `metadata.version` in them.
+    fn encode(
+        &self,
+        records: &[Record],
+        version: &mut i16,
+        batches: &mut Vec<Stored>,
+    ) -> Result<(), ChangeError> {
+        let batch = Batch::Records(records.to_vec());
+        let stored = Stored::encode(
+            &batch,
+            self.stamp(batches.last().map_or(self.end(), |it| it.end)),
+            *version,
+        )?;
+        if stored.bytes.len() > BATCH_BYTES_MAX && records.len() > 1 {
+            let (first, second) = records.split_at(records.len() / 2);
+            self.encode(first, version, batches)?;
+            return self.encode(second, version, batches);
+        }
+        *version = batch.new_metadata_version().unwrap_or(*version);
+        batches.push(stored);
+        Ok(())
+    }
+
+    /// Writes other voters. The first ones of a log come with the record that says that it names them.
+    pub(super) fn name_voters(&mut self, quorum: &Quorum, are_first: bool) -> Result<(), String> {
+        let batch = Batch::Control(quorum.records().split_off(usize::from(!are_first)));
+        let stored = Stored::encode(&batch, self.stamp(self.end()), 0);
+        let stored = stored.map_err(|why| format!("the voters cannot be written: {why}"))?;
+        let head = ClusterImage::clone(&self.head).at_version(stored.end.get());
+        self.voters_end = stored.end;
+        self.add(
+            Arc::new(head.led_in(self.epoch, quorum.directory())),
+            vec![stored],
+        );
+        Ok(())
+    }
+
+    fn stamp(&self, base: Offset) -> Stamp {
+        Stamp {
+            base,
+            epoch: self.epoch,
+            time: self.now.wall,
+        }
+    }
+
+    fn add(&mut self, head: Arc<ClusterImage>, batches: Vec<Stored>) {
+        if !batches.is_empty() {
+            (self.head, self.changed) = (head, self.now.mono);
+            self.unproposed.extend(batches);
+        }
+    }
+
+    /// Holds back an answer until all decisions so far are committed.
+    pub(super) fn answer(&mut self, call: Call, frame: Frame) {
+        match frame {
+            Ok(frame) => self.waiting.push_back((self.end(), call, frame)),
+            Err(why) => call.answer(Err(why)),
+        }
+    }
+
+    /// The batches since the last call.
+    pub(super) fn take_proposal(&mut self) -> Vec<Stored> {
+        if !self.unproposed.is_empty() {
+            self.proposed.push_back(self.head.clone());
+        }
+        std::mem::take(&mut self.unproposed)
+    }
+
+    /// The newest state that ends at an offset with this property.
+    pub(super) fn take_committed(
+        &mut self,
+        is_committed: impl Fn(Offset) -> bool,
+    ) -> Option<Arc<ClusterImage>> {
+        std::iter::from_fn(|| {
+            self.proposed
+                .pop_front_if(|it| is_committed(Offset(it.version())))
+        })
+        .last()
+    }
+
+    pub(super) fn release(&mut self, is_committed: impl Fn(Offset) -> bool) {
+        while let Some((_, call, frame)) = self.waiting.pop_front_if(|it| is_committed(it.0)) {
+            call.answer(Ok(frame));
+        }
+    }
+
+    /// The calls without an answer. The next leader may still commit their changes.
+    pub(super) fn resign(self) -> impl Iterator<Item = Call> {
+        self.waiting.into_iter().map(|it| it.1)
+    }
+}

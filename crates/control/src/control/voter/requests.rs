@@ -1,0 +1,319 @@
+//! Checks the rights of a request, and passes it to whoever decides it.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use super::admin;
+use super::apis::{self, Api};
+use super::machine::{Active, Machine};
+use super::office::Office;
+use super::shared::{Asked, Call, Caller, Frame};
+use crate::access::{Operation, Principal, ResourceType};
+use crate::base::NodeId;
+use crate::control::draft::Draft;
+use crate::control::handlers::{self, error_fields};
+use crate::kraft::Record;
+use crate::metadata::controller::cluster::{
+    allocate_block, register_controller, unregister_controller,
+};
+use crate::metadata::controller::{ApiError, Mutations};
+use crate::node::calls::control::{ForwardError, ForwardedRequest};
+use crate::protocol::frame::LENGTH_BYTES;
+use crate::protocol::messages::*;
+use crate::protocol::{ApiKey, ErrorCode, Message};
+
+/// Answers with the result of a change, in a response that has a code and a message.
+macro_rules! conclude {
+    ($asked:expr, $Response:ident, $result:expr) => {{
+        let result = $result;
+        let (error_code, error_message) = error_fields(&result);
+        $asked.frame(&$Response {
+            error_code,
+            error_message,
+            ..Default::default()
+        })
+    }};
+}
+
+impl Machine {
+    pub(super) fn take_call(&mut self, call: Call) {
+        let (asked, api) = (&call.asked, Api::of(call.asked.key));
+        let frame = match api {
+            Some(api) if !self.allows(api, asked) => {
+                api.bare(asked, ErrorCode::ClusterAuthorizationFailed)
+            }
+            Some(Api::Fetch) => return self.take_fetch(call),
+            Some(Api::Quorum) => {
+                // The sender waits for this, and must not wait for the disk.
+                let frame = self.take_messages(asked, call.connection);
+                return call.answer(frame);
+            }
+            Some(Api::FetchSnapshot) => self.fetch_snapshot(asked),
+            Some(Api::Vote) => self.vote(asked),
+            Some(Api::BeginEpoch) => self.begin_epoch(asked, call.connection),
+            Some(Api::EndEpoch) => self.end_epoch(asked),
+            Some(Api::UpdateVoter) => self.update_voter(asked),
+            Some(Api::DescribeCluster) => self.describe_cluster(asked),
+            Some(Api::DescribeQuorum) => self.describe_quorum(asked),
+            _ => {
+                let Some(mut active) = self.active.take() else {
+                    return self.refuse(call);
+                };
+                let frame = self.decide(&mut active, asked, Some(call.connection));
+                active.office.answer(call, frame);
+                self.active = Some(active);
+                return;
+            }
+        };
+        self.answers.push((call, frame));
+    }
+
+    fn allows(&mut self, api: Api, asked: &Asked) -> bool {
+        let Caller {
+            principal, host, ..
+        } = &asked.caller;
+        let is_allowed = asked.caller.may(&self.shared.image.borrow(), api.needs());
+        if !is_allowed && let Some(suppressed) = self.refusals.admit(self.now.mono) {
+            tracing::warn!(
+                target: "ringlog::control::voter",
+                %principal, %host, request = ?api, needs = ?api.needs(), suppressed = (suppressed > 0).then_some(suppressed),
+                "denied a request to the controller: add the users of nodes to super.users"
+            );
+        }
+        is_allowed
+    }
+
+    /// Tells a client that this controller is not the active one.
+    pub(super) fn refuse(&mut self, call: Call) {
+        let frame = match (Api::of(call.asked.key), apis::of_clients(call.asked.key)) {
+            (Some(api), _) => api.bare(&call.asked, ErrorCode::NotController),
+            (_, api) => {
+                let refusal = ApiError::new(
+                    ErrorCode::NotController,
+                    "This controller is not the active one.",
+                );
+                let mut draft = Draft::refusing(self.shared.image.borrow().clone(), refusal);
+                api.map_or_else(
+                    || Err(unserved()),
+                    |api| handle(&mut draft, api, &call.asked),
+                )
+            }
+        };
+        self.answers.push((call, frame));
+    }
+
+    /// Decides a request whose rights on the cluster were checked. One in an envelope has no connection.
+    fn decide(&mut self, active: &mut Active, asked: &Asked, connection: Option<u64>) -> Frame {
+        let Active {
+            office,
+            sessions,
+            chores,
+        } = active;
+        if let Some(api) = apis::of_clients(asked.key) {
+            if matches!(api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) {
+                chores.sweep_soon(self.now.mono);
+            }
+            return match refusal(api, asked, office, connection.is_none()) {
+                Some(refusal) => handle(
+                    &mut Draft::refusing(office.head.clone(), refusal),
+                    api,
+                    asked,
+                ),
+                None => office.decide(|draft| handle(draft, api, asked)),
+            };
+        }
+        let api = Api::of(asked.key).ok_or_else(unserved)?;
+        let change = |decided: Result<Vec<Record>, ApiError>, office: &mut Office| match decided {
+            Ok(records) => office.change(records).map(Ok),
+            Err(error) => Ok(Err(error)),
+        };
+        match (api, connection) {
+            (Api::Envelope, Some(_)) => self.open_envelope(active, asked),
+            (Api::RegisterBroker, Some(_)) => {
+                asked.frame(&sessions.register(office, &asked.decode()?)?)
+            }
+            (Api::Heartbeat, Some(connection)) => {
+                asked.frame(&sessions.heartbeat(office, &asked.decode()?, connection)?)
+            }
+            (Api::AlterPartition, _) => match office.decider().alter_partitions(&asked.decode()?) {
+                Ok(outcome) => {
+                    chores.return_leaders_soon(self.now.mono);
+                    office.change(outcome.records)?;
+                    asked.frame(&AlterPartitionResponse {
+                        topics: outcome.result,
+                        ..Default::default()
+                    })
+                }
+                Err(error) => api.bare(asked, error),
+            },
+            (Api::AssignDirectories, _) => {
+                match office.decider().assign_directories(&asked.decode()?) {
+                    Ok(outcome) => {
+                        office.change(outcome.records)?;
+                        asked.frame(&AssignReplicasToDirsResponse {
+                            directories: outcome.result,
+                            ..Default::default()
+                        })
+                    }
+                    Err(error) => api.bare(asked, error),
+                }
+            }
+            (Api::AllocateProducerIds, _) => {
+                let request: AllocateProducerIdsRequest = asked.decode()?;
+                match allocate_block(&office.head, request.broker_id, request.broker_epoch) {
+                    Ok(outcome) => {
+                        office.change(outcome.records)?;
+                        asked.frame(&AllocateProducerIdsResponse {
+                            producer_id_start: outcome.result.first.get(),
+                            producer_id_len: i32::try_from(outcome.result.len).unwrap_or(0),
+                            ..Default::default()
+                        })
+                    }
+                    Err(error) => api.bare(asked, error),
+                }
+            }
+            (Api::UnregisterBroker, _) => {
+                let broker = asked.decode::<UnregisterBrokerRequest>()?.broker_id;
+                sessions.forget(NodeId(broker));
+                conclude!(
+                    asked,
+                    UnregisterBrokerResponse,
+                    change(office.decider().unregister(broker), office)?
+                )
+            }
+            (Api::RegisterController, _) => {
+                let decided = register_controller(&office.head, &asked.decode()?);
+                conclude!(
+                    asked,
+                    ControllerRegistrationResponse,
+                    change(decided, office)?
+                )
+            }
+            (Api::UnregisterController, _) => {
+                let decided = unregister_controller(
+                    &office.head,
+                    asked.decode::<UnregisterControllerRequest>()?.controller_id,
+                );
+                conclude!(
+                    asked,
+                    UnregisterControllerResponse,
+                    change(decided, office)?
+                )
+            }
+            (Api::ElectLeaders, _) => admin::elect_leaders(office, asked),
+            (Api::AlterReassignments, _) => {
+                chores.return_leaders_soon(self.now.mono);
+                admin::alter_reassignments(office, asked)
+            }
+            (Api::ListReassignments, _) => admin::list_reassignments(&office.head, asked),
+            (Api::DescribeQuorum, _) => self.describe_quorum(asked),
+            (Api::AddVoter, _) => conclude!(
+                asked,
+                AddRaftVoterResponse,
+                self.add_voter(office, &asked.decode()?)
+            ),
+            (Api::RemoveVoter, _) => conclude!(
+                asked,
+                RemoveRaftVoterResponse,
+                self.remove_voter(office, &asked.decode()?)
+            ),
+            _ => Err(unserved()),
+        }
+    }
+
+    /// Decides the request of a broker's client, with that client's rights.
+    fn open_envelope(&mut self, active: &mut Active, envelope: &Asked) -> Frame {
+        let request: EnvelopeRequest<'_> = envelope.decode()?;
+        let Some(caller) = client_of(&request, &envelope.caller) else {
+            return Api::Envelope.bare(envelope, ErrorCode::PrincipalDeserializationFailure);
+        };
+        let Ok(asked) = apis::read(&envelope.body.slice_ref(request.request_data), caller) else {
+            return Api::Envelope.bare(envelope, ErrorCode::UnsupportedVersion);
+        };
+        let frame = match Api::of(asked.key) {
+            Some(api) if !self.allows(api, &asked) => {
+                api.bare(&asked, ErrorCode::ClusterAuthorizationFailed)
+            }
+            _ => self.decide(active, &asked, None),
+        };
+        // The broker would repeat a request whose connection closes.
+        let Ok(frame) = frame else {
+            return Api::Envelope.bare(envelope, ErrorCode::InvalidRequest);
+        };
+        envelope.frame(&EnvelopeResponse {
+            response_data: frame.get(LENGTH_BYTES..),
+            error_code: 0,
+        })
+    }
+}
+
+fn unserved() -> String {
+    "the controller does not serve this request here".to_owned()
+}
+
+fn client_of(envelope: &EnvelopeRequest<'_>, broker: &Caller) -> Option<Caller> {
+    let principal =
+        DefaultPrincipalData::from_bytes(envelope.request_principal?.strip_prefix(&[0, 0])?, 0)
+            .ok()?;
+    let (kind, name) = (
+        principal.principal_type.to_owned(),
+        principal.name.to_owned(),
+    );
+    let address = envelope.client_host_address;
+    let host = <[u8; 4]>::try_from(address).map(IpAddr::from);
+    Some(Caller {
+        listener: broker.listener.clone(),
+        principal: Arc::new(Principal {
+            kind,
+            name,
+            groups: Vec::new(),
+        }),
+        host: host
+            .or_else(|_| <[u8; 16]>::try_from(address).map(IpAddr::from))
+            .ok()?,
+    })
+}
+
+/// The checks that the shards of a single node make before they pass a request on.
+fn refusal(api: ApiKey, asked: &Asked, office: &Office, is_forwarded: bool) -> Option<ApiError> {
+    use ApiKey::*;
+    let access = asked.caller.access(&office.head, api);
+    match api {
+        CreateAcls | DeleteAcls => match access.cluster(Operation::Alter) {
+            Err(code) => Some(ApiError::new(code, ResourceType::Cluster.refusal_text())),
+            Ok(()) if access.is_controlled() => None,
+            Ok(()) => Some(ApiError::new(
+                ErrorCode::SecurityDisabled,
+                "No Authorizer is configured.",
+            )),
+        },
+        // Only the broker knows how its client has logged in.
+        CreateDelegationToken | RenewDelegationToken | ExpireDelegationToken if !is_forwarded => {
+            Some(ApiError::new(
+                ErrorCode::DelegationTokenRequestNotAllowed,
+                "Ask a broker.",
+            ))
+        }
+        _ => None,
+    }
+}
+
+/// Lets the handler of a single node decide.
+fn handle(draft: &mut Draft, api: ApiKey, asked: &Asked) -> Frame {
+    let request = ForwardedRequest {
+        api,
+        version: asked.version,
+        correlation_id: asked.correlation_id,
+        client_id: asked.client_id.clone(),
+        body: asked.body.clone(),
+        principal: asked.caller.principal.clone(),
+        host: asked.caller.host,
+        access: asked.caller.access(draft.image(), api),
+        mutations: Mutations::unlimited(),
+    };
+    match handlers::handle(draft, &request) {
+        Ok(response) => Ok(response.frame.buf),
+        Err(ForwardError::Malformed(why)) => Err(format!("a malformed request: {why}")),
+        Err(ForwardError::Failed(code)) => Err(code.name().to_owned()),
+    }
+}

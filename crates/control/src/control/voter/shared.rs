@@ -1,0 +1,203 @@
+//! What the threads of a controller share, and what they tell its machine.
+
+use std::net::IpAddr;
+use std::sync::atomic::AtomicBool;
+use std::sync::mpsc::Sender;
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use tokio::sync::{oneshot, watch};
+
+use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
+use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
+use crate::kraft::supported_features;
+use crate::metadata::config::{BrokerConfig, Listener};
+use crate::metadata::{ClusterImage, PLAINTEXT};
+use crate::node::ids::fresh_id;
+use crate::protocol::messages::controller_registration::{
+    ControllerLevels, ControllerListener, ControllerRegistrationRequest,
+};
+use crate::protocol::{ApiKey, Message, encode_response};
+use crate::quorum::log::Snapshot;
+
+/// A whole response, or the reason to close the connection.
+pub(super) type Frame = Result<Vec<u8>, String>;
+
+pub(super) struct Shared {
+    pub config: Arc<BrokerConfig>,
+    /// The id of this process.
+    pub incarnation: TopicId,
+    /// The addresses at which others reach this controller. Controllers use the first one.
+    pub endpoints: Vec<Listener>,
+    /// It is set once the directory has it.
+    pub cluster_id: OnceLock<String>,
+    /// True while the node may found a cluster.
+    pub is_fresh: AtomicBool,
+    pub has_first_voters: AtomicBool,
+    pub wants_to_vote: AtomicBool,
+    /// The newest state, for logins and ACLs.
+    pub image: watch::Sender<Arc<ClusterImage>>,
+    pub status: watch::Sender<Status>,
+    events: Sender<Event>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Status {
+    /// The controller has not heard of a leader yet.
+    Seeking,
+    Led,
+    Stopped,
+    Failed(String),
+}
+
+pub(super) enum Event {
+    Call(Call),
+    /// The connection with this number has ended.
+    Closed(u64),
+    /// The end of a probe that began at this time.
+    Probed(NodeId, MonoMs, Finding),
+    /// A voter that runs Kafka has this epoch.
+    Epoch(LeaderEpoch),
+    /// All first voters are fresh.
+    Found,
+    /// A snapshot is on disk, or has failed.
+    Snapshot(Result<Snapshot, String>),
+    Stop(Sender<()>),
+}
+
+/// What a probe has found at a node's port.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Finding {
+    Open,
+    Refused,
+    Unclear,
+}
+
+/// A request, and the way to its client.
+pub(super) struct Call {
+    pub asked: Asked,
+    pub connection: u64,
+    pub reply: oneshot::Sender<Frame>,
+}
+
+impl Call {
+    pub(super) fn answer(self, frame: Frame) {
+        // The client may have left.
+        let _ = self.reply.send(frame);
+    }
+}
+
+/// A request in a version that is served.
+#[derive(Clone)]
+pub(super) struct Asked {
+    pub key: i16,
+    pub version: i16,
+    pub correlation_id: i32,
+    pub client_id: Option<String>,
+    pub body: Bytes,
+    pub caller: Caller,
+}
+
+#[derive(Clone)]
+pub(super) struct Caller {
+    pub listener: Arc<str>,
+    pub principal: Arc<Principal>,
+    pub host: IpAddr,
+}
+
+impl Asked {
+    pub(super) fn decode<'a, M: Message<'a>>(&'a self) -> Result<M, String> {
+        M::from_bytes(&self.body, self.version)
+            .map_err(|why| format!("a malformed {}: {why}", M::NAME))
+    }
+
+    pub(super) fn frame<'a>(&self, response: &impl Message<'a>) -> Frame {
+        let encoded = encode_response(self.correlation_id, self.version, response);
+        encoded
+            .map(|it| it.buf)
+            .map_err(|why| format!("its version cannot have the answer: {why}"))
+    }
+}
+
+impl Caller {
+    pub(super) fn access(&self, image: &ClusterImage, api: ApiKey) -> Access {
+        let client = |authorizer: &Arc<_>| {
+            Arc::new(Client::new(
+                authorizer,
+                image.acls(),
+                self.principal.clone(),
+                self.host,
+            ))
+        };
+        Access::new(image.settings().authorizer.as_ref().map(client), api)
+    }
+
+    /// True if the caller may do this with the cluster.
+    pub(super) fn may(&self, image: &ClusterImage, operation: Operation) -> bool {
+        self.access(image, ApiKey::DescribeCluster)
+            .shows(operation, ResourceType::Cluster, CLUSTER)
+    }
+}
+
+impl Shared {
+    pub(super) fn new(
+        config: &BrokerConfig,
+        endpoints: Vec<Listener>,
+        events: Sender<Event>,
+    ) -> Shared {
+        let config = Arc::new(config.clone());
+        Shared {
+            image: watch::Sender::new(Arc::new(ClusterImage::empty(config.clone()))),
+            config,
+            incarnation: fresh_id(),
+            endpoints,
+            cluster_id: OnceLock::new(),
+            is_fresh: AtomicBool::new(false),
+            has_first_voters: AtomicBool::new(false),
+            wants_to_vote: AtomicBool::new(false),
+            status: watch::Sender::new(Status::Seeking),
+            events,
+        }
+    }
+
+    pub(super) fn node(&self) -> NodeId {
+        self.config.node_id
+    }
+
+    /// Passes an event on. False once the machine has ended.
+    pub(super) fn tell(&self, event: Event) -> bool {
+        self.events.send(event).is_ok()
+    }
+
+    pub(super) fn registration(&self) -> ControllerRegistrationRequest<'_> {
+        let listeners = self.endpoints.iter().map(|it| ControllerListener {
+            name: &it.name,
+            host: &it.host,
+            port: it.port,
+            security_protocol: self
+                .config
+                .security(&it.name)
+                .map_or(PLAINTEXT, |it| it.protocol.code()),
+        });
+        let features = supported_features().map(|(name, levels)| ControllerLevels {
+            name,
+            min_supported_version: *levels.start(),
+            max_supported_version: *levels.end(),
+        });
+        ControllerRegistrationRequest {
+            controller_id: self.node().get(),
+            incarnation_id: self.incarnation,
+            zk_migration_ready: false,
+            listeners: listeners.collect(),
+            features: features.collect(),
+        }
+    }
+}
+
+pub(super) fn endpoint(name: &str, host: &str, port: u16) -> Listener {
+    Listener {
+        name: name.to_owned(),
+        host: host.to_owned(),
+        port,
+    }
+}

@@ -1,0 +1,455 @@
+//! The other controllers: where they are, what they send, and how they become voters (KIP-853).
+
+use std::collections::BTreeSet;
+
+use super::apis::Api;
+use super::limits::{CONTACTS_MAX, REPLACEMENT_MS};
+use super::links::Errand;
+use super::machine::Machine;
+use super::office::Office;
+use super::shared::{Asked, Frame, endpoint};
+use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
+use crate::kraft::Quorum;
+use crate::metadata::config::Listener;
+use crate::metadata::controller::ApiError;
+use crate::metadata::controller::cluster::register_controller;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::quorum_records::{KRaftVersionFeature, QuorumVoter, VoterEndpoint};
+use crate::protocol::messages::update_raft_voter::{
+    CurrentLeader, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
+};
+use crate::protocol::messages::{
+    AddRaftVoterRequest, RemoveRaftVoterRequest, RinglogQuorumRequest,
+};
+use crate::quorum::limits::VOTERS_MAX;
+use crate::quorum::message::{Kind, Message, Peer};
+
+/// What another controller has said of itself.
+pub(super) struct Contact {
+    /// Zero for Kafka.
+    directory: TopicId,
+    endpoints: Vec<Listener>,
+    pub connection: u64,
+    pub heard: MonoMs,
+    /// Since then, no other directory has called with this node id.
+    since: MonoMs,
+    pub is_ringlog: bool,
+    wants_to_vote: bool,
+}
+
+fn voter(node: NodeId, directory: TopicId, endpoints: &[Listener]) -> QuorumVoter {
+    let endpoints = endpoints.iter().map(|it| VoterEndpoint {
+        name: it.name.clone(),
+        host: it.host.clone(),
+        port: it.port,
+    });
+    QuorumVoter {
+        voter_id: node.get(),
+        voter_directory_id: directory,
+        endpoints: endpoints.collect(),
+        kraft_version_feature: KRaftVersionFeature {
+            min_supported_version: 0,
+            max_supported_version: 1,
+        },
+    }
+}
+
+/// Kafka writes the endpoints of a voter in any order.
+fn have_same_endpoints(one: &QuorumVoter, other: &QuorumVoter) -> bool {
+    one.endpoints.len() == other.endpoints.len()
+        && one.endpoints.iter().all(|it| other.endpoints.contains(it))
+}
+
+impl Machine {
+    pub(super) fn take_messages(&mut self, asked: &Asked, connection: u64) -> Frame {
+        let request: RinglogQuorumRequest<'_> = asked.decode()?;
+        if self.is_other_cluster(Some(request.cluster_id)) {
+            return Api::Quorum.bare(asked, ErrorCode::InconsistentClusterId);
+        }
+        let messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
+        if let Some(sender) = messages
+            .last()
+            .map(|it| it.from)
+            .filter(|it| it.node != self.shared.node())
+        {
+            let endpoints = request
+                .listeners
+                .iter()
+                .map(|it| endpoint(it.name, it.host, it.port));
+            if let Some(contact) = self.note_contact(
+                sender.node,
+                sender.directory,
+                endpoints.collect(),
+                connection,
+            ) {
+                contact.wants_to_vote = request.wants_to_vote;
+            }
+        }
+        for message in messages
+            .into_iter()
+            .filter(|it| it.from.node != self.shared.node())
+        {
+            if message.kind == Kind::Join {
+                // A leader that asks for the log has restarted, before anyone has found its port closed.
+                self.replica.suspect(message.from.node);
+            }
+            self.replica.step(message);
+        }
+        Api::Quorum.bare(asked, ErrorCode::None)
+    }
+
+    pub(super) fn note_contact(
+        &mut self,
+        node: NodeId,
+        directory: TopicId,
+        endpoints: Vec<Listener>,
+        connection: u64,
+    ) -> Option<&mut Contact> {
+        let (known, now) = (self.contacts.remove(&node), self.now.mono);
+        if self.contacts.len() >= CONTACTS_MAX {
+            return None;
+        }
+        Some(
+            self.contacts.entry(node).or_insert(Contact {
+                since: known
+                    .filter(|it| it.directory == directory)
+                    .map_or(now, |it| it.since),
+                directory,
+                endpoints,
+                connection,
+                heard: now,
+                is_ringlog: !directory.is_zero(),
+                wants_to_vote: false,
+            }),
+        )
+    }
+
+    pub(super) fn is_voter(&self, node: NodeId) -> bool {
+        self.replica.voters().iter().any(|it| it.node == node)
+    }
+
+    /// The addresses of a controller, the most trusted ones first. A voter may have moved since the log has named it.
+    pub(super) fn endpoints_of(&self, node: NodeId) -> Vec<Listener> {
+        let named = self.replica.log().quorum().voters();
+        let given = self
+            .shared
+            .config
+            .voter()
+            .into_iter()
+            .flat_map(|it| &it.voters);
+        let mut all = Vec::from_iter(
+            given
+                .filter(|it| it.0 == node && named.is_empty())
+                .map(|it| it.1.clone()),
+        );
+        if node == self.shared.node() {
+            all.extend(self.shared.endpoints.iter().cloned());
+        }
+        all.extend(
+            self.contacts
+                .get(&node)
+                .into_iter()
+                .flat_map(|it| it.endpoints.iter().cloned()),
+        );
+        let logged = named
+            .iter()
+            .filter(|it| it.voter_id == node.get())
+            .flat_map(|it| &it.endpoints);
+        all.extend(logged.map(|it| endpoint(&it.name, &it.host, it.port)));
+        let mut names = BTreeSet::new();
+        all.retain(|it| names.insert(it.name.clone()));
+        all
+    }
+
+    /// The address of a controller for the clients of a listener.
+    pub(super) fn endpoint_of(&self, node: NodeId, listener: &str) -> Option<Listener> {
+        self.endpoints_of(node)
+            .into_iter()
+            .min_by_key(|it| it.name != listener)
+    }
+
+    pub(super) fn address_of(&self, node: NodeId) -> Option<String> {
+        Some(
+            self.endpoint_of(node, &self.shared.endpoints[0].name)?
+                .address(),
+        )
+    }
+
+    pub(super) fn as_voter(&self) -> QuorumVoter {
+        voter(
+            self.shared.node(),
+            self.home.directory,
+            &self.shared.endpoints,
+        )
+    }
+
+    /// Asks the leader for the log, or all controllers if none is known.
+    pub(super) fn ask_to_join(&mut self) {
+        let Some(join) = self.replica.join() else {
+            return;
+        };
+        let (leader, voters) = (self.replica.leader(), self.replica.voters());
+        let nodes = voters
+            .iter()
+            .map(|it| it.node)
+            .filter(|_| leader.is_none())
+            .chain(leader);
+        let mut addresses = BTreeSet::from_iter(nodes.filter_map(|it| self.address_of(it)));
+        addresses.extend(
+            self.shared
+                .config
+                .bootstrap_controllers
+                .iter()
+                .filter(|_| leader.is_none())
+                .cloned(),
+        );
+        addresses.remove(&self.shared.endpoints[0].address());
+        addresses
+            .into_iter()
+            .for_each(|it| self.links.send(it, Errand::Message(join.clone())));
+    }
+
+    /// Registers this process, until the log has it.
+    pub(super) fn register(&mut self) -> Result<(), String> {
+        let image = self
+            .active
+            .as_ref()
+            .map_or(&self.state.image, |it| &it.office.head);
+        let records = register_controller(image, &self.shared.registration()).unwrap_or_default();
+        let is_ringlog = |node: &NodeId| self.contacts.get(node).is_some_and(|it| it.is_ringlog);
+        match (self.replica.leader().filter(is_ringlog), &mut self.active) {
+            (_, Some(active)) => active.office.change(records)?,
+            (Some(leader), None) if !records.is_empty() => self.send(leader, Errand::Register),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The voters, if they may change now.
+    fn changeable(&self, office: &Office) -> Result<Vec<QuorumVoter>, ApiError> {
+        let voters = self.replica.log().quorum().voters();
+        if voters.is_empty() {
+            let why = "The voters are those of controller.quorum.voters (kraft.version 0), and cannot change.";
+            return Err(ApiError::new(ErrorCode::UnsupportedVersion, why));
+        }
+        match self.replica.may_change_voters() && office.voters_end <= self.state.end() {
+            true => Ok(voters.to_vec()),
+            false => Err(ApiError::new(
+                ErrorCode::RequestTimedOut,
+                "Another change of the voters is not committed yet.",
+            )),
+        }
+    }
+
+    fn write_voters(office: &mut Office, voters: Vec<QuorumVoter>) -> Result<(), ApiError> {
+        let nodes = Vec::from_iter(voters.iter().map(|it| it.voter_id));
+        tracing::info!(target: "ringlog::control::voter", ?nodes, "changing the voters, or their addresses");
+        let written = office.name_voters(&Quorum::of(voters), false);
+        written.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))
+    }
+
+    fn check_cluster(&self, id: Option<&str>) -> Result<(), ApiError> {
+        match self.is_other_cluster(id) {
+            true => Err(ApiError::new(
+                ErrorCode::InconsistentClusterId,
+                format!("This is cluster {}.", self.home.cluster_id),
+            )),
+            false => Ok(()),
+        }
+    }
+
+    /// True if a process of Ringlog follows this leader, and has all committed records.
+    fn has_caught_up(&self, peer: Peer) -> bool {
+        self.replica
+            .followers()
+            .iter()
+            .any(|it| it.0 == peer && it.1 >= self.state.end())
+    }
+
+    pub(super) fn add_voter(
+        &self,
+        office: &mut Office,
+        request: &AddRaftVoterRequest<'_>,
+    ) -> Result<(), ApiError> {
+        self.check_cluster(request.cluster_id)?;
+        let (mut voters, node) = (self.changeable(office)?, NodeId(request.voter_id));
+        let endpoints = Vec::from_iter(
+            request
+                .listeners
+                .iter()
+                .map(|it| endpoint(it.name, it.host, it.port)),
+        );
+        let listener = &self.shared.endpoints[0].name;
+        let (code, why) = if voters.iter().any(|it| it.voter_id == node.get()) {
+            (
+                ErrorCode::DuplicateVoter,
+                format!("Node {node} is a voter already."),
+            )
+        } else if voters.len() >= VOTERS_MAX {
+            (
+                ErrorCode::InvalidRequest,
+                format!("A quorum has at most {VOTERS_MAX} voters."),
+            )
+        } else if endpoints.iter().all(|it| it.name != *listener) {
+            (
+                ErrorCode::InvalidRequest,
+                format!("The voter needs an address for the listener {listener}."),
+            )
+        } else if !self.has_caught_up(Peer::voter(node, request.voter_directory_id)) {
+            let why = format!(
+                "Node {node} with this directory has not caught up, or runs Kafka, whose votes Ringlog does not count."
+            );
+            (ErrorCode::RequestTimedOut, why)
+        } else {
+            voters.push(voter(node, request.voter_directory_id, &endpoints));
+            return Machine::write_voters(office, voters);
+        };
+        Err(ApiError::new(code, why))
+    }
+
+    pub(super) fn remove_voter(
+        &self,
+        office: &mut Office,
+        request: &RemoveRaftVoterRequest<'_>,
+    ) -> Result<(), ApiError> {
+        self.check_cluster(request.cluster_id)?;
+        let mut voters = self.changeable(office)?;
+        let is_meant = |it: &QuorumVoter| {
+            (it.voter_id, it.voter_directory_id) == (request.voter_id, request.voter_directory_id)
+        };
+        match voters
+            .iter()
+            .position(is_meant)
+            .filter(|_| voters.len() > 1)
+        {
+            Some(place) => drop(voters.remove(place)),
+            None => {
+                return Err(ApiError::new(
+                    ErrorCode::VoterNotFound,
+                    "No such voter can be removed: check its id and its directory.",
+                ));
+            }
+        }
+        Machine::write_voters(office, voters)
+    }
+
+    /// Takes the addresses of a voter that runs Kafka.
+    pub(super) fn update_voter(&mut self, asked: &Asked) -> Frame {
+        let request: UpdateRaftVoterRequest<'_> = asked.decode()?;
+        let endpoints = Vec::from_iter(
+            request
+                .listeners
+                .iter()
+                .map(|it| endpoint(it.name, it.host, it.port)),
+        );
+        let wanted = voter(
+            NodeId(request.voter_id),
+            request.voter_directory_id,
+            &endpoints,
+        );
+        let mut result = self.check_cluster(request.cluster_id).map_err(|it| it.code);
+        result = result.and_then(|()| self.check_leads(LeaderEpoch(request.current_leader_epoch)));
+        let has_address = endpoints
+            .iter()
+            .any(|it| it.name == self.shared.endpoints[0].name);
+        let has_moved =
+            moved(self.replica.log().quorum().voters(), &wanted).filter(|_| has_address);
+        if let Some(voters) = has_moved.filter(|_| result.is_ok()) {
+            let mut active = self.active.take();
+            let office = active
+                .as_mut()
+                .map(|it| &mut it.office)
+                .filter(|it| self.changeable(it).is_ok());
+            let written = office.and_then(|it| Machine::write_voters(it, voters).ok());
+            (result, self.active) = (written.ok_or(ErrorCode::RequestTimedOut), active);
+        }
+        let leader = self.leader_for(NodeId(request.voter_id), &asked.caller.listener);
+        let (host, port) = leader
+            .endpoint
+            .as_ref()
+            .map_or(("", 0), |it| (&it.host, it.port.into()));
+        asked.frame(&UpdateRaftVoterResponse {
+            throttle_time_ms: 0,
+            error_code: result.err().map_or(0, ErrorCode::code),
+            current_leader: CurrentLeader {
+                leader_id: leader.id,
+                leader_epoch: leader.epoch,
+                host,
+                port,
+            },
+        })
+    }
+
+    /// Makes the next change of the voters that nobody has to ask for.
+    pub(super) fn tend_voters(&mut self) -> Result<(), String> {
+        let Some(mut active) = self.active.take() else {
+            return Ok(());
+        };
+        let office = &mut active.office;
+        let may_grow =
+            self.shared.config.controllers.is_empty() && self.settled == [self.shared.node()];
+        let tended = match self
+            .changeable(office)
+            .map(|voters| self.next_voters(voters))
+        {
+            Ok(Some(voters)) => {
+                Machine::write_voters(office, voters).map_err(|it| it.message.unwrap_or_default())
+            }
+            Err(_) if may_grow && office.head.kraft_version() == 0 => {
+                office.name_voters(&Quorum::of(vec![self.as_voter()]), true)
+            }
+            _ => Ok(()),
+        };
+        self.active = Some(active);
+        tended
+    }
+
+    fn next_voters(&self, mut voters: Vec<QuorumVoter>) -> Option<Vec<QuorumVoter>> {
+        let is_usable = |it: &Contact| {
+            it.is_ringlog
+                && it
+                    .endpoints
+                    .iter()
+                    .any(|it| it.name == self.shared.endpoints[0].name)
+        };
+        let contacts = || self.contacts.iter().filter(|it| is_usable(it.1));
+        let mut heard = contacts()
+            .map(|(node, it)| voter(*node, it.directory, &it.endpoints))
+            .chain([self.as_voter()]);
+        if let Some(voters) = heard.find_map(|it| moved(&voters, &it)) {
+            return Some(voters);
+        }
+        for (node, contact) in contacts().filter(|it| it.1.wants_to_vote) {
+            match voters.iter().position(|it| it.voter_id == node.get()) {
+                None if voters.len() < VOTERS_MAX
+                    && self.has_caught_up(Peer::voter(*node, contact.directory)) =>
+                {
+                    voters.push(voter(*node, contact.directory, &contact.endpoints));
+                }
+                // The node has a new disk. It is added again with the next change.
+                Some(old)
+                    if voters[old].voter_directory_id != contact.directory
+                        && contact.heard > contact.since.plus_ms(REPLACEMENT_MS) =>
+                {
+                    voters.remove(old);
+                }
+                _ => continue,
+            }
+            return Some(voters);
+        }
+        None
+    }
+}
+
+/// The voters with the new addresses of one. `None` if it has no new ones, or is no voter.
+fn moved(voters: &[QuorumVoter], now: &QuorumVoter) -> Option<Vec<QuorumVoter>> {
+    let is_it = |it: &QuorumVoter| {
+        (it.voter_id, it.voter_directory_id) == (now.voter_id, now.voter_directory_id)
+    };
+    let place = voters
+        .iter()
+        .position(|it| is_it(it) && !have_same_endpoints(it, now))?;
+    let mut voters = voters.to_vec();
+    voters[place] = now.clone();
+    Some(voters)
+}

@@ -1,0 +1,255 @@
+//! The settings of a node that is one of a cluster's controllers.
+
+use super::broker::BrokerConfig;
+use super::listener::{self, Listener};
+use super::values::Values;
+use crate::base::NodeId;
+use crate::limits::{QUICK_SESSION_MS, VOTERS_MAX};
+
+const VOTERS: &str = "controller.quorum.voters";
+
+/// The port of Kafka's examples.
+const USUAL_PORT: u16 = 9093;
+
+/// The part of a node in a quorum.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct VoterConfig {
+    /// The addresses to listen on. Controllers reach each other at the first one.
+    pub listeners: Vec<Listener>,
+    /// The addresses for others, in the same order. An empty host stands for this host's name.
+    pub advertised: Vec<Listener>,
+    /// The voters that the settings name, with their addresses.
+    pub voters: Vec<(NodeId, Listener)>,
+    /// False for a node that is only a controller.
+    pub is_broker: bool,
+}
+
+impl VoterConfig {
+    /// True if settings ask for a controller that is part of a quorum. `list` returns the items of a setting.
+    pub fn is_wanted(list: impl Fn(&str) -> Vec<String>, is_enabled: bool) -> bool {
+        let roles = list("process.roles");
+        let has_role = |role| roles.is_empty() || roles.iter().any(|it| it == role);
+        let named = match list(VOTERS).len() {
+            0 => list("controller.quorum.bootstrap.servers").len(),
+            voters => voters,
+        };
+        has_role("controller") && (named > 1 || is_enabled || !has_role("broker"))
+    }
+
+    /// `None` for a broker without that role, and for a single node.
+    pub(super) fn read(v: &Values) -> Result<Option<VoterConfig>, String> {
+        let is_broker = v.has_role("broker");
+        if !VoterConfig::is_wanted(
+            |name| v.items(name).to_vec(),
+            v.flag("ringlog.quorum.enable"),
+        ) {
+            return Ok(None);
+        }
+        let mut names = Vec::from_iter(
+            v.items("controller.listener.names")
+                .iter()
+                .map(|it| it.to_ascii_uppercase()),
+        );
+        if names.is_empty() {
+            names.push("CONTROLLER".to_owned());
+        }
+        let (node, voters) = (v.node_id()?, voters(v.items(VOTERS), &names[0])?);
+        let own = voters.iter().find(|it| it.0 == node).map(|it| &it.1);
+        if own.is_none() && !voters.is_empty() {
+            return Err(format!(
+                "{VOTERS} lacks node {node}, which has the role controller: add it, correct node.id, or use process.roles=broker"
+            ));
+        }
+        let all = |name| listener::parse_all(v.items(name)).map_err(|why| format!("{name}: {why}"));
+        let (bound, told) = (all("listeners")?, all("advertised.listeners")?);
+        let find = |all: &[Listener], name: &str| all.iter().find(|it| it.name == name).cloned();
+        let mut listeners = Vec::from_iter(names.iter().filter_map(|it| find(&bound, it)));
+        let first = bound.iter().find(|it| !names.contains(&it.name));
+        if let Some(other) = first.filter(|_| !is_broker && !listeners.is_empty()) {
+            return Err(format!(
+                "listeners has {other}, but process.roles=controller serves no clients: remove it, or add the role broker"
+            ));
+        }
+        if listeners.first().is_none_or(|it| it.name != names[0]) {
+            let derived = Listener {
+                name: names[0].clone(),
+                host: first.map(|it| it.host.clone()).unwrap_or_default(),
+                port: own.map_or(USUAL_PORT, |it| it.port),
+            };
+            listeners.insert(0, derived);
+        }
+        let for_clients = first.and_then(|it| find(&told, &it.name)).map(|it| it.host);
+        let advertise = |bound: &Listener| {
+            let known = own.filter(|it| it.name == bound.name).cloned();
+            let mut told = known
+                .or_else(|| find(&told, &bound.name))
+                .unwrap_or_else(|| bound.clone());
+            if matches!(&*told.host, "" | "0.0.0.0" | "::") {
+                told.host = for_clients.clone().unwrap_or_default();
+            }
+            told
+        };
+        Ok(Some(VoterConfig {
+            advertised: listeners.iter().map(advertise).collect(),
+            listeners,
+            voters,
+            is_broker,
+        }))
+    }
+}
+
+fn voters(texts: &[String], listener: &str) -> Result<Vec<(NodeId, Listener)>, String> {
+    let mut voters: Vec<(NodeId, Listener)> = Vec::new();
+    for (id, text) in listener::voters(texts)?.into_iter().zip(texts) {
+        let address = text.split_once('@').map_or("", |it| it.1);
+        let address = Listener::parse(&format!("{listener}://{address}")).ok();
+        let address = address.filter(|it| id.get() >= 0 && !it.host.is_empty());
+        let address = address.ok_or_else(|| {
+            format!("{VOTERS} has {text}, but a controller is written id@host:port")
+        })?;
+        if voters.iter().any(|it| it.0 == id || it.1 == address) {
+            return Err(format!(
+                "{VOTERS} has the id or the address of {text} twice"
+            ));
+        }
+        voters.push((id, address));
+    }
+    match voters.len() > VOTERS_MAX {
+        true => Err(format!(
+            "{VOTERS} has more than {VOTERS_MAX} controllers: three or five are usual"
+        )),
+        false => Ok(voters),
+    }
+}
+
+impl BrokerConfig {
+    /// True if this node is the only broker and the only controller of its cluster.
+    #[doc(hidden)]
+    pub fn is_alone(&self) -> bool {
+        self.is_controller() && self.voter.is_none()
+    }
+
+    /// The part of this node in a quorum, if it has one.
+    #[doc(hidden)]
+    pub fn voter(&self) -> Option<&VoterConfig> {
+        self.voter.as_ref()
+    }
+
+    /// The listeners for clients and for controllers.
+    #[doc(hidden)]
+    pub fn all_listeners(&self) -> impl Iterator<Item = &Listener> {
+        let of_voter = self.voter.iter().flat_map(|it| &it.listeners);
+        self.listeners.iter().chain(of_voter)
+    }
+
+    /// How long a controller waits for the heartbeat of a broker, which may have promised to send them often.
+    #[doc(hidden)]
+    pub fn session_ms(&self, is_quick: bool) -> i64 {
+        const NAME: &str = "broker.session.timeout.ms";
+        match is_quick && !self.is_given(NAME) {
+            true => QUICK_SESSION_MS,
+            false => self.values.number(NAME),
+        }
+    }
+
+    /// The longest time between two checks for leaders that should return. `None` if they never do.
+    #[doc(hidden)]
+    pub fn leader_check_ms(&self) -> Option<i64> {
+        let seconds = self
+            .values
+            .number("leader.imbalance.check.interval.seconds");
+        self.values
+            .flag("auto.leader.rebalance.enable")
+            .then(|| seconds.saturating_mul(1000))
+    }
+
+    /// Whether a controller asks to become a voter, if the settings say so.
+    #[doc(hidden)]
+    pub fn joins_quorum(&self) -> Option<bool> {
+        const NAME: &str = "controller.quorum.auto.join.enable";
+        self.is_given(NAME).then(|| self.values.flag(NAME))
+    }
+
+    /// The bytes of the metadata log between two snapshots, if the settings name them.
+    #[doc(hidden)]
+    pub fn snapshot_distance_bytes(&self) -> Option<u64> {
+        const NAME: &str = "metadata.log.max.record.bytes.between.snapshots";
+        self.is_given(NAME)
+            .then(|| self.values.number(NAME).unsigned_abs())
+    }
+
+    /// The longest time without a record in the metadata log of a cluster with Kafka's brokers. `None` for no limit.
+    #[doc(hidden)]
+    pub fn metadata_idle_ms(&self) -> Option<i64> {
+        Some(self.values.number("metadata.max.idle.interval.ms")).filter(|it| *it > 0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const THREE: (&str, &str) = (VOTERS, "1@a:19093,2@b:9093,3@[::1]:9093");
+    const SERVERS: (&str, &str) = ("controller.quorum.bootstrap.servers", "a:9093,b:9093");
+
+    fn read(pairs: &[(&str, &str)]) -> Result<Option<[String; 2]>, String> {
+        let (config, _) = BrokerConfig::parse(pairs).map_err(|it| it[0].message.clone())?;
+        assert_eq!(config.is_alone(), config.voter().is_none());
+        Ok(config
+            .voter()
+            .map(|it| [it.listeners[0].to_string(), it.advertised[0].to_string()]))
+    }
+
+    #[test]
+    fn a_voter_finds_its_listener() {
+        let everywhere = ("listeners", "PLAINTEXT://:9092");
+        let told = ("advertised.listeners", "PLAINTEXT://me:9092");
+        let only = [
+            ("process.roles", "controller"),
+            ("listeners", "C://me:1"),
+            ("controller.listener.names", "C"),
+        ];
+        for (pairs, expected) in [
+            (
+                &[THREE, everywhere][..],
+                ["CONTROLLER://:19093", "CONTROLLER://a:19093"],
+            ),
+            (
+                &[SERVERS, everywhere, told],
+                ["CONTROLLER://:9093", "CONTROLLER://me:9093"],
+            ),
+            (
+                &[("ringlog.quorum.enable", "true"), everywhere],
+                ["CONTROLLER://:9093"; 2],
+            ),
+            (&only, ["C://me:1"; 2]),
+        ] {
+            assert_eq!(
+                read(pairs),
+                Ok(Some(expected.map(str::to_owned))),
+                "{pairs:?}"
+            );
+        }
+        assert_eq!(read(&[(VOTERS, "1@a:9093"), SERVERS]), Ok(None));
+    }
+
+    #[test]
+    fn wrong_voters_are_refused() {
+        for (pairs, expected) in [
+            (&[THREE, ("node.id", "4")][..], "lacks node 4"),
+            (&[(VOTERS, "1@a:1,2@a:1")], "twice"),
+            (&[(VOTERS, "1@a:1,2@b")], "id@host:port"),
+            (
+                &[
+                    THREE,
+                    ("listeners", "SASL_PLAINTEXT://:9092"),
+                    ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+                ],
+                "CONTROLLER",
+            ),
+        ] {
+            let error = read(pairs).unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

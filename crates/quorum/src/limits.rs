@@ -1,0 +1,32 @@
+//! The bounds and times of a quorum, each with its reason.
+
+pub use ringlog_metadata::limits::VOTERS_MAX;
+
+/// The unit of all times. After a leader's death, the others stand for election one tick apart.
+pub const TICK_MS: u64 = 50;
+
+/// The time between two heartbeats of a leader.
+pub const HEARTBEAT_TICKS: usize = 4;
+
+/// The shortest silence after which a leader is replaced, or resigns. A silent host must be replaced within three seconds, and
+/// its brokers have to find the successor within their session.
+pub const ELECTION_TICKS: usize = 20;
+
+/// How long a controller that knows of no leader stands for election more often than that.
+pub const URGE_TICKS: usize = 60;
+
+/// How long such a controller leaves to an election that has begun. The votes need two syncs.
+pub const VOTING_TICKS: usize = 6;
+
+/// Batches in one message. A larger batch travels alone.
+pub const MESSAGE_BYTES_MAX: usize = 1 << 20;
+
+/// Messages with batches that a follower has not confirmed.
+pub const IN_FLIGHT_MESSAGES_MAX: usize = 32;
+
+/// Controllers that follow a leader without a vote, and the silence after which it forgets one.
+pub const VISITORS_MAX: usize = 2 * VOTERS_MAX;
+pub const VISITOR_TICKS: usize = 100;
+
+/// The highest epoch that a controller takes over from another. A stray request must not use up all epochs.
+pub const EPOCH_MAX: i32 = i32::MAX / 2;

@@ -1,0 +1,85 @@
+mod simulation;
+
+use crate::base::defects::{Defect, is_found};
+use crate::base::{LeaderEpoch, Offset, TimestampMs};
+use crate::kraft::{Batch, Quorum, Record, SnapshotName, Stamp};
+use crate::log::{Fit, Log, Snapshot, Stored};
+use crate::protocol::messages::metadata_records::NoOpRecord;
+use simulation::World;
+
+fn seeds() -> std::ops::Range<u64> {
+    0..option_env!("RINGLOG_QUORUM_SEEDS").map_or(150, |it| it.parse().unwrap())
+}
+
+#[test]
+fn a_quorum_keeps_what_it_has_committed_and_heals() {
+    let worlds = Vec::from_iter(seeds().map(|seed| World::run(seed, false).counts));
+    let sums: [usize; 6] = std::array::from_fn(|at| worlds.iter().map(|it| it[at]).sum());
+    println!("{:?}", Vec::from_iter(simulation::COUNTED.iter().zip(sums)));
+    assert!(sums.iter().all(|it| *it > 20), "{sums:?}");
+}
+
+#[test]
+fn the_simulation_finds_each_defect() {
+    let is_missed = |defect: &&Defect| {
+        let seed = (0..3000).find(|seed| is_found(**defect, || drop(World::run(*seed, false))));
+        println!("{defect:?}: seed {seed:?}");
+        seed.is_none()
+    };
+    assert_eq!(
+        Vec::from_iter(Defect::OF_QUORUMS.iter().filter(is_missed)),
+        [&Defect::VoteIsForgotten; 0]
+    );
+}
+
+#[test]
+fn no_message_ends_a_controller() {
+    (0..40).for_each(|seed| drop(World::run(seed, true)));
+}
+
+fn batch(base: Offset, epoch: LeaderEpoch, records: usize, time: i64) -> Stored {
+    let batch = Batch::Records(vec![Record::NoOp(NoOpRecord {}); records]);
+    Stored::encode(
+        &batch,
+        Stamp {
+            base,
+            epoch,
+            time: TimestampMs(time),
+        },
+        0,
+    )
+    .unwrap()
+}
+
+#[test]
+fn logs_are_compared_as_in_kafka() {
+    let at = |end, epoch| SnapshotName {
+        end: Offset(end),
+        epoch: LeaderEpoch(epoch),
+    };
+    let mut log = Log::empty(Quorum::default());
+    for epoch in [1, 1, 3, 3, 6] {
+        log.put(batch(log.end(), LeaderEpoch(epoch), 2, 0));
+    }
+    assert_eq!(log.fit(at(0, 0)), Fit::Prefix);
+    for name in [at(4, 1), at(8, 3)] {
+        log.compact(Snapshot {
+            name,
+            bytes: Default::default(),
+            quorum: Quorum::default(),
+        });
+    }
+    for (theirs, expected) in [
+        (at(0, 0), Fit::Behind(at(8, 3))),
+        (at(2, 1), Fit::Behind(at(8, 3))),
+        (at(4, 2), Fit::Behind(at(8, 3))),
+        (at(4, 1), Fit::Prefix),
+        (at(5, 1), Fit::Diverges(at(4, 1))),
+        (at(6, 3), Fit::Prefix),
+        (at(7, 5), Fit::Diverges(at(8, 3))),
+        (at(10, 6), Fit::Prefix),
+        (at(11, 6), Fit::Diverges(at(10, 6))),
+    ] {
+        assert_eq!(log.fit(theirs), expected, "{theirs:?}");
+    }
+}

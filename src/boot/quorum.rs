@@ -1,0 +1,106 @@
+//! Starts the controller of a node that is one of a quorum.
+
+use std::net::SocketAddr;
+
+use super::address::Addresses;
+use super::data_dir::partition_in;
+use super::data_dirs::{DataDirs, DataPaths};
+use super::recover::METADATA_DIRECTORY;
+use super::{BootConfig, BootError};
+use crate::admin::web::Launch;
+use crate::control::voter::{Home, Voter};
+use crate::io::checks;
+use crate::metadata::config::{BrokerConfig, ClientCertificates};
+use crate::node::audit;
+use crate::node::ids::fresh_id;
+use crate::shard::certificates::Certificates;
+
+/// Opens the listeners of the controller, if the node has one. Also returns their addresses.
+pub(super) fn listen(
+    config: &mut BrokerConfig,
+    addresses: &Addresses,
+    certificates: &Certificates,
+) -> Result<Option<(Voter, String)>, BootError> {
+    let sockets = addresses.bind_controller(config)?;
+    let Some(first) = sockets.first() else {
+        return Ok(None);
+    };
+    if config.bootstrap_controllers.is_empty() {
+        config
+            .bootstrap_controllers
+            .push(first.advertised.address());
+    }
+    let bound = Vec::from_iter(
+        sockets
+            .iter()
+            .filter_map(|it| Some((&it.advertised.name, it.socket.local_addr().ok()?))),
+    );
+    bound
+        .iter()
+        .for_each(|(name, address)| warn_if_open(config, name, *address));
+    let told = Vec::from_iter(bound.iter().map(|it| it.1.to_string())).join(",");
+    Ok(Some((
+        Voter::listen(config, sockets, certificates.clone())?,
+        told,
+    )))
+}
+
+/// Warns of a listener at which everyone on the network may do everything.
+pub(super) fn warn_if_open(config: &BrokerConfig, listener: &str, address: SocketAddr) {
+    let asks_who = config.security(listener).is_some_and(|security| {
+        let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
+        security.logins.is_some() || certificates == Some(ClientCertificates::Required)
+    });
+    if config.authorizer.is_none() && !asks_who && !address.ip().to_canonical().is_loopback() {
+        tracing::warn!(
+            target: "ringlog::boot",
+            %address,
+            "everyone who reaches this address may read, write and delete everything: see docs/security.md"
+        );
+    }
+}
+
+/// Gives the directories their owner, which must be durable before the metadata log has a file.
+pub(super) fn settle_in(data_dirs: &DataDirs) -> Result<Home, BootError> {
+    data_dirs.own()?;
+    let mut has_partitions = false;
+    for data_dir in data_dirs.iter() {
+        has_partitions |=
+            partition_in(&data_dir.path, |name| name != METADATA_DIRECTORY)?.is_some();
+    }
+    Ok(Home {
+        path: data_dirs.metadata().path.join(METADATA_DIRECTORY),
+        directory: data_dirs.metadata().id,
+        cluster_id: data_dirs.cluster_id.clone(),
+        has_partitions,
+    })
+}
+
+/// Runs a node that is only a controller. It has no shards, so it needs no io_uring.
+pub(super) fn run_alone(
+    mut config: BootConfig,
+    certificates: &Certificates,
+) -> Result<(), BootError> {
+    let addresses = Addresses::resolve(&config.broker, &config.admin)?;
+    let (mut voter, told) =
+        listen(&mut config.broker, &addresses, certificates)?.expect("the role has a listener");
+    let (admin, exposed) = addresses.bind_admin()?;
+    let (paths, node) = (DataPaths::of(&config.broker), config.broker.node_id);
+    let data_dirs = DataDirs::open_in(&paths, node, || voter.find_cluster(), fresh_id)?;
+    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
+    voter.begin(settle_in(&data_dirs)?, None)?;
+    let launch = Launch {
+        warnings: config.warnings,
+        data_dirs: data_dirs.iter().map(|it| it.path.clone()).collect(),
+        nofile: checks::nofile(1).unwrap_or_default(),
+        ..Launch::default()
+    };
+    let ended = voter.run_alone(
+        admin,
+        launch,
+        audit.clone(),
+        &format!("ringlog ready controller={told} admin={exposed}"),
+    );
+    audit.iter().for_each(|audit| audit.finish());
+    Ok(ended?)
+}
