@@ -3,8 +3,9 @@
 
     scripts/cluster-faults.py [--brokers ringlog,ringlog,kafka] [--faults N] [--seed N]
 
-The controllers are those of Apache Kafka. Idempotent producers of librdkafka and Java write with acks=all, and consumers read,
-while brokers and controllers are killed, stopped, frozen and cut off from each other.
+The controllers are those of Apache Kafka, or of Ringlog with --make ringlog. With --controllers 0, the brokers are the
+controllers. Idempotent producers of librdkafka and Java write with acks=all, and consumers read, while brokers and controllers
+are killed, stopped, frozen and cut off from each other. With "wipe", a broker that is a controller loses all its files.
 
 A transactional producer writes to several partitions at once, and each transaction must be in all of them or in none. Each
 fault prints a line with the longest time that a partition was without an answer. The next fault often begins before
@@ -52,7 +53,7 @@ JAVA = "java"
 ALL_TOPICS = [*TOPICS, JAVA, TRANSACTIONS]
 # Each fault with its weight.
 FAULTS = {"kill": 4, "stop": 3, "freeze": 3, "cut": 2, "isolate": 3, "kill two": 1, "kill all": 1, "move": 2, "replace": 2,
-          "kill controller": 1, "freeze controller": 2, "isolate controller": 2}
+          "kill controller": 1, "freeze controller": 2, "isolate controller": 2, "wipe": 1}
 
 # Snapshots replace the metadata log so often that a broker that was away must read one.
 SETTINGS = """\
@@ -61,6 +62,8 @@ metadata.log.max.snapshot.interval.ms=5000
 metadata.log.segment.ms=5000
 metadata.max.retention.ms=10000
 """
+# The same where Ringlog may be a controller. It chooses the sessions itself.
+OWN_SETTINGS = SETTINGS.partition("\n")[2] + "metadata.log.max.record.bytes.between.snapshots=10000\n"
 
 
 class Transactions(threading.Thread):
@@ -182,10 +185,15 @@ class Trial:
         """One fault, and its end."""
         brokers, network = self.cluster.brokers, self.cluster.network
         names = [name for name in self.kinds if network.can_cut or not name.startswith(("cut", "isolate"))]
+        names = [name for name in names if name != "wipe" or self.cluster.is_combined and self.cluster.make == "ringlog"]
         fault, = self.chance.choices(names, [FAULTS[name] for name in names])
         victims = self.chance.sample(brokers, {"kill two": 2, "kill all": len(brokers)}.get(fault, 1))
         # More often short than long.
         seconds = self.longest / 12 * 12 ** self.chance.random()
+        # Both leave the quorum without a spare node.
+        needs_all = self.cluster.is_combined and fault in ("wipe", "replace")
+        if needs_all:
+            wait_for("all replicas", HEAL_LIMIT, self.cluster.is_complete)
         begun = time.monotonic()
         for writer in self.writers:
             writer.gap = 0
@@ -217,10 +225,14 @@ class Trial:
             for victim in victims:
                 if fault == "replace":
                     victim.kind = {"ringlog": "kafka", "kafka": "ringlog"}[victim.kind]
+                for name in ("data", "more") if fault == "wipe" else ():
+                    shutil.rmtree(victim.home / name)
                 victim.start()
         ended = time.monotonic()
         wait_for("all partitions to answer", HEAL_LIMIT, lambda: self.answers_since(ended))
-        if self.chance.random() < 0.5:
+        if fault == "wipe":
+            wait_for("the new voter", HEAL_LIMIT, lambda: "this controller is a voter" in victims[0].output())
+        if self.chance.random() < 0.5 or needs_all:
             wait_for("all replicas", HEAL_LIMIT, self.cluster.is_complete)
         gap = max(writer.gap for writer in self.writers)
         self.gaps.append((fault, gap))
@@ -278,6 +290,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--brokers", default="ringlog,ringlog,kafka", help="the makes of the brokers [%(default)s]")
     parser.add_argument("--controllers", type=int, default=3, help="the number of controllers [%(default)s]")
+    parser.add_argument("--make", choices=["kafka", "ringlog"], default="kafka", help="the make of separate controllers")
+    parser.add_argument("--static-voters", action="store_true", help="name the controllers in controller.quorum.voters")
     parser.add_argument("--faults", type=int, default=20, help="the number of faults [%(default)s]")
     parser.add_argument("--kinds", nargs="+", choices=FAULTS, default=list(FAULTS), help="only these kinds of faults")
     parser.add_argument("--longest", type=float, default=60, help="the seconds of the longest fault [%(default)s]")
@@ -295,7 +309,9 @@ def main():
         os.makedirs(options.home)
     home = options.home or tempfile.mkdtemp(prefix="cluster-faults-")
     print(f"data and logs are in {home}", flush=True)
-    cluster = Cluster(home, options.ringlog, options.kafka, options.brokers.split(","), options.controllers, SETTINGS, options.cores)
+    settings = SETTINGS if options.controllers and options.make == "kafka" else OWN_SETTINGS
+    cluster = Cluster(home, options.ringlog, options.kafka, options.brokers.split(","), options.controllers, settings, options.cores,
+                      make=options.make, has_static_voters=options.static_voters)
     trial = Trial(cluster, options.seed, options.kinds, options.longest)
     try:
         trial.begin()

@@ -1,7 +1,7 @@
 #!/bin/bash
-# Runs a cluster on this machine: controllers of Apache Kafka, and brokers of Ringlog.
+# Runs a cluster on this machine: nodes of Ringlog, of which the first three are also its controllers.
 #
-#   ./scripts/cluster.sh up 3       starts three controllers and three brokers, on the ports from 9092
+#   ./scripts/cluster.sh up 3       starts three nodes, on the ports from 9092
 #   ./scripts/cluster.sh status     shows which of them run
 #   ./scripts/cluster.sh kill 2     kills broker 2
 #   ./scripts/cluster.sh stop 2     stops broker 2 cleanly: others take over its partitions first
@@ -10,22 +10,31 @@
 #   ./scripts/cluster.sh down       stops everything; the data stays, and `up` continues with it
 #
 # SETTINGS is a file with more settings for every node.
-# CLUSTER_DIR is the directory for data and logs [./ringlog-cluster], PORT the first port [9092], CONTROLLERS the number of
-# controllers [3]. RINGLOG is the binary [built from this checkout]. Kafka comes by Maven, or from KAFKA_HOME or KAFKA_JARS.
+# CLUSTER_DIR is the directory for data and logs [./ringlog-cluster], PORT the first port [9092], and RINGLOG the binary [built
+# from this checkout]. CONTROLLERS is a number of separate controllers [0], and CONTROLLER_MAKE their make: ringlog or [kafka].
+# Kafka comes by Maven, or from KAFKA_HOME or KAFKA_JARS.
 set -euo pipefail
 
 here=$(dirname "$(realpath "$0")")
-dir=${CLUSTER_DIR:-$PWD/ringlog-cluster} port=${PORT:-9092} controllers=${CONTROLLERS:-3} replicas=3
+dir=${CLUSTER_DIR:-$PWD/ringlog-cluster} port=${PORT:-9092} replicas=3
+# A cluster keeps the controllers with which it began.
+controllers=${CONTROLLERS:-$(compgen -G "$dir/controller-*" | wc -l || true)}
 
 die() { echo "$*" >&2; exit 1; }
 runs() { [[ -f $1/pid ]] && kill -0 "$(< "$1/pid")" 2> /dev/null; }
 # node KIND NUMBER: the directory of a controller or broker.
 node() { echo "$dir/$1-$2"; }
 
-# lab ACTION [NUMBER]: formats the controllers, or starts a controller or broker.
+# lab ACTION [NUMBER...]: formats the controllers, or starts a controller or broker.
 lab() { PYTHONPATH=$here python3 -B -m lab "$1" "$dir" "$port" "$controllers" "$replicas" "${@:2}"; }
-start_controller() { runs "$(node controller "$1")" || lab controller "$1"; }
-start_broker() { runs "$(node broker "$1")" || RINGLOG=$(ringlog) lab broker "$1"; }
+start_controller() { runs "$(node controller "$1")" || RINGLOG=$(ringlog) lab controller "$1"; }
+
+# start_brokers NUMBER...: all at once, because none is ready without a quorum.
+start_brokers() {
+    local stopped=() number
+    for number in "$@"; do runs "$(node broker "$number")" || stopped+=("$number"); done
+    ((${#stopped[@]} == 0)) || RINGLOG=$(ringlog) lab broker "${stopped[@]}"
+}
 
 ringlog() {
     [[ -n ${RINGLOG:-} ]] || cargo build --quiet --release --manifest-path "$here/../Cargo.toml"
@@ -48,14 +57,13 @@ brokers() { for home in "$dir"/broker-*; do [[ -d $home ]] && echo "${home##*-}"
 
 case ${1:-} in
     up)
-        command -v java > /dev/null || die "the controllers need Java 17 or later"
         mkdir -p "$dir"
-        [[ -d $(node controller 1) ]] || lab format
+        ((controllers == 0)) || [[ -d $(node controller 1) ]] || lab format
         for ((i = 1; i <= controllers; i++)); do start_controller "$i"; done
         ((${2:-3} >= replicas)) || replicas=$2
-        for i in $(seq "${2:-3}") $(brokers); do start_broker "$i"; done ;;
-    start) start_broker "${2:?which broker?}" ;;
-    add) start_broker $(($(brokers | tail -n 1) + 1)) ;;
+        start_brokers $({ seq "${2:-3}"; brokers; } | sort -nu) ;;
+    start) start_brokers "${2:?which broker?}" ;;
+    add) start_brokers $(($(brokers | tail -n 1) + 1)) ;;
     stop) end_broker "${2:?which broker?}" ;;
     kill) end_broker "${2:?which broker?}" KILL ;;
     status)
@@ -67,5 +75,5 @@ case ${1:-} in
         for number in $(brokers); do end "$(node broker "$number")" & done
         wait
         for ((i = 1; i <= controllers; i++)); do end "$(node controller "$i")"; done ;;
-    *) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 2 ;;
+    *) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 2 ;;
 esac

@@ -1,4 +1,4 @@
-"""A cluster on this machine: controllers of Apache Kafka, and brokers of Ringlog and Kafka."""
+"""A cluster on this machine: controllers and brokers of Ringlog and Kafka."""
 
 import contextlib
 import sys

@@ -202,9 +202,3 @@ pub const MESH_TURNS: u32 = 4;
 
 /// The requests that wait for one coordinator while its replicas commit nothing. Clients then give up, and add their retries.
 pub const COORDINATOR_WAITING_MAX: usize = 50_000;
-
-/// The renewers of one token. Tools name one or two. This bound and the next grow with `ringlog.request.decoded.max.bytes`.
-pub const TOKEN_RENEWERS_MAX: usize = 32;
-
-/// The bytes of all names in one token: owner, requester and renewers.
-pub const TOKEN_NAMES_BYTES_MAX: usize = 4096;

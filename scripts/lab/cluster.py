@@ -1,4 +1,4 @@
-"""A cluster for one trial: controllers of Apache Kafka, and brokers of Ringlog and Kafka."""
+"""A cluster for one trial: controllers and brokers of Ringlog and Kafka."""
 
 import signal
 import time
@@ -7,7 +7,7 @@ from pathlib import Path
 
 from namespaces import PORT, Network
 
-from .kafka import SMALL_JVM, format_storage, java_command, member_settings
+from .kafka import CLUSTER_ID, SMALL_JVM, format_storage, java_command, member_settings
 from .node import replay_for_kafka, serve_command
 from .process import Failed, Process
 
@@ -16,10 +16,13 @@ HEAL_LIMIT = 180
 
 
 class Cluster:
-    """`jars` are directories with releases of Kafka. Controllers have the first, and brokers have them in turn."""
+    """`jars` are directories with releases of Kafka. Controllers have the first, and brokers have them in turn.
+
+    With 0 `controllers`, the brokers are the controllers. Otherwise `make` is that of the controllers."""
 
     def __init__(self, home: str, ringlog: Path, jars: Sequence[Path], kinds: Sequence[str], controllers: int,
-                 settings: str = "", cores: int = 1, jvm: Sequence[str] = SMALL_JVM) -> None:
+                 settings: str = "", cores: int = 1, jvm: Sequence[str] = SMALL_JVM, make: str = "kafka",
+                 has_static_voters: bool = False) -> None:
         self.home, self.ringlog, self.jars, self.replicas = Path(home), ringlog, jars, min(3, len(kinds))
         self.network, self.cores, self.jvm = Network(), cores, jvm
         self.settings = f"""\
@@ -30,12 +33,19 @@ transaction.state.log.num.partitions=6
 transaction.state.log.replication.factor={self.replicas}
 transaction.state.log.min.isr={max(1, self.replicas - 1)}
 {settings}"""
-        addresses = {number: f"{self.network.host(number)}:{PORT}" for number in range(100, 100 + controllers)}
+        self.is_combined, self.make = not controllers, make if controllers else kinds[0]
+        numbers = range(100, 100 + controllers) or range(1, len(kinds) + 1)
+        addresses = {number: f"{self.network.host(number)}:{PORT + self.is_combined}" for number in numbers}
+        if has_static_voters:
+            self.settings += f"controller.quorum.voters={','.join(f'{id}@{address}' for id, address in addresses.items())}\n"
+        if self.make == "ringlog":
+            self.settings += f"ringlog.cluster.id={CLUSTER_ID}\n"
+        self.has_static_voters = has_static_voters
         self.controller_addresses = ",".join(addresses.values())
-        self.voters = ",".join(f"{number}@{address}:{'A' * 18}{number}A" for number, address in addresses.items())
-        self.controllers = [Member(self, number, "controller") for number in addresses]
+        self.voters = ",".join(f"{number}@{address}:{'A' * 18}{number:03}A" for number, address in addresses.items())
+        separate = [Member(self, number, "controller") for number in addresses if controllers]
         self.brokers = [Member(self, number, kind) for number, kind in enumerate(kinds, 1)]
-        self.nodes = [*self.controllers, *self.brokers]
+        self.controllers, self.nodes = separate or self.brokers, [*separate, *self.brokers]
         self.address = ",".join(f"{broker.host}:{PORT}" for broker in self.brokers)
         self.start()
 
@@ -50,12 +60,13 @@ transaction.state.log.min.isr={max(1, self.replicas - 1)}
         except Failed:
             self.kill_nodes()
             raise
-        for node in self.brokers:
+        for node in [] if self.is_combined else self.brokers:
             node.start()
 
     def has_active_controller(self) -> bool:
         self.check_alive()
-        return any("Becoming the active controller" in node.output() for node in self.controllers)
+        signs = ("Becoming the active controller", "the controllers have a leader")
+        return any(sign in node.output() for node in self.controllers for sign in signs)
 
     def java(self, *words: str) -> list[str]:
         return java_command(self.home, self.jars[0], *SMALL_JVM, *words)
@@ -79,15 +90,19 @@ class Member(Process):
         super().__init__(home.name, home / "log")
         self.config, is_controller = home / "server.properties", kind == "controller"
         self.config.write_text(member_settings("controller" if is_controller else "broker", number, f"{self.host}:{PORT}",
-                                               cluster.controller_addresses, f"{home}/data,{home}/more") + cluster.settings)
+                                               cluster.controller_addresses, f"{home}/data,{home}/more",
+                                               f"{self.host}:{PORT + 1}" if cluster.is_combined else "") + cluster.settings)
+        if is_controller and cluster.make == "ringlog":
+            self.kind = "ringlog"
         self.inside = cluster.network.add(number)
         self.jars = cluster.jars[0 if is_controller else number % len(cluster.jars)]
         jvm = SMALL_JVM if is_controller else cluster.jvm
         self.kafka = java_command(cluster.home, self.jars, *jvm, "kafka.Kafka", str(self.config))
         self.ringlog = serve_command(cluster.ringlog, "--config", self.config, "--cores", cluster.cores)
-        if kind != "ringlog":
-            voters = ["--initial-controllers", cluster.voters] if is_controller else ["--no-initial-controllers"]
-            format_storage(cluster.java(), self.config, *voters)
+        if self.kind != "ringlog":
+            is_voter = is_controller or cluster.is_combined
+            voters = ["--initial-controllers", cluster.voters] if is_voter else ["--no-initial-controllers"]
+            format_storage(cluster.java(), self.config, *([] if cluster.has_static_voters else voters))
 
     def __str__(self) -> str:
         return f"{Path(self.jars).name if self.kind == 'kafka' else self.kind} {self.number}"

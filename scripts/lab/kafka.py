@@ -57,13 +57,14 @@ transaction.state.log.min.isr=1
 """
 
 
-def member_settings(role: str, number: int, address: str, controllers: str, log_dirs: str) -> str:
+def member_settings(role: str, number: int, address: str, controllers: str, log_dirs: str, own_controller: str = "") -> str:
+    """A broker with `own_controller` is also a controller, at that address."""
     return f"""\
-process.roles={role}
+process.roles={role}{",controller" if own_controller else ""}
 node.id={number}
 controller.quorum.bootstrap.servers={controllers}
 controller.listener.names=CONTROLLER
 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
-listeners={"CONTROLLER" if role == "controller" else "PLAINTEXT"}://{address}
+listeners={"CONTROLLER" if role == "controller" else "PLAINTEXT"}://{address}{own_controller and f",CONTROLLER://{own_controller}"}
 log.dirs={log_dirs}
 """

@@ -46,13 +46,13 @@ use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::start;
 use crate::metadata::{ApplyError, Broker, ClusterImage, Places, relocate};
 use crate::net::kerberos;
+use crate::net::listeners as certificates;
 use crate::net::provider;
 use crate::node::audit;
 use crate::node::ids::fresh_id;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::quota::{Buckets, ConnectionCounts};
-use crate::shard::certificates;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardListener, ShardStart};
 use crate::telemetry::Telemetry;
 use address::{AddressError, Addresses, ListenerSockets};
@@ -179,7 +179,7 @@ pub(crate) fn run_placed(
     }
     if config.broker.listeners.is_empty() {
         let certificates = protect(&config.broker)?;
-        return quorum::run_alone(config, &certificates);
+        return quorum::run_alone(config, &certificates, duties);
     }
     let shards = config.cores.len();
     let nofile = checks::host(shards)?;
@@ -200,7 +200,7 @@ pub(crate) fn run_placed(
     for listener in &listeners {
         quorum::warn_if_open(&config.broker, listener.name(), listener.address);
     }
-    let mut voter = quorum::listen(&mut config.broker, &addresses, &certificates)?;
+    let mut voter = quorum::listen(&mut config.broker, &addresses, &certificates, duties)?;
     let (admin, exposed) = addresses.bind_admin()?;
     let mut ready_line = ready_line(&listeners, exposed, shards);
     ready_line.extend(voter.as_ref().map(|it| format!(" controller={}", it.1)));

@@ -19,9 +19,9 @@ use crate::kraft::METADATA_VERSIONS;
 use crate::log::files::JOURNAL_FOLDER;
 use crate::metadata::{Broker, ClusterImage, Places};
 use crate::net::kerberos;
+use crate::net::listeners as certificates;
 use crate::net::provider;
 use crate::node::ids::fresh_id;
-use crate::shard::certificates;
 
 /// The time limit for a broker to answer on its admin address.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

@@ -5,21 +5,23 @@ use std::net::SocketAddr;
 use super::address::Addresses;
 use super::data_dir::partition_in;
 use super::data_dirs::{DataDirs, DataPaths};
+use super::images::Duties;
 use super::recover::METADATA_DIRECTORY;
 use super::{BootConfig, BootError};
 use crate::admin::web::Launch;
 use crate::control::voter::{Home, Voter};
 use crate::io::checks;
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
+use crate::net::listeners::Certificates;
 use crate::node::audit;
 use crate::node::ids::fresh_id;
-use crate::shard::certificates::Certificates;
 
 /// Opens the listeners of the controller, if the node has one. Also returns their addresses.
 pub(super) fn listen(
     config: &mut BrokerConfig,
     addresses: &Addresses,
     certificates: &Certificates,
+    duties: &Duties,
 ) -> Result<Option<(Voter, String)>, BootError> {
     let sockets = addresses.bind_controller(config)?;
     let Some(first) = sockets.first() else {
@@ -40,7 +42,7 @@ pub(super) fn listen(
         .for_each(|(name, address)| warn_if_open(config, name, *address));
     let told = Vec::from_iter(bound.iter().map(|it| it.1.to_string())).join(",");
     Ok(Some((
-        Voter::listen(config, sockets, certificates.clone())?,
+        Voter::listen(config, sockets, certificates.clone(), duties.first_users())?,
         told,
     )))
 }
@@ -80,10 +82,11 @@ pub(super) fn settle_in(data_dirs: &DataDirs) -> Result<Home, BootError> {
 pub(super) fn run_alone(
     mut config: BootConfig,
     certificates: &Certificates,
+    duties: &Duties,
 ) -> Result<(), BootError> {
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
-    let (mut voter, told) =
-        listen(&mut config.broker, &addresses, certificates)?.expect("the role has a listener");
+    let (mut voter, told) = listen(&mut config.broker, &addresses, certificates, duties)?
+        .expect("the role has a listener");
     let (admin, exposed) = addresses.bind_admin()?;
     let (paths, node) = (DataPaths::of(&config.broker), config.broker.node_id);
     let data_dirs = DataDirs::open_in(&paths, node, || voter.find_cluster(), fresh_id)?;

@@ -15,6 +15,17 @@ use crate::net::users::{NewUser, salted};
 use crate::node::ids::fresh_id;
 use crate::sasl::scram::Hash;
 
+const HASHES: [Hash; 2] = [Hash::Sha256, Hash::Sha512];
+
+/// The records of a user's password.
+pub(super) fn credentials(user: &NewUser) -> impl Iterator<Item = Record> {
+    HASHES.iter().map(|hash| {
+        let (salt, salted) = salted(*hash, &user.password.0);
+        let credential = hash.credential(&user.name, &salt, SCRAM_ITERATIONS_MIN, &salted);
+        Record::UserScramCredential(credential)
+    })
+}
+
 /// Adds a user and the rules. Returns true if the password was set. Fails while the broker runs, because the data directory is
 /// locked.
 pub(crate) fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootError> {
@@ -35,17 +46,14 @@ pub(crate) fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootErro
         data_dirs.begin()?;
     }
     let (mut log, image) = loaded.lead(now)?;
-    let hashes = [Hash::Sha256, Hash::Sha512];
     let exists = |hash: &Hash| image.credential(hash.code(), &user.name).is_some();
-    let sets_password = user.replaces || !hashes.iter().any(exists);
+    let sets_password = user.replaces || !HASHES.iter().any(exists);
     let acls = user.acls.iter().filter(|acl| !image.acls().contains(acl));
     let acls = acls.map(|acl| Record::AccessControlEntry(acl.record(fresh_id())));
-    let credentials = hashes.iter().filter(|_| sets_password).map(|hash| {
-        let (salt, salted) = salted(*hash, &user.password.0);
-        let credential = hash.credential(&user.name, &salt, SCRAM_ITERATIONS_MIN, &salted);
-        Record::UserScramCredential(credential)
-    });
-    let records: Vec<Record> = credentials.chain(acls).collect();
+    let records: Vec<Record> = credentials(user)
+        .filter(|_| sets_password)
+        .chain(acls)
+        .collect();
     if !records.is_empty() {
         log.append(&[records], now)?;
     }

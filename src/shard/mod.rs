@@ -55,8 +55,6 @@ mod upkeep;
 #[doc(hidden)]
 pub use replicas::stream::wire::fuzz;
 
-pub(crate) use crate::net::listeners as certificates;
-
 use std::cell::{Cell, RefCell};
 use std::future::ready;
 use std::ops::Deref;

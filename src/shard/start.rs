@@ -8,13 +8,13 @@ use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PROCESS_DESCRIPTORS, SHARD_DESCRIP
 use crate::log::scrub::Damage;
 use crate::mesh::Endpoint;
 use crate::metadata::ClusterImage;
+use crate::net::listeners::Certificates;
 use crate::node::audit::Audit;
 use crate::node::calls::Message;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::partition::Partition;
 use crate::quota::{Buckets, ConnectionCounts};
-use crate::shard::certificates::Certificates;
 use crate::telemetry::Telemetry;
 
 /// Everything that a shard needs at its start.

@@ -30,3 +30,6 @@ pub const VISITOR_TICKS: usize = 100;
 
 /// The highest epoch that a controller takes over from another. A stray request must not use up all epochs.
 pub const EPOCH_MAX: i32 = i32::MAX / 2;
+
+/// The highest one that it takes from a request of Kafka. That leaves room for elections.
+pub const FOREIGN_EPOCH_MAX: i32 = EPOCH_MAX / 2;

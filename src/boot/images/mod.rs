@@ -208,6 +208,11 @@ impl Duties {
         Ok(())
     }
 
+    /// The same users, for the first records of a quorum.
+    pub(crate) fn first_users(&self) -> Vec<crate::kraft::Record> {
+        self.users.iter().flat_map(users::credentials).collect()
+    }
+
     /// Warnings for variables that have changed since the cluster was new, which an operator would expect to have an effect.
     pub(crate) fn stale_users(&self, image: &ClusterImage) -> Vec<String> {
         bitnami::stale_users(&self.users, &image.credentials().collect::<Vec<_>>())

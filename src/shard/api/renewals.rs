@@ -8,9 +8,9 @@ use std::rc::Rc;
 use crate::io::blocking;
 use crate::metadata::config::store_def;
 use crate::metadata::controller::{AlterResource, ApiError, altered_settings};
+use crate::net::listeners::check_renewal;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::certificates::check_renewal;
 
 /// Refuses a change of this broker's stores that would not work.
 pub(super) async fn check(

@@ -1,4 +1,4 @@
-//! Renews the [certificates](crate::shard::certificates) of listeners while the broker runs.
+//! Renews the [certificates](crate::net::listeners) of listeners while the broker runs.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use crate::io::blocking;
 use crate::limits::CERTIFICATE_CHECK_MS;
+pub use crate::net::listeners::{Certificates, Loaded, check_renewal, load, reload};
 use crate::shard::Shard;
-pub use crate::shard::certificates::{Certificates, Loaded, check_renewal, load, reload};
 
 /// Reads changed files, and those of changed settings. Connections that are open keep the old certificate.
 pub async fn run_reload(shard: Rc<Shard>) {

@@ -20,10 +20,10 @@ use crate::fetch_session::FetchSessions;
 use crate::io::random;
 use crate::io::timer::TaskBell;
 use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
+use crate::net::listeners::Certificates;
 use crate::node::audit::Audit;
 use crate::quota::ConnectionCounts;
 use crate::shard::buffers::Buffers;
-use crate::shard::certificates::Certificates;
 use crate::shard::start::ShardStart;
 use crate::telemetry::Telemetry;
 

@@ -1,4 +1,4 @@
-//! Brokers of Ringlog in a cluster whose controller is Apache Kafka's.
+//! Brokers of Ringlog in a cluster. Its controller is Apache Kafka's, except in `quorum`.
 
 mod admin;
 mod audit;
@@ -8,6 +8,7 @@ mod kerberos;
 mod memory;
 mod oauth;
 mod old_certificates;
+mod quorum;
 mod repairs;
 mod streams;
 
@@ -301,12 +302,12 @@ fn kafka_jars() -> PathBuf {
     Path::new(path.trim_end_matches('*')).to_owned()
 }
 
-/// A port that is free with the three after it, and with the port of the controller.
+/// A port that is free with the three after it, and with the ports of the controllers.
 fn free_ports() -> u16 {
     let is_free = |port: u16| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok();
     loop {
         let first = free_address().port();
-        if first < 60_000 && (0..4).chain([1001]).all(|add| is_free(first + add)) {
+        if first < 60_000 && (0..4).chain(1001..1004).all(|add| is_free(first + add)) {
             return first;
         }
     }

@@ -13,6 +13,8 @@ pub(crate) struct Draft {
     changes: Vec<Vec<Record>>,
     /// The error for all changes, if the metadata log cannot be written.
     refusal: Option<ApiError>,
+    /// True if the refusal also replaces the errors of decisions.
+    hides_errors: bool,
 }
 
 impl Draft {
@@ -21,6 +23,7 @@ impl Draft {
             image,
             changes: Vec::new(),
             refusal: None,
+            hides_errors: false,
         }
     }
 
@@ -32,10 +35,18 @@ impl Draft {
         }
     }
 
+    /// A draft for a request that must learn nothing from this image. All its results are `refusal`.
+    pub(crate) fn denying(image: Arc<ClusterImage>, refusal: ApiError) -> Draft {
+        Draft {
+            hides_errors: true,
+            ..Draft::refusing(image, refusal)
+        }
+    }
+
     /// The result of a decision, or the refusal if changes cannot be written.
     pub(crate) fn told<T>(&self, decided: Result<T, ApiError>) -> Result<T, ApiError> {
         match &self.refusal {
-            Some(refusal) if decided.is_ok() => Err(refusal.clone()),
+            Some(refusal) if decided.is_ok() || self.hides_errors => Err(refusal.clone()),
             _ => decided,
         }
     }

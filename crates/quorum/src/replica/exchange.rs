@@ -82,12 +82,13 @@ impl Replica {
                     epoch: message.offset_epoch,
                 };
                 let (snapshot, _) = Snapshot::read(name, message.data).ok()?;
-                let voters =
+                let mut voters =
                     Vec::from_iter(self.voters_of(&snapshot.quorum).iter().map(|it| it.id()));
-                if voters.is_empty()
-                    || name.end == Offset::ZERO
-                    || !(1..=raw.term).contains(&raw.log_term)
-                {
+                if voters.is_empty() {
+                    // It is from the time when the sender was alone. A later batch names the voters.
+                    voters.push(raw.from);
+                }
+                if name.end == Offset::ZERO || !(1..=raw.term).contains(&raw.log_term) {
                     return None;
                 }
                 // Raft refuses a snapshot that does not name its receiver.

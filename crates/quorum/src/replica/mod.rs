@@ -20,7 +20,7 @@ use raft::{INVALID_ID, RawNode, StateRole};
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use crate::kraft::{Ballot, Quorum};
-use crate::limits::{ELECTION_TICKS, EPOCH_MAX, URGE_TICKS, VOTERS_MAX, VOTING_TICKS};
+use crate::limits::{ELECTION_TICKS, FOREIGN_EPOCH_MAX, URGE_TICKS, VOTERS_MAX, VOTING_TICKS};
 use crate::log::{Log, Snapshot, Stored};
 use crate::message::{Message, Peer};
 use exchange::Carried;
@@ -162,6 +162,14 @@ impl Replica {
             .raft
             .set_randomized_election_timeout(ELECTION_TICKS + 2 * turn);
         self.node.tick();
+        let raft = &mut self.node.raft;
+        // Raft lets only voters forget a silent leader. The others would never ask its successor for the log.
+        if raft.state == StateRole::Follower
+            && !raft.promotable()
+            && raft.election_elapsed >= ELECTION_TICKS
+        {
+            raft.become_follower(raft.term, INVALID_ID);
+        }
         self.age_visitors();
         self.settle(Carried::default());
         self.follow_urge();
@@ -225,7 +233,7 @@ impl Replica {
 
     /// Takes what a voter that runs Kafka has said: its epoch, and perhaps that it leads. That counts as a vote for it.
     pub fn hear_of(&mut self, epoch: LeaderEpoch, leader: Option<NodeId>) {
-        if epoch > self.epoch() && epoch.get() <= EPOCH_MAX {
+        if epoch > self.epoch() && epoch.get() <= FOREIGN_EPOCH_MAX {
             self.node.raft.become_follower(term(epoch), INVALID_ID);
             self.hurry(None);
         }

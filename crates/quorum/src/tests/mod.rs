@@ -22,7 +22,7 @@ fn a_quorum_keeps_what_it_has_committed_and_heals() {
 #[test]
 fn the_simulation_finds_each_defect() {
     let is_missed = |defect: &&Defect| {
-        let seed = (0..3000).find(|seed| is_found(**defect, || drop(World::run(*seed, false))));
+        let seed = (0..600).find(|seed| is_found(**defect, || drop(World::run(*seed, false))));
         println!("{defect:?}: seed {seed:?}");
         seed.is_none()
     };

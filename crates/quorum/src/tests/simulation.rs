@@ -166,8 +166,55 @@ impl World {
             }
             29 => self.call(at, |it| _ = it.hand_over()),
             30..=39 => self.snapshot(at),
+            40..=41 => leader
+                .into_iter()
+                .for_each(|it| self.serve_stale_leader(it, at)),
+            42 => leader.into_iter().for_each(|it| self.shrink_in_secret(it)),
             _ => {}
         }
+    }
+
+    /// Lets the others elect at once, while the leader still thinks that it leads.
+    fn depose(&mut self, leader: usize) {
+        self.network
+            .retain(|it| it.2.from.node.get() as usize != leader);
+        for at in 0..self.nodes.len() {
+            self.nodes[at].side = usize::from(at == leader);
+            self.call(at, |it| it.suspect(NodeId(leader as i32)));
+        }
+        (0..6).for_each(|_| self.advance());
+    }
+
+    /// A node helps a new leader, loses its disk, and then reaches only the old one. Chance alone hardly ever does that.
+    fn serve_stale_leader(&mut self, leader: usize, at: usize) {
+        self.depose(leader);
+        if self.may_wipe() && at != leader {
+            self.wipe(at);
+            self.nodes[at].side = 1;
+            (0..8).for_each(|_| self.advance());
+        }
+    }
+
+    /// The leader removes as many voters as it may, and the others never hear that this was committed.
+    fn shrink_in_secret(&mut self, leader: usize) {
+        while let Some(replica) = &self.nodes[leader].replica
+            && replica.may_change_voters()
+            && self.are_all_whole()
+        {
+            let mut voters = replica.log().quorum().voters().to_vec();
+            let Some(other) = voters.iter().position(|it| it.voter_id as usize != leader) else {
+                break;
+            };
+            voters.remove(other);
+            self.name_voters(leader, &Quorum::of(voters));
+        }
+        (0..2).for_each(|_| self.exchange());
+        self.depose(leader);
+    }
+
+    fn are_all_whole(&self) -> bool {
+        let is_whole = |it: &Node| !it.disk.has_guest_mark && it.disk.committed > Offset::ZERO;
+        self.nodes.iter().all(is_whole)
     }
 
     /// A quorum survives one lost disk if all nodes are voters, and no change of them can still be committed.
@@ -246,13 +293,15 @@ impl World {
             }
         }
         // Several exchanges fit into one tick.
-        for _ in 0..3 {
-            let mut due = Vec::from_iter(self.network.extract_if(.., |it| it.1 <= self.tick));
-            while !due.is_empty() {
-                let (to, _, message) = due.swap_remove(self.random.below(due.len()));
-                if let Some(message) = self.through_wire(&message) {
-                    self.call(to, |it| it.step(message));
-                }
+        (0..3).for_each(|_| self.exchange());
+    }
+
+    fn exchange(&mut self) {
+        let mut due = Vec::from_iter(self.network.extract_if(.., |it| it.1 <= self.tick));
+        while !due.is_empty() {
+            let (to, _, message) = due.swap_remove(self.random.below(due.len()));
+            if let Some(message) = self.through_wire(&message) {
+                self.call(to, |it| it.step(message));
             }
         }
     }
@@ -297,29 +346,26 @@ impl World {
         let (base, epoch) = (replica.log().end(), replica.epoch());
         let may_change = self.settled.is_empty() && replica.may_change_voters();
         let wants_record = replica.wants_record();
-        let batch = match may_change.then(|| self.other_voters(at)).flatten() {
-            Some(quorum) => {
-                self.counts[3] += 1;
-                Stored::encode(
-                    &Batch::Control(quorum.records()),
-                    Stamp {
-                        base,
-                        epoch,
-                        time: NOW,
-                    },
-                    0,
-                )
-                .unwrap()
-            }
-            None if wants_record || self.random.below(3) == 0 => batch(
-                base,
-                epoch,
-                1 + self.random.below(4),
-                self.random.below(1 << 40) as i64,
-            ),
-            None => return,
-        };
-        self.call(at, |it| assert!(it.propose(vec![batch])));
+        if let Some(quorum) = may_change.then(|| self.other_voters(at)).flatten() {
+            self.name_voters(at, &quorum);
+        } else if wants_record || self.random.below(3) == 0 {
+            let (records, time) = (1 + self.random.below(4), self.random.below(1 << 40));
+            let batch = batch(base, epoch, records, time as i64);
+            self.call(at, |it| assert!(it.propose(vec![batch])));
+        }
+    }
+
+    fn name_voters(&mut self, at: usize, quorum: &Quorum) {
+        self.counts[3] += 1;
+        self.call(at, |it| {
+            let stamp = Stamp {
+                base: it.log().end(),
+                epoch: it.epoch(),
+                time: NOW,
+            };
+            let batch = Stored::encode(&Batch::Control(quorum.records()), stamp, 0);
+            assert!(it.propose(vec![batch.unwrap()]));
+        });
     }
 
     /// Replaces directories that are gone, adds visitors that have caught up, and removes voters at random.
@@ -337,15 +383,11 @@ impl World {
                 && *end >= replica.committed()
                 && voters.iter().all(|it| it.voter_id != peer.node.get())
         };
-        let are_all_whole = self
-            .nodes
-            .iter()
-            .all(|it| !it.disk.has_guest_mark && it.disk.committed > Offset::ZERO);
         if !is_written {
         } else if let Some(gone) = voters.iter().position(is_gone) {
             voters.remove(gone);
         } else if self.is_faulty()
-            && are_all_whole
+            && self.are_all_whole()
             && voters.len() > 1
             && self.random.below(12) == 0
         {

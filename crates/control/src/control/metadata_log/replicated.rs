@@ -25,7 +25,7 @@ const GUEST_MARK: &str = "ringlog-guest";
 /// An empty file, from the start on an empty directory until the node is a voter.
 const NEWCOMER_MARK: &str = "ringlog-newcomer";
 
-/// The space that is reserved after the log, so that a cluster with full disks can still elect leaders and delete topics.
+/// The space that is reserved after the log, so that a cluster with full disks can still delete topics while its leader lives.
 const RESERVE_BYTES: u64 = 1 << 20;
 
 /// The contents of a directory.

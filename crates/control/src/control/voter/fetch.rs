@@ -5,9 +5,9 @@
 
 use super::apis::Api;
 use super::limits::{BATCH_BYTES_MAX, CONTACTS_MAX, ELECTION_WAIT_MS_MAX, FETCH_WAIT_MS_MAX};
-use super::machine::Machine;
+use super::machine::{Fetcher, Machine, Parked};
 use super::shared::{Asked, Call, Frame};
-use crate::base::{LeaderEpoch, MonoMs, NodeId, Now, Offset, TimestampMs, TopicId};
+use crate::base::{LeaderEpoch, NodeId, Offset};
 use crate::kraft::{METADATA_TOPIC, SnapshotName};
 use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::protocol::messages::fetch::{
@@ -20,24 +20,6 @@ use crate::protocol::messages::fetch_snapshot::{
 };
 use crate::protocol::{ErrorCode, Records};
 use crate::quorum::log::Fit;
-
-/// The last fetch of a node.
-pub(super) struct Fetcher {
-    pub directory: TopicId,
-    pub offset: Offset,
-    pub fetched: Now,
-    /// The last time at which it had all committed records.
-    pub caught_up: Option<TimestampMs>,
-}
-
-/// A fetch that has no answer yet.
-pub(super) struct Parked {
-    call: Call,
-    arrived: MonoMs,
-    /// What an answer depends on, at the last look: the committed offset, the epoch, the leader, and whether it is active.
-    seen: Option<(Offset, LeaderEpoch, Option<NodeId>, bool)>,
-    deadline: MonoMs,
-}
 
 impl Machine {
     pub(super) fn take_fetch(&mut self, call: Call) {

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::thread::sleep;
 use std::time::Duration;
 
-use super::limits::{FOUNDING_PAUSE_MS, FOUNDING_ROUNDS_UNTOLD};
+use super::limits::{FOUNDING_ALONE_MS, FOUNDING_PAUSE_MS, FOUNDING_ROUNDS_UNTOLD};
 use super::links::{check_code, connect};
 use super::shared::{Event, Shared};
 use crate::control::member::connection::{Connection, is_ringlog};
@@ -55,8 +55,16 @@ pub(super) fn found(shared: &Shared, voters: Option<Vec<String>>) {
     addresses.extend(voters.iter().flatten().cloned());
     addresses.sort_unstable();
     addresses.dedup();
+    // A node that knows only itself can learn of a living cluster only from its calls.
+    let is_lonely = voters.is_none() && addresses.len() == 1;
+    if is_lonely {
+        sleep(Duration::from_millis(FOUNDING_ALONE_MS));
+    }
     ask_until(shared, &addresses, |round| {
         if shared.is_fresh.load(Ordering::SeqCst) {
+            if is_lonely && shared.is_missed.load(Ordering::SeqCst) {
+                return Err("the voters of a cluster call this node: name them in controller.quorum.bootstrap.servers, and start it with empty directories".to_owned());
+            }
             check_fresh(round, shared.cluster_id.get(), voters.as_deref())?;
             shared.tell(Event::Found);
         }

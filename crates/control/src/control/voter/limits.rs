@@ -52,5 +52,8 @@ pub(super) const HAND_OVER_MS_MAX: u64 = 1_000;
 pub(super) const FOUNDING_PAUSE_MS: u64 = 50;
 pub(super) const FOUNDING_ROUNDS_UNTOLD: usize = 40;
 
+/// How long an empty node that knows only one address listens for the calls of a living cluster. That includes an election.
+pub(super) const FOUNDING_ALONE_MS: u64 = 2_500;
+
 /// The pause after a full disk, or a lack of descriptors, before the controller reads its directory again.
 pub(super) const SHORTAGE_PAUSE_MS: u64 = 1_000;

@@ -41,8 +41,9 @@ pub(super) enum Errand {
 
 pub(super) struct Links {
     shared: Arc<Shared>,
-    /// The way to each thread, and the time of its last errand.
-    open: BTreeMap<String, (SyncSender<Errand>, MonoMs)>,
+    /// The way to each thread, and the time of its last errand. A registration has a thread of its own, because its answer
+    /// waits for a commit, which may need the messages after it.
+    open: BTreeMap<(String, bool), (SyncSender<Errand>, MonoMs)>,
 }
 
 impl Links {
@@ -56,19 +57,20 @@ impl Links {
     /// Passes an errand on, without waiting. It may get lost.
     pub(super) fn send(&mut self, address: String, errand: Errand) {
         let now = clock::now().mono;
-        if !self.open.contains_key(&address) {
+        let key = (address, matches!(errand, Errand::Register));
+        if !self.open.contains_key(&key) {
             self.open.retain(|_, it| now < it.1.plus_ms(CONTACT_MS_MAX));
             let (sender, errands) = sync_channel(LINK_QUEUE_MAX);
             let link = Link {
                 shared: self.shared.clone(),
-                address: address.clone(),
+                address: key.0.clone(),
                 connection: None,
             };
             if spawn("controller-link", move || link.run(&errands)).is_ok() {
-                self.open.insert(address.clone(), (sender, now));
+                self.open.insert(key.clone(), (sender, now));
             }
         }
-        if let Some((sender, used)) = self.open.get_mut(&address) {
+        if let Some((sender, used)) = self.open.get_mut(&key) {
             *used = now;
             let _ = sender.try_send(errand);
         }
@@ -180,7 +182,7 @@ impl Link {
     fn tell_ringlog(&self, connection: &mut Connection, errands: &[Errand]) -> io::Result<i16> {
         if errands.iter().any(|it| matches!(it, Errand::Register)) {
             // It is repeated until the log has it.
-            connection.call(&self.shared.registration())?;
+            return connection.call(&self.shared.registration()).map(|_| 0);
         }
         let messages = errands.iter().filter_map(|errand| match errand {
             Errand::Message(message) => Some(message.to_wire()),

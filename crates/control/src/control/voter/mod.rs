@@ -3,7 +3,7 @@
 //!
 //! | to see | look at |
 //! | --- | --- |
-//! | the loop, and what each event does | [`machine`] |
+//! | the loop, and what each event does | [`machine`], [`turn`] |
 //! | the requests, and who may send them | [`apis`], [`listener`], [`requests`] |
 //! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
@@ -28,6 +28,7 @@ mod requests;
 mod sessions;
 mod shared;
 mod state;
+mod turn;
 mod voters;
 
 use std::io::{self, Write};
@@ -46,6 +47,7 @@ use super::signals::Signals;
 use crate::admin::surveyor::Surveyor;
 use crate::admin::web::{self, Launch, Pages};
 use crate::io::supervisor;
+use crate::kraft::Record;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::net::listeners::Certificates;
@@ -76,10 +78,11 @@ impl Voter {
         config: &BrokerConfig,
         sockets: Vec<VoterSocket>,
         certificates: Certificates,
+        first_users: Vec<Record>,
     ) -> Result<Voter, VoterError> {
         let (sender, events) = channel();
         let endpoints = sockets.iter().map(|it| it.advertised.clone()).collect();
-        let shared = Arc::new(Shared::new(config, endpoints, sender));
+        let shared = Arc::new(Shared::new(config, endpoints, first_users, sender));
         let sockets = sockets
             .into_iter()
             .map(|it| (it.advertised.name.into(), it.socket));

@@ -13,6 +13,7 @@ use crate::base::NodeId;
 use crate::control::draft::Draft;
 use crate::control::handlers::{self, error_fields};
 use crate::kraft::Record;
+use crate::metadata::ClusterImage;
 use crate::metadata::controller::cluster::{
     allocate_block, register_controller, unregister_controller,
 };
@@ -92,7 +93,7 @@ impl Machine {
                     ErrorCode::NotController,
                     "This controller is not the active one.",
                 );
-                let mut draft = Draft::refusing(self.shared.image.borrow().clone(), refusal);
+                let mut draft = Draft::denying(self.shared.image.borrow().clone(), refusal);
                 api.map_or_else(
                     || Err(unserved()),
                     |api| handle(&mut draft, api, &call.asked),
@@ -114,11 +115,11 @@ impl Machine {
                 chores.sweep_soon(self.now.mono);
             }
             return match refusal(api, asked, office, connection.is_none()) {
-                Some(refusal) => handle(
-                    &mut Draft::refusing(office.head.clone(), refusal),
-                    api,
-                    asked,
-                ),
+                Some(refusal) => {
+                    // A search in an empty image costs nothing.
+                    let empty = Arc::new(ClusterImage::empty(self.shared.config.clone()));
+                    handle(&mut Draft::denying(empty, refusal), api, asked)
+                }
                 None => office.decide(|draft| handle(draft, api, asked)),
             };
         }

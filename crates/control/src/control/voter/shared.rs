@@ -8,9 +8,9 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 
-use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
+use crate::access::{Access, Authorizer, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
-use crate::kraft::supported_features;
+use crate::kraft::{Record, supported_features};
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{ClusterImage, PLAINTEXT};
 use crate::node::ids::fresh_id;
@@ -29,11 +29,15 @@ pub(super) struct Shared {
     pub incarnation: TopicId,
     /// The addresses at which others reach this controller. Controllers use the first one.
     pub endpoints: Vec<Listener>,
+    /// The SCRAM credentials for a cluster that this node founds on an empty directory.
+    pub first_users: Vec<Record>,
     /// It is set once the directory has it.
     pub cluster_id: OnceLock<String>,
     /// True while the node may found a cluster.
     pub is_fresh: AtomicBool,
     pub has_first_voters: AtomicBool,
+    /// True once the voters of any cluster have treated this node as one of them.
+    pub is_missed: AtomicBool,
     pub wants_to_vote: AtomicBool,
     /// The newest state, for logins and ACLs.
     pub image: watch::Sender<Arc<ClusterImage>>,
@@ -121,9 +125,14 @@ impl Asked {
 
 impl Caller {
     pub(super) fn access(&self, image: &ClusterImage, api: ApiKey) -> Access {
-        let client = |authorizer: &Arc<_>| {
+        let client = |authorizer: &Arc<Authorizer>| {
+            // Without a log, the node cannot know that a resource has no ACLs.
+            let closed = image.features().is_empty().then(|| Authorizer {
+                opens_unprotected: false,
+                ..Authorizer::clone(authorizer)
+            });
             Arc::new(Client::new(
-                authorizer,
+                closed.as_ref().unwrap_or(authorizer),
                 image.acls(),
                 self.principal.clone(),
                 self.host,
@@ -143,6 +152,7 @@ impl Shared {
     pub(super) fn new(
         config: &BrokerConfig,
         endpoints: Vec<Listener>,
+        first_users: Vec<Record>,
         events: Sender<Event>,
     ) -> Shared {
         let config = Arc::new(config.clone());
@@ -151,9 +161,11 @@ impl Shared {
             config,
             incarnation: fresh_id(),
             endpoints,
+            first_users,
             cluster_id: OnceLock::new(),
             is_fresh: AtomicBool::new(false),
             has_first_voters: AtomicBool::new(false),
+            is_missed: AtomicBool::new(false),
             wants_to_vote: AtomicBool::new(false),
             status: watch::Sender::new(Status::Seeking),
             events,

@@ -1,14 +1,15 @@
 //! The other controllers: where they are, what they send, and how they become voters (KIP-853).
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 
 use super::apis::Api;
 use super::limits::{CONTACTS_MAX, REPLACEMENT_MS};
 use super::links::Errand;
-use super::machine::Machine;
+use super::machine::{Contact, Machine};
 use super::office::Office;
 use super::shared::{Asked, Frame, endpoint};
-use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
+use crate::base::{LeaderEpoch, NodeId, TopicId};
 use crate::kraft::Quorum;
 use crate::metadata::config::Listener;
 use crate::metadata::controller::ApiError;
@@ -23,19 +24,6 @@ use crate::protocol::messages::{
 };
 use crate::quorum::limits::VOTERS_MAX;
 use crate::quorum::message::{Kind, Message, Peer};
-
-/// What another controller has said of itself.
-pub(super) struct Contact {
-    /// Zero for Kafka.
-    directory: TopicId,
-    endpoints: Vec<Listener>,
-    pub connection: u64,
-    pub heard: MonoMs,
-    /// Since then, no other directory has called with this node id.
-    since: MonoMs,
-    pub is_ringlog: bool,
-    wants_to_vote: bool,
-}
 
 fn voter(node: NodeId, directory: TopicId, endpoints: &[Listener]) -> QuorumVoter {
     let endpoints = endpoints.iter().map(|it| VoterEndpoint {
@@ -63,10 +51,13 @@ fn have_same_endpoints(one: &QuorumVoter, other: &QuorumVoter) -> bool {
 impl Machine {
     pub(super) fn take_messages(&mut self, asked: &Asked, connection: u64) -> Frame {
         let request: RinglogQuorumRequest<'_> = asked.decode()?;
+        let messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
+        if messages.iter().any(|it| matches!(it.kind, Kind::Raft(_))) {
+            self.shared.is_missed.store(true, Ordering::SeqCst);
+        }
         if self.is_other_cluster(Some(request.cluster_id)) {
             return Api::Quorum.bare(asked, ErrorCode::InconsistentClusterId);
         }
-        let messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
         if let Some(sender) = messages
             .last()
             .map(|it| it.from)

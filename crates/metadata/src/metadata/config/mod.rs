@@ -41,6 +41,7 @@ mod peers;
 #[doc(hidden)]
 pub mod properties;
 pub mod provider;
+mod quorum;
 #[doc(hidden)]
 pub mod references;
 mod secrets;

@@ -3,7 +3,10 @@
 use super::{ApiError, Outcome};
 use crate::base::TimestampMs;
 use crate::kraft::Record;
-use crate::limits::TOKENS_REMOVED_TOGETHER_MAX;
+use crate::limits::{
+    REQUEST_DECODED_BYTES_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX,
+    TOKENS_REMOVED_TOGETHER_MAX,
+};
 use crate::metadata::config::TokenSettings;
 use crate::metadata::{ClusterImage, Token};
 use crate::protocol::ErrorCode;
@@ -91,7 +94,7 @@ fn outcome<T>(decided: Decided<T>) -> Outcome<Result<T, ApiError>> {
 
 fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Token> {
     let settings = settings(image)?;
-    if !image.has_room_for_token(&new.owner, &new.requester) {
+    if !image.has_room_for_token(&new.owner, &new.requester) || is_too_large(image, &new) {
         return Err(ErrorCode::PolicyViolation);
     }
     let lifetime_ms = at_most(new.max_lifetime_ms, settings.max_lifetime_ms);
@@ -107,6 +110,18 @@ fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Toke
     };
     let token = Token::new(record.clone(), image.settings());
     Ok((token, Record::DelegationToken(record)))
+}
+
+/// The shards of a single node check the same, and count it. In a cluster, any broker may have passed the request on.
+fn is_too_large(image: &ClusterImage, new: &NewToken) -> bool {
+    let scaled = |max: usize| {
+        max.saturating_mul(image.settings().limit(Limit::Request)) / REQUEST_DECODED_BYTES_MAX
+    };
+    let names = new.renewers.iter().chain([&new.owner, &new.requester]);
+    let bytes: usize = names.map(String::len).sum();
+    !image.is_alone()
+        && (new.renewers.len() > scaled(TOKEN_RENEWERS_MAX)
+            || bytes > scaled(TOKEN_NAMES_BYTES_MAX))
 }
 
 impl ClusterImage {

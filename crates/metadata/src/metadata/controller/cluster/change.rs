@@ -175,10 +175,14 @@ impl Change<'_> {
     fn eligible(&self, old_isr: &[i32]) -> Vec<i32> {
         let factor = self.topic.partitions[0].replicas.len();
         let enough = factor.min(self.topic.config.min_insync_replicas as usize);
-        if !self.image.has_eligible_leaders() || self.isr.len() >= enough {
-            return Vec::new();
-        }
-        let mut eligible = without(&[&self.standing.eligible, old_isr].concat(), &self.isr);
+        let mut eligible = match self.image.has_eligible_leaders() {
+            true if self.isr.len() < enough => {
+                without(&[&self.standing.eligible, old_isr].concat(), &self.isr)
+            }
+            // The feature was turned off while the partition had no leader.
+            false if old_isr.is_empty() => self.standing.eligible.clone(),
+            _ => Vec::new(),
+        };
         eligible.retain(|it| Some(*it) != self.crashed);
         eligible.sort_unstable();
         eligible.dedup();

@@ -279,6 +279,16 @@ fn without_eligible_leaders_the_last_member_stays() {
 }
 
 #[test]
+fn an_eligible_replica_leads_although_the_feature_was_turned_off() {
+    let mut cluster = Cluster::with_partition(&[TWO_IN_SYNC]);
+    cluster.fence(&[1, 2, 3]);
+    cluster.decide(|_| vec![feature(ELIGIBLE_LEADERS, 0)]);
+    cluster.unfence(1);
+    cluster.unfence(2);
+    assert_eq!((cluster.state().0, cluster.is_recovering()), (2, false));
+}
+
+#[test]
 fn a_suspicion_causes_no_unclean_election() {
     let mut cluster = Cluster::with_partition(&[("unclean.leader.election.enable", "true")]);
     assert_eq!(cluster.alter(&[1], |_| {}), ErrorCode::None);

@@ -1,0 +1,139 @@
+//! What the controller of a cluster asks of a node's settings.
+
+use super::broker::BrokerConfig;
+use super::listener::Listener;
+use super::voter::VoterConfig;
+use crate::limits::QUICK_SESSION_MS;
+
+impl BrokerConfig {
+    /// True if this node is the only broker and the only controller of its cluster.
+    #[doc(hidden)]
+    pub fn is_alone(&self) -> bool {
+        self.is_controller() && self.voter.is_none()
+    }
+
+    /// The part of this node in a quorum, if it has one.
+    #[doc(hidden)]
+    pub fn voter(&self) -> Option<&VoterConfig> {
+        self.voter.as_ref()
+    }
+
+    /// The listeners for clients and for controllers.
+    #[doc(hidden)]
+    pub fn all_listeners(&self) -> impl Iterator<Item = &Listener> {
+        let of_voter = self.voter.iter().flat_map(|it| &it.listeners);
+        self.listeners.iter().chain(of_voter)
+    }
+
+    /// How long a controller waits for the heartbeat of a broker, which may have promised to send them often.
+    #[doc(hidden)]
+    pub fn session_ms(&self, is_quick: bool) -> i64 {
+        const NAME: &str = "broker.session.timeout.ms";
+        match is_quick && !self.is_given(NAME) {
+            true => QUICK_SESSION_MS,
+            false => self.values.number(NAME),
+        }
+    }
+
+    /// The longest time between two checks for leaders that should return. `None` if they never do.
+    #[doc(hidden)]
+    pub fn leader_check_ms(&self) -> Option<i64> {
+        let seconds = self
+            .values
+            .number("leader.imbalance.check.interval.seconds");
+        self.values
+            .flag("auto.leader.rebalance.enable")
+            .then(|| seconds.saturating_mul(1000))
+    }
+
+    /// Whether a controller asks to become a voter, if the settings say so.
+    #[doc(hidden)]
+    pub fn joins_quorum(&self) -> Option<bool> {
+        const NAME: &str = "controller.quorum.auto.join.enable";
+        self.is_given(NAME).then(|| self.values.flag(NAME))
+    }
+
+    /// The bytes of the metadata log between two snapshots, if the settings name them.
+    #[doc(hidden)]
+    pub fn snapshot_distance_bytes(&self) -> Option<u64> {
+        const NAME: &str = "metadata.log.max.record.bytes.between.snapshots";
+        self.is_given(NAME)
+            .then(|| self.values.number(NAME).unsigned_abs())
+    }
+
+    /// The longest time without a record in the metadata log of a cluster with Kafka's brokers. `None` for no limit.
+    #[doc(hidden)]
+    pub fn metadata_idle_ms(&self) -> Option<i64> {
+        Some(self.values.number("metadata.max.idle.interval.ms")).filter(|it| *it > 0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::voter::VOTERS;
+    use super::*;
+
+    const THREE: (&str, &str) = (VOTERS, "1@a:19093,2@b:9093,3@[::1]:9093");
+    const SERVERS: (&str, &str) = ("controller.quorum.bootstrap.servers", "a:9093,b:9093");
+
+    fn read(pairs: &[(&str, &str)]) -> Result<Option<[String; 2]>, String> {
+        let (config, _) = BrokerConfig::parse(pairs).map_err(|it| it[0].message.clone())?;
+        assert_eq!(config.is_alone(), config.voter().is_none());
+        Ok(config
+            .voter()
+            .map(|it| [it.listeners[0].to_string(), it.advertised[0].to_string()]))
+    }
+
+    #[test]
+    fn a_voter_finds_its_listener() {
+        let everywhere = ("listeners", "PLAINTEXT://:9092");
+        let told = ("advertised.listeners", "PLAINTEXT://me:9092");
+        let only = [
+            ("process.roles", "controller"),
+            ("listeners", "C://me:1"),
+            ("controller.listener.names", "C"),
+        ];
+        for (pairs, expected) in [
+            (
+                &[THREE, everywhere][..],
+                ["CONTROLLER://:19093", "CONTROLLER://a:19093"],
+            ),
+            (
+                &[SERVERS, everywhere, told],
+                ["CONTROLLER://:9093", "CONTROLLER://me:9093"],
+            ),
+            (
+                &[("ringlog.quorum.enable", "true"), everywhere],
+                ["CONTROLLER://:9093"; 2],
+            ),
+            (&only, ["C://me:1"; 2]),
+        ] {
+            assert_eq!(
+                read(pairs),
+                Ok(Some(expected.map(str::to_owned))),
+                "{pairs:?}"
+            );
+        }
+        assert_eq!(read(&[(VOTERS, "1@a:9093"), SERVERS]), Ok(None));
+    }
+
+    #[test]
+    fn wrong_voters_are_refused() {
+        for (pairs, expected) in [
+            (&[THREE, ("node.id", "4")][..], "lacks node 4"),
+            (&[(VOTERS, "1@a:1,2@a:1")], "twice"),
+            (&[(VOTERS, "1@a:1,2@b")], "id@host:port"),
+            (
+                &[
+                    THREE,
+                    ("listeners", "SASL_PLAINTEXT://:9092"),
+                    ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+                ],
+                "CONTROLLER",
+            ),
+        ] {
+            let error = read(pairs).unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! Clusters whose controllers are Ringlog's.
+
+use std::process::Command;
+
+use super::{Cluster, LIMIT, inject_faults, skips_without_kcat, succeeded};
+use crate::common::codes::TOPIC_RESOURCE;
+use crate::common::{deps, kafka, wait_until};
+
+impl Cluster {
+    /// Nodes that are brokers and controllers. None runs yet.
+    fn combined(settings: &str) -> Cluster {
+        let mut cluster = Cluster::stopped(settings);
+        cluster.environment.push(("CONTROLLERS", "0".to_owned()));
+        cluster
+    }
+
+    fn output(&self, broker: i32) -> String {
+        std::fs::read_to_string(self.data_dir(broker).with_file_name("log")).expect("a log")
+    }
+
+    /// Waits until the last start of a node has made it a voter.
+    fn wait_for_vote(&self, broker: i32) {
+        wait_until("a voter", LIMIT, || {
+            self.output(broker).contains("this controller is a voter")
+        });
+    }
+
+    /// The lines of `kafka-metadata-quorum.sh describe --replication` that have this status.
+    fn members(&self, status: &str) -> usize {
+        let mut command: Command = kafka::java();
+        command.arg("org.apache.kafka.tools.MetadataQuorumCommand");
+        command.args([
+            "--bootstrap-server",
+            &self.bootstrap(),
+            "describe",
+            "--replication",
+        ]);
+        let said = succeeded(command.output().expect("Java starts"));
+        String::from_utf8_lossy(&said).matches(status).count()
+    }
+}
+
+#[test]
+fn three_nodes_need_no_other_controller_and_any_of_them_may_lose_its_disk() {
+    if skips_without_kcat("three_nodes_need_no_other_controller_and_any_of_them_may_lose_its_disk")
+    {
+        return;
+    }
+    let cluster = Cluster::combined("min.insync.replicas=2\n");
+    cluster.script(&["up", "3"]);
+    cluster.create_topic();
+    (1..=3).for_each(|broker| cluster.wait_for_vote(broker));
+    for broker in 1..=3 {
+        cluster.script(&["kill", &broker.to_string()]);
+        cluster.write((broker - 1) * 100..broker * 100);
+        std::fs::remove_dir_all(cluster.data_dir(broker)).expect("removable");
+        cluster.script(&["start", &broker.to_string()]);
+        cluster.wait_for_vote(broker);
+        cluster.wait_for_isr(3);
+    }
+    (1..=3).for_each(|broker| cluster.script(&["kill", &broker.to_string()]));
+    cluster.script(&["up", "3"]);
+    assert_eq!(cluster.read(), (0..300).collect::<Vec<_>>());
+    assert_eq!(cluster.members("Follower"), 2);
+}
+
+/// The first node has replaced its log by a snapshot that names no voters.
+#[test]
+fn a_single_node_grows_into_a_cluster() {
+    if skips_without_kcat("a_single_node_grows_into_a_cluster") {
+        return;
+    }
+    let cluster = Cluster::combined("");
+    let controllers = (1..=3).map(|it| format!("127.0.0.1:{}", cluster.port + 1000 + it));
+    let (controllers, home) = (Vec::from_iter(controllers), cluster.home.path());
+    std::fs::write(home.join("voters"), controllers.join(" ")).expect("writable");
+    std::fs::create_dir(home.join("broker-1")).expect("writable");
+    let (port, own, data) = (cluster.port, &controllers[0], cluster.data_dir(1));
+    let alone = format!(
+        "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:{port}\nlog.dirs={}\n",
+        data.display()
+    );
+    std::fs::write(home.join("broker-1/server.properties"), alone).expect("writable");
+    cluster.script(&["start", "1"]);
+    cluster.write(0..100);
+    let mut connection = cluster.connect(1);
+    for round in 100..250 {
+        let (name, long) = (
+            "leader.replication.throttled.replicas",
+            vec![format!("0:{round}"); 5000],
+        );
+        connection.configure(TOPIC_RESOURCE, "t", name, Some(&long.join(",")));
+    }
+    cluster.script(&["stop", "1"]);
+    let mut files = std::fs::read_dir(data.join("__cluster_metadata-0"))
+        .expect("a metadata log")
+        .flatten();
+    assert!(files.any(|it| {
+        it.file_name()
+            .to_str()
+            .is_some_and(|it| it.ends_with(".checkpoint") && !it.starts_with(&"0".repeat(20)))
+    }));
+    cluster.add_setting(
+        1,
+        &format!("listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://{own}"),
+    );
+    cluster.add_setting(1, "controller.listener.names=CONTROLLER");
+    cluster.add_setting(
+        1,
+        &format!(
+            "controller.quorum.bootstrap.servers={}",
+            controllers.join(",")
+        ),
+    );
+    cluster.script(&["up", "3"]);
+    (1..=3).for_each(|broker| cluster.wait_for_vote(broker));
+    cluster.reassign(&[1, 2, 3]);
+    cluster.wait_for_isr(3);
+    cluster.script(&["kill", "1"]);
+    cluster.write(100..200);
+    assert_eq!(cluster.read(), (0..200).collect::<Vec<_>>());
+}
+
+#[test]
+fn controllers_encrypt_their_connections_and_log_in() {
+    if skips_without_kcat("controllers_encrypt_their_connections_and_log_in") {
+        return;
+    }
+    let folder = deps::root().join("tests/certificates");
+    let folder = folder.display();
+    let mut cluster = Cluster::combined(&format!(
+        "listener.security.protocol.map=CONTROLLER:SASL_SSL,PLAINTEXT:PLAINTEXT\n\
+         sasl.enabled.mechanisms=PLAIN\n\
+         sasl.mechanism.controller.protocol=PLAIN\n\
+         listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required username=\"node\" password=\"secret\" user_node=\"secret\";\n\
+         ssl.keystore.location={folder}/broker.p12\n\
+         ssl.keystore.password=secret\n\
+         ssl.truststore.location={folder}/authority.p12\n\
+         ssl.truststore.password=secret\n\
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+         super.users=User:node;User:ANONYMOUS\n"
+    ));
+    cluster.has_logins = false;
+    cluster.script(&["up", "3"]);
+    cluster.create_topic();
+    (1..=3).for_each(|broker| cluster.wait_for_vote(broker));
+    cluster.script(&["kill", "1"]);
+    cluster.write(0..100);
+    assert_eq!(cluster.read(), (0..100).collect::<Vec<_>>());
+}
+
+#[test]
+fn clients_lose_nothing_when_brokers_that_are_controllers_fail() {
+    let test = "clients_lose_nothing_when_brokers_that_are_controllers_fail";
+    let nodes = ["--brokers", "ringlog,ringlog,ringlog", "--controllers", "0"];
+    let faults = if deps::is_long() { "40" } else { "4" };
+    inject_faults(
+        test,
+        &[nodes, ["--faults", faults, "--longest", "5"]].concat(),
+    );
+}
+
+#[test]
+fn brokers_of_kafka_follow_controllers_of_ringlog() {
+    let test = "brokers_of_kafka_follow_controllers_of_ringlog";
+    if !deps::skips_long(test) {
+        inject_faults(
+            test,
+            &[
+                "--make",
+                "ringlog",
+                "--brokers",
+                "kafka,kafka,ringlog",
+                "--faults",
+                "6",
+                "--longest",
+                "5",
+            ],
+        );
+    }
+}
+
+#[test]
+fn a_quorum_moves_from_kafka_to_ringlog_and_back() {
+    let test = "a_quorum_moves_from_kafka_to_ringlog_and_back";
+    if deps::skips_long(test) {
+        return;
+    }
+    let moved = [
+        "--controllers",
+        "0",
+        "--brokers",
+        "kafka,kafka,kafka",
+        "--kinds",
+        "replace",
+        "--faults",
+        "7",
+        "--longest",
+        "3",
+    ];
+    inject_faults(test, &moved);
+    inject_faults(test, &[&moved[..], &["--static-voters"]].concat());
+}
