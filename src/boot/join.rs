@@ -147,7 +147,22 @@ impl Joining {
     }
 }
 
-/// Reads the cluster's state without joining it, and checks that the broker could.
+/// Reads the cluster's state without joining it.
+pub(super) fn read_once(
+    config: &BrokerConfig,
+    cluster: &str,
+    empty: ClusterImage,
+) -> Result<ClusterImage, MemberError> {
+    let (mut member, (sender, read)) = (Member::start(config, cluster)?, channel());
+    thread::spawn(move || sender.send(member.catch_up(&empty)).ok());
+    let image = read.recv_timeout(Duration::from_millis(CONTROLLER_ANSWER_MS_MAX));
+    image.unwrap_or_else(|_| {
+        let why = "it sends no metadata: the controllers need a leader, and the broker needs ClusterAction";
+        Err(MemberError::Refused(why.to_owned()))
+    })
+}
+
+/// The same, and checks that the broker could.
 pub(crate) fn preview(
     config: &BrokerConfig,
     empty: ClusterImage,
@@ -160,12 +175,7 @@ pub(crate) fn preview(
             "it is cluster {cluster}, but the data directory belongs to cluster {known}"
         ));
     }
-    let (mut member, (sender, read)) = (Member::start(config, &cluster)?, channel());
-    thread::spawn(move || sender.send(member.catch_up(&empty)).ok());
-    let Ok(image) = read.recv_timeout(Duration::from_millis(CONTROLLER_ANSWER_MS_MAX)) else {
-        return refused("it sends no metadata: the controllers need a leader, and the broker needs ClusterAction".to_owned());
-    };
-    let image = image?;
+    let image = read_once(config, &cluster, empty)?;
     let mut features = image.features().iter();
     if let Some((name, level)) = features.find(|(name, level)| !is_supported(name, **level)) {
         return refused(format!("it has {name} {level}, which this release lacks"));

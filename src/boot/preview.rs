@@ -49,6 +49,8 @@ pub(crate) struct Preview {
     pub has_journal: bool,
     /// The back end; none if the settings ask for one that the host refuses.
     pub io: Option<Choice>,
+    /// For a node of a cluster that runs: the reasons not to stop it now.
+    pub reasons_to_wait: Option<Vec<String>>,
 }
 
 /// Runs all checks that [`run`](super::run) does before it creates anything.
@@ -106,6 +108,8 @@ pub(crate) fn preview(config: &BootConfig) -> Preview {
     }
     let is_running = refusals.iter().any(is_locked)
         || refusals.iter().any(is_taken) && broker_answers(&config.admin);
+    let is_member = is_running && !config.broker.is_alone();
+    found.reasons_to_wait = is_member.then(|| super::next_step::reasons_to_wait(&config.broker));
     let is_brokers = |error: &BootError| is_running && (is_locked(error) || is_taken(error));
     let (taken, others) = refusals.into_iter().partition(is_brokers);
     found.taken = taken;

@@ -42,6 +42,8 @@ struct Report {
     obstacles: Vec<String>,
     /// Ports and directories in use by a broker that is already running.
     taken: Vec<String>,
+    /// For a node of a cluster that runs: the reasons not to stop it now.
+    reasons_to_wait: Option<Vec<String>>,
     /// Settings and features of Kafka that have no effect or do not work.
     differences: Vec<String>,
     /// The content of the data directory, and the brokers that can use it.
@@ -90,6 +92,7 @@ impl Report {
         Report {
             obstacles: tell(&seen.obstacles),
             taken: tell(&seen.taken),
+            reasons_to_wait: seen.reasons_to_wait.clone(),
             differences: config
                 .warnings
                 .iter()
@@ -114,6 +117,7 @@ impl Report {
         Report {
             obstacles: vec![error.to_string()],
             taken: Vec::new(),
+            reasons_to_wait: None,
             differences: Vec::new(),
             data: None,
             has_kernel_tls: None,
@@ -127,6 +131,8 @@ impl Report {
             "can_run": self.obstacles.is_empty(),
             "obstacles": self.obstacles,
             "in_use": self.taken,
+            "may_stop": self.reasons_to_wait.as_ref().map(Vec::is_empty),
+            "reasons_to_wait": self.reasons_to_wait,
             "differs_from_kafka": self.differences,
             "findings": self.findings,
             "data": self.data.as_deref().map(str::trim_end),
@@ -172,6 +178,17 @@ impl Report {
             None => "",
         });
         text.push_str(self.data.as_deref().unwrap_or_default());
+        match self.reasons_to_wait.as_deref() {
+            Some([]) => text.push_str(
+                "This node may stop now: the cluster has a leader, and all replicas are in sync.\n",
+            ),
+            Some(reasons) => text.extend(
+                reasons
+                    .iter()
+                    .map(|it| format!("do not stop this node yet: {it}\n")),
+            ),
+            None => {}
+        }
         text.push_str(self.verdict());
         text
     }

@@ -27,6 +27,11 @@ pub const CONTROLLER_WAIT_MS_MAX: u64 = 500;
 /// A response of another broker. A fetch may exceed [`FOLLOWER_FETCH_BYTES_MAX`](super::FOLLOWER_FETCH_BYTES_MAX) by one batch of any size.
 pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
 
+/// How long Metadata waits for the election after a leader's death, and how often it looks. If that leader was also the active
+/// controller, two elections are needed.
+pub(crate) const ELECTION_PATIENCE_MS: i64 = 250;
+pub(crate) const ELECTION_LOOK_MS: u64 = 5;
+
 /// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
 pub const FOLLOWER_RETRY_MS: u64 = 100;
 

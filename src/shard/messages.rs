@@ -36,6 +36,7 @@ impl Shard {
                 }
             }
             Message::Handover(step) => self.take_step(*step),
+            Message::Suspect(broker) => self.suspects.add(broker),
             Message::Drain => self.draining.set(true),
             Message::ToControl(_) | Message::ImageApplied { .. } | Message::Drained => {
                 debug_assert!(false, "a message of the control thread's came to a shard");

@@ -117,6 +117,7 @@ impl Shard {
                 owner: shard.clone(),
                 pressure: clients.pressure.clone(),
                 refusals: Default::default(),
+                suspects: Default::default(),
                 audit: clients.audit.clone(),
                 counts: clients.counts.clone(),
                 draining: Cell::new(false),

@@ -9,6 +9,7 @@
 //!   are INVALID_REQUEST.
 //! - Topics that the client may not see are omitted from a response with all topics. Asked for by name or id, they are
 //!   TOPIC_AUTHORIZATION_FAILED, whether they exist or not.
+//! - Right after a leader's death, the response waits for the election: see `hub::suspects`.
 //! - Authorized operations (KIP-430) from version 8.
 
 use std::collections::{BTreeSet, HashSet};
@@ -45,6 +46,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         hidden.extend(not_creatable(&shard, &request.access, names, &hidden));
         missing = create(&shard, &request, names.difference(&hidden)).await;
     }
+    shard.await_elections().await;
     let image = shard.image();
     let mut response = Answer {
         image: &image,

@@ -7,6 +7,7 @@ pub(super) mod pressure;
 pub(super) mod produce;
 pub(super) mod refusals;
 pub(super) mod scatter;
+pub(super) mod suspects;
 
 use std::cell::{Cell, Ref};
 use std::pin::Pin;
@@ -49,6 +50,7 @@ pub struct Hub {
     pub(super) owner: Weak<dyn Owner>,
     pub(super) pressure: Rc<pressure::Pressure>,
     pub(super) refusals: refusals::Refusals,
+    pub(super) suspects: suspects::Suspects,
     pub(super) audit: Option<Arc<Audit>>,
     /// The connections and share sessions of all shards.
     pub(super) counts: Arc<ConnectionCounts>,

@@ -123,6 +123,9 @@ impl Leader {
         let mut streams = Streams::new(&replication.partitions, self.node, &self.returned);
         let (bell, mut link_end) = (&self.returned.bell, MonoMs(0));
         loop {
+            if self.returned.is_cut.take() {
+                replication.hub.suspect(self.node);
+            }
             if self.followed.borrow().is_empty() {
                 (link, ready) = (None, Ready::default());
                 streams.end();
@@ -155,6 +158,7 @@ impl Leader {
                 Err(error) => {
                     link = None;
                     if !self.is_lost.replace(true) {
+                        replication.hub.suspect(self.node);
                         tracing::warn!(
                             leader = self.node.get(), %error,
                             "cannot copy partitions from their leader: trying again until it answers"

@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use super::{Cluster, LIMIT, inject_faults, skips_without_kcat, succeeded};
+use crate::common::broker::ringlog_binary;
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::{deps, kafka, wait_until};
 
@@ -23,6 +24,14 @@ impl Cluster {
         wait_until("a voter", LIMIT, || {
             self.output(broker).contains("this controller is a voter")
         });
+    }
+
+    /// What `ringlog check` says to the settings of a node.
+    fn check(&self, broker: i32) -> String {
+        let mut command = Command::new(ringlog_binary());
+        command.args(["check", "--admin", "127.0.0.1:0", "--config"]);
+        command.arg(self.data_dir(broker).with_file_name("server.properties"));
+        String::from_utf8_lossy(&command.output().expect("the binary runs").stdout).into_owned()
     }
 
     /// The lines of `kafka-metadata-quorum.sh describe --replication` that have this status.
@@ -53,15 +62,41 @@ fn three_nodes_need_no_other_controller_and_any_of_them_may_lose_its_disk() {
     for broker in 1..=3 {
         cluster.script(&["kill", &broker.to_string()]);
         cluster.write((broker - 1) * 100..broker * 100);
+        let said = cluster.check(broker % 3 + 1);
+        assert!(
+            said.contains("does not answer") && said.contains("such as t-0"),
+            "{said}"
+        );
         std::fs::remove_dir_all(cluster.data_dir(broker)).expect("removable");
         cluster.script(&["start", &broker.to_string()]);
         cluster.wait_for_vote(broker);
-        cluster.wait_for_isr(3);
+        wait_until("the next step", LIMIT, || {
+            cluster.check(broker % 3 + 1).contains("may stop now")
+        });
     }
     (1..=3).for_each(|broker| cluster.script(&["kill", &broker.to_string()]));
     cluster.script(&["up", "3"]);
     assert_eq!(cluster.read(), (0..300).collect::<Vec<_>>());
     assert_eq!(cluster.members("Follower"), 2);
+}
+
+#[test]
+fn controllers_run_without_brokers() {
+    if skips_without_kcat("controllers_run_without_brokers") {
+        return;
+    }
+    let mut cluster = Cluster::stopped("");
+    let separate = [("CONTROLLERS", "3"), ("CONTROLLER_MAKE", "ringlog")];
+    cluster
+        .environment
+        .extend(separate.map(|(name, value)| (name, value.to_owned())));
+    cluster.script(&["up", "3"]);
+    cluster.create_topic();
+    cluster.write(0..100);
+    cluster.script(&["down"]);
+    cluster.script(&["up", "3"]);
+    assert_eq!(cluster.read(), (0..100).collect::<Vec<_>>());
+    assert_eq!(cluster.members("Observer"), 3);
 }
 
 /// The first node has replaced its log by a snapshot that names no voters.

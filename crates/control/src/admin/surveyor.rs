@@ -63,8 +63,15 @@ struct Disk {
 
 impl Surveyor {
     pub fn new(image: &ClusterImage, log_dirs: &LogDirs) -> Surveyor {
+        Surveyor::of(
+            image,
+            log_dirs.iter().map(|it| it.absolute_path()).collect(),
+        )
+    }
+
+    /// The same with absolute paths, for a node that may have no partitions.
+    pub(crate) fn of(image: &ClusterImage, mut directories: Vec<PathBuf>) -> Surveyor {
         let (settings, now) = (image.settings(), clock::now());
-        let mut directories: Vec<_> = log_dirs.iter().map(|it| it.absolute_path()).collect();
         let of_metadata = settings.metadata_log_dir.as_deref().map(Path::new);
         directories.extend(of_metadata.and_then(|path| absolute(path).ok()));
         directories.sort();

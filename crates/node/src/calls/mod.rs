@@ -98,6 +98,9 @@ pub enum Message {
     /// A partition moves to another shard.
     #[doc(hidden)]
     Handover(Box<handover::Step>),
+    /// A connection to this broker has broken.
+    #[doc(hidden)]
+    Suspect(crate::base::NodeId),
     /// A request to the control thread.
     ToControl(Box<ControlRequest>),
     /// The control thread's answer to a request.

@@ -31,6 +31,8 @@ use crate::shard::replicas::late::{Copied, Late};
 pub(crate) struct Returned {
     pub(super) list: RefCell<Vec<(TopicPartition, Option<ShardId>)>>,
     pub bell: TaskBell,
+    /// True if an open stream has broken since the fetcher has last looked.
+    pub is_cut: Cell<bool>,
     /// Their records that the disk has not taken yet.
     pub(in crate::shard::replicas) late: Rc<Late>,
 }
@@ -40,6 +42,7 @@ impl Returned {
         Rc::new(Returned {
             list: RefCell::default(),
             bell: TaskBell::default(),
+            is_cut: Cell::new(false),
             late: late.clone(),
         })
     }
@@ -120,7 +123,11 @@ impl Intake {
                     patience: None,
                     silence: sleep(Duration::from_millis(PEER_RESPONSE_MS_MAX)),
                 };
-                poll_fn(|cx| taker.poll(cx)).await
+                let ended = poll_fn(|cx| taker.poll(cx)).await;
+                ended.inspect_err(|_| {
+                    self.returned.is_cut.set(true);
+                    self.returned.bell.ring();
+                })
             }
             Err(error) => Err(error),
         };

@@ -251,6 +251,13 @@ pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
     Err(MemberError::Unreachable { address, why })
 }
 
+/// The controllers of the settings that do not answer.
+#[doc(hidden)]
+pub fn silent_controllers(config: &BrokerConfig) -> impl Iterator<Item = (&String, io::Error)> {
+    let all = config.bootstrap_controllers.iter();
+    all.filter_map(|address| Some((address, cluster_id(address, config).err()?)))
+}
+
 fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
     let security = &config.peers().controllers;
     let open = || Connection::open(address, &client_name(config.node_id), security);

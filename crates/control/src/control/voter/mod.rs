@@ -52,7 +52,6 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::net::listeners::Certificates;
 use crate::node::audit::Audit;
-use crate::node::log_dirs::LogDirs;
 use limits::HAND_OVER_MS_MAX;
 use machine::Machine;
 use shared::{Event, Shared, Status};
@@ -132,9 +131,10 @@ impl Voter {
     ) -> Result<(), ControlError> {
         let image: watch::Receiver<Arc<ClusterImage>> = self.shared.image.subscribe();
         let ready = Arc::new(AtomicBool::new(false));
+        let directories = launch.data_dirs.iter().flat_map(std::path::absolute);
         let pages = Pages {
             metrics: Arc::default(),
-            surveyor: Surveyor::new(&image.borrow().clone(), &LogDirs::new(Vec::new())),
+            surveyor: Surveyor::of(&image.borrow().clone(), directories.collect()),
             listeners: Arc::default(),
             telemetry: Arc::default(),
             ready: ready.clone(),
