@@ -2,19 +2,21 @@
 
 use std::sync::Arc;
 
+use super::data_dirs::DataPaths;
 use super::join;
-use crate::control::member::link::{ask_for_cluster, silent_controllers};
+use super::recover::METADATA_DIRECTORY;
+use crate::control::member::link::{ask_for_cluster, cluster_id};
+use crate::control::voter::logged_voters;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 
 /// The reasons to wait. Without any, the cluster has all its controllers and replicas.
 pub(super) fn reasons_to_wait(config: &BrokerConfig) -> Vec<String> {
     let mut reasons = Vec::new();
-    if config.voter().is_some() {
-        let silent = silent_controllers(config);
-        reasons.extend(
-            silent.map(|(address, why)| format!("the controller {address} does not answer: {why}")),
-        );
+    for address in voters(config) {
+        if let Err(why) = cluster_id(&address, config) {
+            reasons.push(format!("the controller {address} does not answer: {why}"));
+        }
     }
     let image = ask_for_cluster(config).and_then(|cluster| {
         let empty = ClusterImage::empty(Arc::new(config.clone())).of_controller(&cluster);
@@ -25,6 +27,19 @@ pub(super) fn reasons_to_wait(config: &BrokerConfig) -> Vec<String> {
         Err(why) => reasons.push(why.to_string()),
     }
     reasons
+}
+
+/// The quorum of this node, if it has one. Voters may have come and gone since the settings were written.
+fn voters(config: &BrokerConfig) -> Vec<String> {
+    let Some(voter) = config.voter() else {
+        return Vec::new();
+    };
+    let log = DataPaths::of(config).metadata().join(METADATA_DIRECTORY);
+    let logged = logged_voters(&log, &voter.listeners[0].name);
+    match logged.is_empty() {
+        true => config.bootstrap_controllers.clone(),
+        false => logged,
+    }
 }
 
 fn lacking_replicas(image: &ClusterImage) -> Option<String> {

@@ -176,6 +176,7 @@ error_codes! {
     ShareSessionLimitReached = 133, "SHARE_SESSION_LIMIT_REACHED";
     GroupDeletionFailed = 134, "GROUP_DELETION_FAILED";
     StreamsTopologyDescriptionUpdateFailed = 135, "STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED";
+    ControllerIdNotRegistered = 136, "CONTROLLER_ID_NOT_REGISTERED";
 }
 
 impl std::fmt::Display for ErrorCode {

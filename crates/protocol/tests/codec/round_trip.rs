@@ -95,7 +95,8 @@ fn the_kafka_protocol_crate_agrees() {
 }
 
 /// Fields of Kafka that the crate does not know yet.
-const NEWER_FIELDS: [&str; 15] = [
+const NEWER_FIELDS: [&str; 16] = [
+    "AddRaftVoterRequest.ack_when_committed",
     "ApiVersionsRequest.cluster_id",
     "ApiVersionsRequest.node_id",
     "BrokerHeartbeatRequest.cordoned_log_dirs",

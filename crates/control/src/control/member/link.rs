@@ -251,14 +251,9 @@ pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
     Err(MemberError::Unreachable { address, why })
 }
 
-/// The controllers of the settings that do not answer.
+/// Asks one controller.
 #[doc(hidden)]
-pub fn silent_controllers(config: &BrokerConfig) -> impl Iterator<Item = (&String, io::Error)> {
-    let all = config.bootstrap_controllers.iter();
-    all.filter_map(|address| Some((address, cluster_id(address, config).err()?)))
-}
-
-fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
+pub fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
     let security = &config.peers().controllers;
     let open = || Connection::open(address, &client_name(config.node_id), security);
     let is_refused = |why: &io::Error| why.get_ref().is_some_and(|it| it.is::<Fault>());

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
+use super::shared::endpoint;
 use crate::base::{NodeId, Offset, TopicId};
 use crate::control::metadata_log::replicated::Found;
 use crate::control::metadata_log::{MetadataLogError, check_levels};
@@ -203,4 +204,15 @@ fn settled(
 /// Reads a controller's folder as its start would, and changes nothing. Returns the state after its whole log.
 pub fn check(config: &BrokerConfig, path: &Path) -> Result<Arc<ClusterImage>, VoterError> {
     Ok(Opening::read(&Arc::new(config.clone()), path, "")?.whole)
+}
+
+/// The addresses of the voters that the log in this folder names. Empty if it names none, or cannot be read.
+pub fn logged_voters(path: &Path, listener: &str) -> Vec<String> {
+    let found = Found::read(path).ok().flatten();
+    let voters = found.iter().flat_map(|it| it.kept.log.quorum().voters());
+    let endpoints =
+        voters.filter_map(|it| it.endpoints.iter().min_by_key(|it| it.name != listener));
+    endpoints
+        .map(|it| endpoint(&it.name, &it.host, it.port).address())
+        .collect()
 }

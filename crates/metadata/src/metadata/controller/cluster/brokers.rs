@@ -311,7 +311,7 @@ pub fn unregister_controller(
         .all(|it| it.controller_id != controller_id)
     {
         let why = format!("Controller ID {controller_id} is not currently registered");
-        return Err(ApiError::new(ErrorCode::UnknownControllerId, why));
+        return Err(ApiError::new(ErrorCode::ControllerIdNotRegistered, why));
     }
     Ok(vec![Record::UnregisterController(
         UnregisterControllerRecord { controller_id },
