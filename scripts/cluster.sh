@@ -21,7 +21,8 @@ dir=${CLUSTER_DIR:-$PWD/ringlog-cluster} port=${PORT:-9092} replicas=3
 controllers=${CONTROLLERS:-$(compgen -G "$dir/controller-*" | wc -l || true)}
 
 die() { echo "$*" >&2; exit 1; }
-runs() { [[ -f $1/pid ]] && kill -0 "$(< "$1/pid")" 2> /dev/null; }
+# A process that has ended stays in the list until its parent reaps it. Its other threads may still hold its files.
+runs() { [[ -f $1/pid ]] && grep -qs '^State:\s*[^Z[:space:]]' "/proc/$(< "$1/pid")"/task/*/status; }
 # node KIND NUMBER: the directory of a controller or broker.
 node() { echo "$dir/$1-$2"; }
 

@@ -99,6 +99,19 @@ fn controllers_run_without_brokers() {
     assert_eq!(cluster.members("Observer"), 3);
 }
 
+#[test]
+fn a_lone_controller_needs_no_super_user() {
+    if skips_without_kcat("a_lone_controller_needs_no_super_user") {
+        return;
+    }
+    let cluster = Cluster::combined(
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found=true\n",
+    );
+    cluster.script(&["up", "1"]);
+    cluster.write(0..10);
+    assert_eq!(cluster.read(), (0..10).collect::<Vec<_>>());
+}
+
 /// The first node has replaced its log by a snapshot that names no voters.
 #[test]
 fn a_single_node_grows_into_a_cluster() {

@@ -9,11 +9,13 @@ use std::sync::atomic::Ordering;
 use std::thread::sleep;
 use std::time::Duration;
 
-use super::limits::{FOUNDING_ALONE_MS, FOUNDING_PAUSE_MS, FOUNDING_ROUNDS_UNTOLD};
+use super::limits::{FOUNDING_ALONE_MS, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS};
 use super::links::{check_code, connect};
 use super::shared::{Event, Shared};
+use crate::base::TopicId;
 use crate::control::member::connection::{Connection, is_ringlog};
 use crate::control::member::link::described_cluster;
+use crate::io::clock;
 use crate::node::ids::fresh_id;
 use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
 
@@ -21,6 +23,7 @@ use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
 #[derive(Clone, Default)]
 struct Hello {
     node: i32,
+    incarnation: TopicId,
     is_me: bool,
     cluster_id: Option<String>,
     is_fresh: bool,
@@ -105,6 +108,17 @@ fn check_first(round: &Round<'_>) -> Result<(), String> {
         .iter()
         .map(|(address, it)| it.as_ref().map_err(|why| format!("{address}: {why}")));
     let answers: Vec<&Hello> = answers.collect::<Result<_, _>>()?;
+    let has_twin = |one: &&&Hello| {
+        answers
+            .iter()
+            .any(|it| it.node == one.node && it.incarnation != one.incarnation)
+    };
+    if let Some(twin) = answers.iter().find(has_twin) {
+        return Err(format!(
+            "two controllers have node.id={}: give each its own",
+            twin.node
+        ));
+    }
     let Some(lowest) = answers.iter().map(|it| it.node).min() else {
         return Ok(());
     };
@@ -122,7 +136,8 @@ fn ask_until<T>(
     addresses: &[String],
     mut judge: impl FnMut(&Round<'_>) -> Result<T, String>,
 ) -> T {
-    let (mut connections, mut rounds, mut told) = (BTreeMap::new(), 0, String::new());
+    let (mut connections, mut since, mut told) =
+        (BTreeMap::new(), clock::now().mono, String::new());
     loop {
         let mut ask = |address: &String| {
             let mut connection = connections
@@ -138,15 +153,14 @@ fn ask_until<T>(
                 ask(it).map_err(|why: io::Error| why.to_string()),
             )
         });
-        rounds += 1;
         match judge(&round.collect()) {
             Ok(found) => return found,
-            Err(why) if rounds > FOUNDING_ROUNDS_UNTOLD && why != told => {
+            Err(why) if clock::now().mono > since.plus_ms(FOUNDING_UNTOLD_MS) && why != told => {
                 tracing::warn!(
                     target: "ringlog::control::voter",
                     why, "this controller is empty: it waits for the cluster's leader, or for all controllers of a new cluster"
                 );
-                (told, rounds) = (why, 0);
+                (told, since) = (why, clock::now().mono);
             }
             Err(_) => {}
         }
@@ -169,6 +183,7 @@ fn hello(shared: &Shared, connection: &mut Connection) -> io::Result<Hello> {
     check_code(response.error_code)?;
     Ok(Hello {
         node: response.node_id,
+        incarnation: response.incarnation_id,
         is_me: response.incarnation_id == shared.incarnation,
         cluster_id: response.cluster_id.map(str::to_owned),
         is_fresh: response.is_fresh,
@@ -185,6 +200,7 @@ mod tests {
         let cluster = "c".to_owned();
         let fresh = |node| Hello {
             node,
+            incarnation: TopicId::ZERO,
             is_me: node == 1,
             cluster_id: Some(cluster.clone()),
             is_fresh: true,
@@ -202,6 +218,13 @@ mod tests {
         for (other, expected) in [
             (Ok(fresh(2)), [true, true, true]),
             (Ok(fresh(0)), [false, true, true]),
+            (
+                Ok(Hello {
+                    incarnation: fresh_id(),
+                    ..fresh(1)
+                }),
+                [false, true, true],
+            ),
             (
                 Ok(Hello {
                     is_me: false,

@@ -48,9 +48,9 @@ pub(super) const REPLACEMENT_MS: i64 = 2_000;
 /// How long a controller that stops waits for its successor.
 pub(super) const HAND_OVER_MS_MAX: u64 = 1_000;
 
-/// The pause between two rounds of questions of an empty node, and the rounds after which it says whom it waits for.
+/// The pause between two rounds of questions of an empty node, and the time after which it says whom it waits for.
 pub(super) const FOUNDING_PAUSE_MS: u64 = 50;
-pub(super) const FOUNDING_ROUNDS_UNTOLD: usize = 40;
+pub(super) const FOUNDING_UNTOLD_MS: i64 = 2_000;
 
 /// How long an empty node that knows only one address listens for the calls of a living cluster. That includes an election.
 pub(super) const FOUNDING_ALONE_MS: u64 = 2_500;

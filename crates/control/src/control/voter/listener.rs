@@ -18,7 +18,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::apis::{self, Api};
 use super::limits::{
-    CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_ROUNDS_UNTOLD, STRANGER_REQUEST_BYTES_MAX,
+    CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, STRANGER_REQUEST_BYTES_MAX,
 };
 use super::shared::{Asked, Call, Caller, Event, Frame, Shared};
 use crate::access::{Operation, Principal};
@@ -274,7 +274,9 @@ impl Connection {
             _ => {
                 // The nodes of a new cluster begin a moment apart.
                 let has_begun = || self.gate.shared.cluster_id.get().is_some();
-                for _ in (0..FOUNDING_ROUNDS_UNTOLD / 2).take_while(|_| !has_begun()) {
+                for _ in (0..FOUNDING_UNTOLD_MS.unsigned_abs() / FOUNDING_PAUSE_MS / 2)
+                    .take_while(|_| !has_begun())
+                {
                     sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
                 }
                 has_begun().then_some(())?;
@@ -291,7 +293,15 @@ impl Connection {
 
     fn hello(&self, asked: &Asked) -> Frame {
         let shared = &self.gate.shared;
-        if !self.caller.may(&self.gate.image(), Api::Hello.needs()) {
+        let image = self.gate.image();
+        // A lone controller asks itself before it has a log. As in Kafka, it needs no super user.
+        let is_open = image.features().is_empty()
+            && shared
+                .config
+                .authorizer
+                .as_ref()
+                .is_some_and(|it| it.opens_unprotected);
+        if !is_open && !self.caller.may(&image, Api::Hello.needs()) {
             return Api::Hello.bare(asked, ErrorCode::ClusterAuthorizationFailed);
         }
         asked.frame(&RinglogHelloResponse {
