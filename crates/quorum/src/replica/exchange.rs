@@ -104,6 +104,10 @@ impl Replica {
                 carried.snapshot = Some(snapshot);
             }
             MsgRequestVote | MsgRequestPreVote if message.from.visit != 0 => return None,
+            // A leader that has removed itself stays in its epoch, and only its refusal says that this was committed.
+            MsgRequestPreVoteResponse if message.is_rejected && !is_current => {
+                raw.term = self.node.raft.term;
+            }
             MsgRequestVote if message.is_forced => raw.context = CAMPAIGN_TRANSFER.into(),
             MsgAppendResponse
                 if message.epoch == self.epoch()

@@ -13,7 +13,9 @@ fn seeds() -> std::ops::Range<u64> {
 
 #[test]
 fn a_quorum_keeps_what_it_has_committed_and_heals() {
-    let worlds = Vec::from_iter(seeds().map(|seed| World::run(seed, false).counts));
+    // In this world, the last voter must learn from a removed one that it is alone.
+    let seeds = seeds().chain([388]);
+    let worlds = Vec::from_iter(seeds.map(|seed| World::run(seed, false).counts));
     let sums: [usize; 6] = std::array::from_fn(|at| worlds.iter().map(|it| it[at]).sum());
     println!("{:?}", Vec::from_iter(simulation::COUNTED.iter().zip(sums)));
     assert!(sums.iter().all(|it| *it > 20), "{sums:?}");
