@@ -254,11 +254,20 @@ pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
 /// Asks one controller.
 #[doc(hidden)]
 pub fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
+    described_cluster(&mut log_in(address, &client_name(config.node_id), config)?)
+}
+
+/// Connects to a controller before it is known which reading of the password it takes.
+pub(in crate::control) fn log_in(
+    address: &str,
+    name: &str,
+    config: &BrokerConfig,
+) -> io::Result<Connection> {
     let security = &config.peers().controllers;
-    let open = || Connection::open(address, &client_name(config.node_id), security);
     let is_refused = |why: &io::Error| why.get_ref().is_some_and(|it| it.is::<Fault>());
-    let mut connection = in_both_readings(security, is_refused, open)?;
-    described_cluster(&mut connection)
+    in_both_readings(security, is_refused, || {
+        Connection::open(address, name, security)
+    })
 }
 
 pub(in crate::control) fn described_cluster(connection: &mut Connection) -> io::Result<String> {

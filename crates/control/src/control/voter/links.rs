@@ -12,13 +12,12 @@ use super::limits::{CONTACT_MS_MAX, LINK_QUEUE_MAX, PROBE_PAUSE_MS, PROBES_MAX};
 use super::shared::{Event, Finding, Shared};
 use crate::base::{LeaderEpoch, MonoMs, NodeId};
 use crate::control::member::connection::{Connection, is_ringlog};
+use crate::control::member::link::log_in;
 use crate::control::member::spawn;
 use crate::io::clock;
 use crate::io::dial::dial;
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::topic_name::CLUSTER_METADATA;
-use crate::net::client::in_both_readings;
-use crate::net::client::session::Fault;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::ApiVersionsRequest;
 use crate::protocol::messages::begin_quorum_epoch::{
@@ -103,14 +102,11 @@ impl Links {
 
 /// Connects to another controller, and logs in.
 pub(super) fn connect(shared: &Shared, address: &str) -> io::Result<Connection> {
-    let (security, name) = (
-        &shared.config.peers().controllers,
-        format!("controller-{}", shared.node()),
-    );
-    let is_refused = |why: &io::Error| why.get_ref().is_some_and(|it| it.is::<Fault>());
-    in_both_readings(security, is_refused, || {
-        Connection::open(address, &name, security)
-    })
+    log_in(
+        address,
+        &format!("controller-{}", shared.node()),
+        &shared.config,
+    )
 }
 
 /// Turns the error code of another controller into an error that names its cure.
