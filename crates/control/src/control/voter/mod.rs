@@ -7,7 +7,7 @@
 //! | the requests, and who may send them | [`apis`], [`listener`], [`requests`] |
 //! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
-//! | what Kafka's voters are told | [`foreign`] |
+//! | the answers to Kafka's voters | [`foreign`] |
 //! | changes of the voters, and their description | [`voters`], [`describe`] |
 //! | calls to other controllers, and evidence that a node is gone | [`links`] |
 //! | the first start of a cluster | [`founding`] |

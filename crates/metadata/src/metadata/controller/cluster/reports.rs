@@ -173,7 +173,7 @@ fn check_epochs(
     }
 }
 
-/// The state that a leader is told after its change. The end of a reassignment may have replaced it.
+/// The answer to a leader that has changed its ISR. If that change ends a reassignment, the partition may have a new leader.
 fn altered(
     info: &PartitionInfo,
     wanted: &AlteredPartition,
