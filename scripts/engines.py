@@ -22,12 +22,10 @@ scripts/test.sh installs: run it with .test-deps/python/bin/python. Maven downlo
 """
 
 import argparse
-import fcntl
 import itertools
 import os
 import random
 import signal
-import struct
 import subprocess
 import sys
 import tempfile
@@ -37,8 +35,7 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lab import Node, java_command
-from namespaces import run
+from lab import Disk, Node, java_command
 from pipeline import LOG4J
 from trials import PARTITIONS, ROOT, Writer, quick, read_all, wait_for
 
@@ -68,33 +65,6 @@ class Feed(Writer):
     def serve(self):
         time.sleep(0.05)
         super().serve()
-
-
-class Disk:
-    """ext4 in a file, whose power can be cut."""
-
-    # The request EXT4_IOC_SHUTDOWN, and its flag that drops all parts of the journal that are not written yet.
-    SHUTDOWN, NO_LOG_FLUSH = 0x8004587d, 2
-
-    def __init__(self, image, at):
-        self.image, self.at = image, at
-        at.mkdir()
-        run("mkfs.ext4", "-q", str(image), "8G")
-        self.mount()
-        (at / "lost+found").rmdir()
-
-    def mount(self):
-        run("mount", "-o", "loop", str(self.image), str(self.at))
-
-    def unmount(self):
-        # The kernel closes the files of a ring some time after its process has ended.
-        is_unmounted = lambda: subprocess.run(["umount", self.at], stderr=subprocess.DEVNULL).returncode == 0
-        wait_for("the file system to be free", LIMIT, is_unmounted)
-
-    def cut_power(self):
-        directory = os.open(self.at, os.O_RDONLY)
-        fcntl.ioctl(directory, self.SHUTDOWN, struct.pack("I", self.NO_LOG_FLUSH))
-        os.close(directory)
 
 
 class Engine:

@@ -33,8 +33,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
 from clusters import HEAL_LIMIT, Cluster
-from engines import Disk
-from lab import SMALL_JVM, Node, java_command
+from lab import SMALL_JVM, Disk, Node, java_command
 from share_history import DELIVERY_LIMIT, LOCK_SECONDS, History, Letter, blind_rules, doubled
 from trials import CLIENT_LIMIT, PARTITIONS, ROOT, quick, wait_for
 
