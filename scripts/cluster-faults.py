@@ -16,6 +16,12 @@ cluster from Kafka to Ringlog and back:
 
     scripts/cluster-faults.py --brokers kafka,kafka,kafka --kinds replace --faults 6
 
+With --shares, a share group must get every record of one topic, and none again after its acknowledgement was confirmed. With
+--power-cuts, which needs root, the nodes have their data in disk.img, and the fault "power" drops all that none has synced. It
+happens only while all nodes are Ringlog. It must show a loss with --set ringlog.durability=write.
+
+    scripts/cluster-faults.py --brokers ringlog,ringlog,ringlog --controllers 0 --shares --power-cuts --without replace
+
 At the end, each replica leads each partition in turn. All of them must return every acknowledged record once, in order, at its
 offset, and the same records as the other replicas. No consumer may have read anything else. The seed chooses the faults.
 After a defect, all data and logs stay, and the trial shows the batches of doubled records with their leaders.
@@ -36,12 +42,15 @@ import tempfile
 import threading
 import time
 import zlib
+from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic
 
+import share_load
 from clusters import HEAL_LIMIT, Cluster, PatientWriter
 from evidence import Evidence
+from lab import Disk
 from namespaces import enter
 from trials import CLIENT_LIMIT, PARTITIONS, ROOT, Group, JavaGroup, JavaWriter, quick, read_all, wait_for
 
@@ -53,7 +62,7 @@ JAVA = "java"
 ALL_TOPICS = [*TOPICS, JAVA, TRANSACTIONS]
 # Each fault with its weight.
 FAULTS = {"kill": 4, "stop": 3, "freeze": 3, "cut": 2, "isolate": 3, "kill two": 1, "kill all": 1, "move": 2, "replace": 2,
-          "kill controller": 1, "freeze controller": 2, "isolate controller": 2, "wipe": 1}
+          "kill controller": 1, "freeze controller": 2, "isolate controller": 2, "wipe": 1, "power": 2}
 
 # Snapshots replace the metadata log so often that a broker that was away must read one.
 SETTINGS = """\
@@ -154,7 +163,8 @@ class Reader(threading.Thread):
 
 
 class Trial:
-    def __init__(self, cluster, seed, kinds, longest):
+    def __init__(self, cluster, seed, kinds, longest, has_shares):
+        self.has_shares, self.shares = has_shares, None
         self.cluster, self.kinds, self.longest, self.chance = cluster, kinds, longest, random.Random(seed)
         self.faults, self.gaps, self.replaced, self.java = [], [], 0, []
         self.evidence, self.details = Evidence(cluster, [*TOPICS, JAVA]), []
@@ -175,6 +185,10 @@ class Trial:
         self.java = [JavaWriter(cluster, JAVA), JavaGroup(cluster, JAVA, [JAVA])]
         for client in [*self.writers, *self.java, self.group, self.reader, self.transactions, self.evidence]:
             client.start()
+        if self.has_shares:
+            self.shares = share_load.ShareGroup(cluster.address, self.writers[0].topic)
+            self.shares.start()
+            wait_for("the share group", HEAL_LIMIT, lambda: self.shares.confirmed)
         wait_for("all partitions to answer", HEAL_LIMIT, lambda: self.answers_since(0))
         wait_for("Java's clients", HEAL_LIMIT, lambda: len(self.java[1].committed) > 0)
 
@@ -186,6 +200,8 @@ class Trial:
         brokers, network = self.cluster.brokers, self.cluster.network
         names = [name for name in self.kinds if network.can_cut or not name.startswith(("cut", "isolate"))]
         names = [name for name in names if name != "wipe" or self.cluster.is_combined and self.cluster.make == "ringlog"]
+        all_sync = all(node.kind == "ringlog" for node in self.cluster.nodes)
+        names = [name for name in names if name != "power" or self.cluster.disk and all_sync]
         fault, = self.chance.choices(names, [FAULTS[name] for name in names])
         victims = self.chance.sample(brokers, {"kill two": 2, "kill all": len(brokers)}.get(fault, 1))
         # More often short than long.
@@ -202,6 +218,8 @@ class Trial:
         elif fault == "replace":
             victims, seconds = [brokers[self.replaced % len(brokers)]], 0
             self.replaced += 1
+        elif fault == "power":
+            victims = self.cluster.nodes
         elif fault.endswith("controller"):
             victims = [self.cluster.active_controller()]
         print(f"{number:3} {time.strftime('%H:%M:%S')} {fault}: {', '.join(map(str, victims))} for {seconds:.0f} s", end="", flush=True)
@@ -211,6 +229,11 @@ class Trial:
             victims[0].send(signal.SIGCONT)
         elif fault == "move":
             self.cluster.move(ALL_TOPICS, self.chance)
+        elif fault == "power":
+            self.cluster.cut_power()
+            time.sleep(seconds / 4)
+            for victim in victims:
+                victim.start()
         elif fault.startswith(("cut", "isolate")):
             # Without its controllers, a broker still follows and leads. Isolated, it can do neither.
             others = self.cluster.controllers if fault == "cut" else self.cluster.nodes
@@ -253,12 +276,23 @@ class Trial:
             wait_for("the groups to read everything", CLIENT_LIMIT,
                      lambda: all(group.committed[place] >= end for place, end in ends.items() if place[0] in group.topics))
         wait_for("the reader", CLIENT_LIMIT, lambda: all(end - 1 in self.reader.seen[place] for place, end in ends.items()))
+        if self.shares:
+            self.finish_shares()
         for client in (self.group, java_group, self.reader):
             client.stop()
             self.faults += client.faults
         for turn in range(self.cluster.replicas):
             self.cluster.lead(ALL_TOPICS, turn)
             self.compare(turn, ends)
+
+    def finish_shares(self):
+        deadline = time.monotonic() + CLIENT_LIMIT
+        while (missing := self.shares.lacks(self.writers[0].acknowledged.values())) and time.monotonic() < deadline:
+            time.sleep(1)
+        self.shares.stop()
+        self.faults += self.shares.faults
+        if missing:
+            self.faults.append(f"the share group has not got {len(missing)} records, from {min(missing)} on")
 
     def compare(self, turn, ends):
         self.faults += [f"replica {turn}: {fault}" for fault in self.transactions.faults()]
@@ -294,6 +328,10 @@ def main():
     parser.add_argument("--static-voters", action="store_true", help="name the controllers in controller.quorum.voters")
     parser.add_argument("--faults", type=int, default=20, help="the number of faults [%(default)s]")
     parser.add_argument("--kinds", nargs="+", choices=FAULTS, default=list(FAULTS), help="only these kinds of faults")
+    parser.add_argument("--without", nargs="+", choices=FAULTS, default=[], help="none of these kinds of faults")
+    parser.add_argument("--shares", action="store_true", help="also run a share group")
+    parser.add_argument("--power-cuts", action="store_true", help="keep the data on a disk whose power can be cut")
+    parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of all nodes")
     parser.add_argument("--longest", type=float, default=60, help="the seconds of the longest fault [%(default)s]")
     parser.add_argument("--seed", type=int, default=random.randrange(10_000))
     parser.add_argument("--ringlog", default=str(ROOT / "target/debug/ringlog"))
@@ -310,9 +348,14 @@ def main():
     home = options.home or tempfile.mkdtemp(prefix="cluster-faults-")
     print(f"data and logs are in {home}", flush=True)
     settings = SETTINGS if options.controllers and options.make == "kafka" else OWN_SETTINGS
+    settings += (share_load.SETTINGS if options.shares else "") + "".join(f"{setting}\n" for setting in options.set)
+    if options.power_cuts and "CLUSTER_NETWORK" not in os.environ:
+        sys.exit("--power-cuts needs root, and namespaces of its own")
+    disk = Disk(Path(home, "disk.img"), Path(home, "disk"), "32G") if options.power_cuts else None
     cluster = Cluster(home, options.ringlog, options.kafka, options.brokers.split(","), options.controllers, settings, options.cores,
-                      make=options.make, has_static_voters=options.static_voters)
-    trial = Trial(cluster, options.seed, options.kinds, options.longest)
+                      make=options.make, has_static_voters=options.static_voters, disk=disk)
+    kinds = [kind for kind in options.kinds if kind not in options.without]
+    trial = Trial(cluster, options.seed, kinds, options.longest, options.shares)
     try:
         trial.begin()
         for number in range(1, options.faults + 1):
@@ -323,6 +366,8 @@ def main():
         for client in trial.java:
             if client.process:
                 client.process.kill()
+    if disk:
+        disk.unmount()
     for fault in FAULTS:
         gaps = [gap for name, gap in trial.gaps if name == fault]
         if gaps:

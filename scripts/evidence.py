@@ -99,7 +99,7 @@ class Evidence(threading.Thread):
             return
         doubled = sum(len(places) > 1 for places in offsets.values())
         yield f"{topic}-{partition}: {doubled} numbers are doubled, and the order breaks {len(steps_back)} times"
-        copies = [list(batches(it)) for it in self.cluster.home.glob(f"*/*/{topic}-{partition}")]
+        copies = [list(batches(it)) for node in self.cluster.brokers for it in node.home.glob(f"*/{topic}-{partition}")]
         log = max(copies, key=len, default=[])
         for record in steps_back[:3]:
             yield f"  number {record.number} is at the offsets {offsets[record.number]}"

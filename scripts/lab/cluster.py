@@ -7,6 +7,7 @@ from pathlib import Path
 
 from namespaces import PORT, Network
 
+from .disk import Disk
 from .kafka import CLUSTER_ID, SMALL_JVM, format_storage, java_command, member_settings
 from .node import replay_for_kafka, serve_command
 from .process import Failed, Process
@@ -18,13 +19,14 @@ HEAL_LIMIT = 180
 class Cluster:
     """`jars` are directories with releases of Kafka. Controllers have the first, and brokers have them in turn.
 
-    With 0 `controllers`, the brokers are the controllers. Otherwise `make` is that of the controllers."""
+    With 0 `controllers`, the brokers are the controllers. Otherwise `make` is that of the controllers. With a `disk`,
+    the nodes have their settings and their data there."""
 
     def __init__(self, home: str, ringlog: Path, jars: Sequence[Path], kinds: Sequence[str], controllers: int,
                  settings: str = "", cores: int = 1, jvm: Sequence[str] = SMALL_JVM, make: str = "kafka",
-                 has_static_voters: bool = False) -> None:
+                 has_static_voters: bool = False, disk: Disk | None = None) -> None:
         self.home, self.ringlog, self.jars, self.replicas = Path(home), ringlog, jars, min(3, len(kinds))
-        self.network, self.cores, self.jvm = Network(), cores, jvm
+        self.network, self.cores, self.jvm, self.disk = Network(), cores, jvm, disk
         self.settings = f"""\
 initial.broker.registration.timeout.ms={HEAL_LIMIT * 1000}
 offsets.topic.num.partitions=6
@@ -47,6 +49,8 @@ transaction.state.log.min.isr={max(1, self.replicas - 1)}
         self.brokers = [Member(self, number, kind) for number, kind in enumerate(kinds, 1)]
         self.controllers, self.nodes = separate or self.brokers, [*separate, *self.brokers]
         self.address = ",".join(f"{broker.host}:{PORT}" for broker in self.brokers)
+        if disk:
+            disk.sync()
         self.start()
 
     def start(self) -> None:
@@ -79,15 +83,26 @@ transaction.state.log.min.isr={max(1, self.replicas - 1)}
         for node in self.nodes:
             node.kill()
 
+    def cut_power(self) -> None:
+        """Ends all nodes, and drops what they have not synced."""
+        assert self.disk
+        # Without power, a node cannot tell anybody about errors of the disk.
+        for node in self.nodes:
+            node.freeze()
+        self.disk.cut_power()
+        self.kill_nodes()
+        self.disk.unmount()
+        self.disk.mount()
+
 
 class Member(Process):
     """A broker or a controller. A change of `kind` takes effect at the next start."""
 
     def __init__(self, cluster: Cluster, number: int, kind: str) -> None:
         self.number, self.kind, self.host = number, kind, cluster.network.host(number)
-        self.home = home = cluster.home / f"{kind}-{number}"
+        self.home = home = (cluster.disk.at if cluster.disk else cluster.home) / f"{kind}-{number}"
         home.mkdir()
-        super().__init__(home.name, home / "log")
+        super().__init__(home.name, cluster.home / f"{home.name}.log" if cluster.disk else home / "log")
         self.config, is_controller = home / "server.properties", kind == "controller"
         self.config.write_text(member_settings("controller" if is_controller else "broker", number, f"{self.host}:{PORT}",
                                                cluster.controller_addresses, f"{home}/data,{home}/more",

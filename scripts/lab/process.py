@@ -1,6 +1,7 @@
 """A program in the background, with its log."""
 
 import contextlib
+import os
 import random
 import signal
 import socket
@@ -52,6 +53,12 @@ class Process:
         assert self.process
         self.check_alive()
         self.process.send_signal(number)
+
+    def freeze(self) -> None:
+        """Returns when the program has stopped."""
+        assert self.process
+        self.send(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def stop(self, number: int = signal.SIGTERM, seconds: float = LIMIT) -> None:
         """Fails if the program has ended before the signal, or does not end after it."""
