@@ -2,9 +2,10 @@
 
 import contextlib
 import sys
+import threading
 import time
 
-from confluent_kafka import KafkaException
+from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 from kafka import TopicPartition as Place
 from kafka.admin import KafkaAdminClient
@@ -13,7 +14,10 @@ from kafka.errors import KafkaError
 import lab
 from lab import HEAL_LIMIT
 from stalls import explain, view_of
-from trials import PARTITIONS, Writer, quick, wait_for
+from trials import PARTITIONS, Writer, quick, read_all, wait_for
+
+# The topic of the transactional producer.
+TRANSACTIONS = "transactions"
 
 
 class Cluster(lab.Cluster):
@@ -144,3 +148,66 @@ class PatientWriter(Writer):
 
     def has_answers_since(self, moment):
         return len(self.last) == PARTITIONS and min(self.last.values()) > moment
+
+
+class Transactions(threading.Thread):
+    """Writes a number to each partition in one transaction, and aborts every fourth. This one uses librdkafka."""
+
+    def __init__(self, address):
+        super().__init__(daemon=True)
+        self.address, self.producer, self.stopping = address, None, False
+        # The answer to the commit of a doubtful transaction was lost.
+        self.committed, self.doubtful, self.number = set(), set(), 0
+
+    def run(self):
+        while not self.stopping:
+            time.sleep(0.05)
+            self.number += 1
+            is_committed = self.number % 4 > 0
+            try:
+                self.write()
+                if is_committed:
+                    self.doubtful.add(self.number)
+                    self.until_done(self.producer.commit_transaction)
+                    self.doubtful.remove(self.number)
+                    self.committed.add(self.number)
+                else:
+                    self.until_done(self.producer.abort_transaction)
+            except KafkaException:
+                # The next producer with this id ends the transaction.
+                self.producer = None
+
+    def write(self):
+        if not self.producer:
+            self.producer = Producer(quick(self.address, transactional_id="all-or-none"))
+            self.until_done(self.producer.init_transactions)
+        self.producer.begin_transaction()
+        for partition in range(PARTITIONS):
+            self.producer.produce(TRANSACTIONS, b"%d" % self.number, partition=partition)
+        # librdkafka may end a transaction to which the coordinator has not yet added the partition. Kafka refuses that.
+        self.producer.flush(HEAL_LIMIT)
+
+    def until_done(self, step):
+        """Repeats a step until its outcome is known."""
+        while True:
+            try:
+                return step(10)
+            except KafkaException as failure:
+                if not failure.args[0].retriable():
+                    raise
+
+    def stop(self):
+        self.stopping = True
+        self.join(HEAL_LIMIT)
+
+    def faults(self):
+        if self.is_alive():
+            return [f"transaction {self.number} does not end"]
+        records = read_all(self.address, TRANSACTIONS)
+        found, *others = ([record.number for record in partition] for partition in records.values())
+        if any(other != found for other in others):
+            return [f"transactions are not the same in all partitions: {[len(found), *map(len, others)]}"]
+        lost, surplus = self.committed - set(found), set(found) - self.committed - self.doubtful
+        if lost or surplus or found != sorted(set(found)):
+            return [f"of {self.number} transactions, {lost} are lost, {surplus} were aborted, or some are doubled"]
+        return []
