@@ -18,7 +18,8 @@ cluster from Kafka to Ringlog and back:
 
 With --shares, a share group must get every record of one topic, and none again after its acknowledgement was confirmed. With
 --power-cuts, which needs root, the nodes have their data in disk.img, and the fault "power" drops all that none has synced. It
-happens only while all nodes are Ringlog. It must show a loss with --set ringlog.durability=write.
+happens only while all nodes are Ringlog. It must show a loss with --set ringlog.durability=write --set ringlog.journal.bytes=0.
+The journal would hide it, because the disk has no cache that could lose its direct writes.
 
     scripts/cluster-faults.py --brokers ringlog,ringlog,ringlog --controllers 0 --shares --power-cuts --without replace
 

@@ -29,7 +29,7 @@ class Disk:
 
     def unmount(self) -> None:
         # The kernel closes the files of a ring some time after its process has ended.
-        self.wait_until(lambda: subprocess.run(["umount", self.at], stderr=subprocess.DEVNULL).returncode == 0)
+        self.wait_until(lambda: subprocess.run(["umount", self.at], check=False, stderr=subprocess.DEVNULL).returncode == 0)
         # The mount namespace of that process lasts as long. Until then, a new mount would get the file system without power.
         self.wait_until(lambda: not run("losetup", "--associated", self.image))
 
@@ -51,7 +51,7 @@ class Disk:
 
 
 def run(*command: object) -> str:
-    done = subprocess.run(list(map(str, command)), capture_output=True, text=True)
+    done = subprocess.run(list(map(str, command)), check=False, capture_output=True, text=True)
     if done.returncode:
         raise Failed(f"{command[0]}: {done.stderr[-2000:]}")
     return done.stdout
