@@ -267,7 +267,7 @@ pub(crate) fn owner(path: &Path, node: NodeId) -> Result<Option<MetaProperties>,
 }
 
 /// The owner of the directory. `None` if it is new.
-pub(super) fn read_meta(path: &Path) -> Result<Option<MetaProperties>, DataDirError> {
+pub(crate) fn read_meta(path: &Path) -> Result<Option<MetaProperties>, DataDirError> {
     let file = path.join(META_PROPERTIES);
     match fs::read_to_string(&file) {
         Ok(text) => match MetaProperties::parse(&text) {

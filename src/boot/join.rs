@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::mpsc::channel;
-use std::thread;
 use std::time::Duration;
 
 use super::data_dir::read_meta;
@@ -18,6 +16,7 @@ use crate::control::member::{Member, MemberError, Registration, ask_for_cluster,
 use crate::control::run::MetadataLeader;
 use crate::control::voter::Voter;
 use crate::io::supervisor;
+use crate::io::worker::{block_on, within};
 use crate::kraft::is_supported;
 use crate::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::metadata::config::BrokerConfig;
@@ -35,24 +34,17 @@ pub(crate) fn join(
 ) -> Result<Loaded, BootError> {
     supervisor::status("waiting for the controllers");
     let config = Arc::new(config);
-    let cluster = || {
-        voter
-            .as_ref()
-            .map_or_else(|| find_cluster(&config), |it| it.find_cluster())
-    };
+    let cluster = || block_on(cluster_of(&config, voter.as_deref()));
     let joining = Joining::begin(&config, broker, shards, cluster)?;
-    let mut member = Member::start(&config, joining.cluster_id())?;
-    if let Some(voter) = voter {
-        voter.begin(
-            quorum::settle_in(&joining.data_dirs)?,
-            Some(member.cluster()),
-        )?;
+    block_on(joining.enter(&config, voter))
+}
+
+/// Waits for the id of the cluster, for a node with empty directories.
+pub(crate) async fn cluster_of(config: &BrokerConfig, voter: Option<&Voter>) -> String {
+    match voter {
+        Some(voter) => voter.find_cluster().await,
+        None => find_cluster(config).await,
     }
-    let image = member.catch_up(&joining.empty)?;
-    let (places, registration) = joining.take_stock(&image)?;
-    member.register(registration)?;
-    let image = member.settle(&joining.empty, image)?;
-    joining.load(member, image, &places)
 }
 
 /// A broker on its way into a cluster, with its data directories.
@@ -62,7 +54,7 @@ pub(crate) struct Joining {
     data_dirs: DataDirs,
     log_dirs: Arc<LogDirs>,
     /// The image of this node without topics.
-    pub empty: ClusterImage,
+    empty: ClusterImage,
 }
 
 impl Joining {
@@ -98,15 +90,25 @@ impl Joining {
         })
     }
 
-    pub(crate) fn cluster_id(&self) -> &str {
-        &self.data_dirs.cluster_id
+    /// Starts the controller, if the node has one, and waits until the cluster knows the broker.
+    pub(crate) async fn enter(
+        self,
+        config: &BrokerConfig,
+        voter: Option<&mut Voter>,
+    ) -> Result<Loaded, BootError> {
+        let mut member = Member::start(config, &self.data_dirs.cluster_id)?;
+        if let Some(voter) = voter {
+            voter.begin(quorum::settle_in(&self.data_dirs)?, Some(member.cluster()))?;
+        }
+        let image = member.catch_up(&self.empty).await?;
+        let (places, registration) = self.take_stock(&image)?;
+        member.register(registration)?;
+        let image = member.settle(&self.empty, image).await?;
+        self.load(member, image, &places)
     }
 
     /// Finds the replicas on the disks. The registration says whether they are complete.
-    pub(crate) fn take_stock(
-        &self,
-        image: &ClusterImage,
-    ) -> Result<(Places, Registration), BootError> {
+    fn take_stock(&self, image: &ClusterImage) -> Result<(Places, Registration), BootError> {
         check_settings(image)?;
         super::recover::nameless::name_all(&self.log_dirs, image)?;
         let paths = self.log_dirs.iter().map(|it| (it.id, &*it.path));
@@ -128,7 +130,7 @@ impl Joining {
     }
 
     /// Recovers the replicas.
-    pub(crate) fn load(
+    fn load(
         self,
         member: Member,
         image: ClusterImage,
@@ -153,10 +155,9 @@ pub(super) fn read_once(
     cluster: &str,
     empty: ClusterImage,
 ) -> Result<ClusterImage, MemberError> {
-    let (mut member, (sender, read)) = (Member::start(config, cluster)?, channel());
-    thread::spawn(move || sender.send(member.catch_up(&empty)).ok());
-    let image = read.recv_timeout(Duration::from_millis(CONTROLLER_ANSWER_MS_MAX));
-    image.unwrap_or_else(|_| {
+    let mut member = Member::start(config, cluster)?;
+    let patience = Duration::from_millis(CONTROLLER_ANSWER_MS_MAX);
+    block_on(within(patience, member.catch_up(&empty))).unwrap_or_else(|| {
         let why = "it sends no metadata: the controllers need a leader, and the broker needs ClusterAction";
         Err(MemberError::Refused(why.to_owned()))
     })
@@ -168,7 +169,7 @@ pub(crate) fn preview(
     empty: ClusterImage,
 ) -> Result<ClusterImage, BootError> {
     let refused = |why: String| Err(MemberError::Refused(why).into());
-    let cluster = ask_for_cluster(config)?;
+    let cluster = block_on(ask_for_cluster(config))?;
     let known = read_meta(DataPaths::of(config).metadata())?;
     if let Some(known) = known.map(|it| it.cluster_id).filter(|it| *it != cluster) {
         return refused(format!(

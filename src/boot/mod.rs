@@ -14,7 +14,7 @@ pub(crate) mod join;
 mod next_step;
 mod parallel;
 pub(crate) mod preview;
-mod quorum;
+pub(crate) mod quorum;
 pub mod recover;
 pub(crate) mod replay;
 mod summary;
@@ -40,6 +40,7 @@ use crate::control::metadata_log::{MetadataLog, MetadataLogError};
 use crate::control::run::{ControlError, ControlStart, MetadataLeader};
 use crate::control::voter::VoterError;
 use crate::io::listener::ListenOptions;
+use crate::io::worker::block_on;
 use crate::io::{checks, clock, memory, supervisor, topology};
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::mesh::{self, MeshBounds};
@@ -282,7 +283,7 @@ pub(crate) fn run_placed(
         ready_line,
     };
     let ended = crate::control::run::run(start);
-    voter.iter().for_each(|it| it.0.stop());
+    voter.iter().for_each(|it| block_on(it.0.stop()));
     audit.iter().for_each(|audit| audit.finish());
     Ok(ended?)
 }

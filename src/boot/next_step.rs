@@ -7,6 +7,7 @@ use super::join;
 use super::recover::METADATA_DIRECTORY;
 use crate::control::member::link::{ask_for_cluster, cluster_id};
 use crate::control::voter::logged_voters;
+use crate::io::worker::block_on;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 
@@ -14,11 +15,11 @@ use crate::metadata::config::BrokerConfig;
 pub(super) fn reasons_to_wait(config: &BrokerConfig) -> Vec<String> {
     let mut reasons = Vec::new();
     for address in voters(config) {
-        if let Err(why) = cluster_id(&address, config) {
+        if let Err(why) = block_on(cluster_id(&address, config)) {
             reasons.push(format!("the controller {address} does not answer: {why}"));
         }
     }
-    let image = ask_for_cluster(config).and_then(|cluster| {
+    let image = block_on(ask_for_cluster(config)).and_then(|cluster| {
         let empty = ClusterImage::empty(Arc::new(config.clone())).of_controller(&cluster);
         join::read_once(config, &cluster, empty)
     });

@@ -11,6 +11,7 @@ use super::{BootConfig, BootError};
 use crate::admin::web::Launch;
 use crate::control::voter::{Home, Voter};
 use crate::io::checks;
+use crate::io::worker::block_on;
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
 use crate::net::listeners::Certificates;
 use crate::node::audit;
@@ -63,7 +64,7 @@ pub(super) fn warn_if_open(config: &BrokerConfig, listener: &str, address: Socke
 }
 
 /// Gives the directories their owner, which must be durable before the metadata log has a file.
-pub(super) fn settle_in(data_dirs: &DataDirs) -> Result<Home, BootError> {
+pub(crate) fn settle_in(data_dirs: &DataDirs) -> Result<Home, BootError> {
     data_dirs.own()?;
     let mut has_partitions = false;
     for data_dir in data_dirs.iter() {
@@ -89,7 +90,7 @@ pub(super) fn run_alone(
         .expect("the role has a listener");
     let (admin, exposed) = addresses.bind_admin()?;
     let (paths, node) = (DataPaths::of(&config.broker), config.broker.node_id);
-    let data_dirs = DataDirs::open_in(&paths, node, || voter.find_cluster(), fresh_id)?;
+    let data_dirs = DataDirs::open_in(&paths, node, || block_on(voter.find_cluster()), fresh_id)?;
     let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
     voter.begin(settle_in(&data_dirs)?, None)?;
     let launch = Launch {

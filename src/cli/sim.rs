@@ -1,6 +1,6 @@
 //! `ringlog sim`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 use std::time::Instant;
 
@@ -33,6 +33,9 @@ pub(super) struct SimArgs {
     /// Simulate a cluster of three brokers.
     #[arg(long)]
     cluster: bool,
+    /// Simulate a cluster with more faults and fewer records, which tries its controllers.
+    #[arg(long, conflicts_with = "cluster")]
+    storm: bool,
     /// A defect that the simulation should find, such as AckBeforeSync.
     #[arg(long, value_name = "NAME", value_parser = parse_defect)]
     defect: Option<Defect>,
@@ -42,6 +45,23 @@ pub(super) struct SimArgs {
     /// The log level of the simulated broker. With it, a seed that fails also leaves its files behind.
     #[arg(long, value_name = "LEVEL")]
     log_level: Option<Targets>,
+}
+
+impl SimArgs {
+    /// Starts the random numbers of a seed. Returns its mix, if it is one of a cluster.
+    fn mix(&self, seed: u64) -> Option<Mix> {
+        let mix = Mix::draw(seed);
+        self.storm
+            .then(|| mix.in_storm())
+            .or(self.cluster.then_some(mix))
+    }
+
+    /// The option for the kind of simulation.
+    fn kind(&self) -> Option<&'static str> {
+        self.storm
+            .then_some("--storm")
+            .or(self.cluster.then_some("--cluster"))
+    }
 }
 
 fn parse_defect(name: &str) -> Result<Defect, String> {
@@ -91,13 +111,10 @@ fn one(args: &SimArgs) -> ExitCode {
             .with(lines)
             .init();
     }
-    let (kind, simulate): (_, fn(u64, f64, &Path) -> run::Summary) = match args.cluster {
-        true => (" --cluster", cluster::run::simulate),
-        false => ("", run::simulate),
-    };
-    let title = match args.cluster {
-        true => format!("seed {seed} with {}", Mix::draw(seed)),
-        false => format!("seed {seed}"),
+    let kind = args.kind().map(|it| format!(" {it}")).unwrap_or_default();
+    let title = match args.mix(seed) {
+        Some(mix) => format!("seed {seed} with {mix}"),
+        None => format!("seed {seed}"),
     };
     let defect = args.defect.map(|it| format!(" --defect {it:?}"));
     let options = format!(
@@ -122,7 +139,10 @@ fn one(args: &SimArgs) -> ExitCode {
         }
         std::process::abort(); // End the process, so that no other code of the simulated broker runs.
     }));
-    let summary = simulate(seed, hours, &directory);
+    let summary = match args.mix(seed) {
+        Some(mix) => cluster::run::simulate_mix(mix, hours, &directory),
+        None => run::simulate(seed, hours, &directory),
+    };
     println!("{title}: {summary:?}");
     let _ = std::fs::remove_dir_all(&directory);
     ExitCode::SUCCESS
@@ -144,9 +164,7 @@ fn command(args: &SimArgs, seed: u64, defect: Option<Defect>) -> Command {
     let mut command = Command::new(program);
     command.args(["sim", "--seed", &seed.to_string()]);
     command.args(["--hours", &args.hours.to_string()]);
-    if args.cluster {
-        command.arg("--cluster");
-    }
+    command.args(args.kind());
     if let Some(defect) = defect {
         command.args(["--defect", &format!("{defect:?}")]);
     }
@@ -178,6 +196,10 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
     let needs_cluster = |defect| Defect::OF_CLUSTERS.contains(&defect);
     let args = SimArgs {
         cluster: args.cluster || args.defect.is_none_or(needs_cluster),
+        storm: args.storm
+            || args
+                .defect
+                .is_some_and(|it| Defect::OF_CONTROLLERS.contains(&it)),
         ..args.clone()
     };
     let mut missed = 0;
@@ -192,7 +214,7 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
             failure(&args, seed, None).is_none().then_some((seed, why))
         };
         let suitable =
-            (args.seed..).filter(|seed| !args.cluster || Mix::draw(*seed).may_show(defect));
+            (args.seed..).filter(|seed| args.mix(*seed).is_none_or(|it| it.may_show(defect)));
         match suitable.take(seeds as usize).find_map(finds) {
             Some((seed, why)) => println!("{defect:?} was found by seed {seed}: {why}"),
             None => {

@@ -1,9 +1,6 @@
 //! A client's connection to the simulated broker. It speaks the real protocol.
 
 use std::cell::Cell;
-use std::future::{Future, poll_fn};
-use std::pin::pin;
-use std::task::Poll;
 use std::time::Duration;
 
 use crate::base::{ProducerEpoch, ProducerId, TopicId};
@@ -14,6 +11,7 @@ use crate::io::random;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
+pub use crate::io::worker::within;
 use crate::metadata::config::PeerSecurity;
 use crate::net::client::session::{self, Session};
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
@@ -179,16 +177,6 @@ impl Client {
         self.send(version, request, true).await?;
         self.receive().await
     }
-}
-
-/// The result of a future, unless it takes too long.
-pub async fn within<F: Future>(span: Duration, future: F) -> Option<F::Output> {
-    let (mut future, mut timeout) = (pin!(future), pin!(sleep(span)));
-    poll_fn(|cx| match future.as_mut().poll(cx) {
-        Poll::Ready(output) => Poll::Ready(Some(output)),
-        Poll::Pending => timeout.as_mut().poll(cx).map(|()| None),
-    })
-    .await
 }
 
 /// The id of a topic. If it is missing, this may create it.

@@ -85,6 +85,13 @@ defects! {
     EmptyVotersCount: "A controller with an empty directory votes at once.";
     GuestsNeedNoCommit: "A controller that was emptied votes once it has caught up, before the others have committed without it.";
     VotersChangeTogether: "A leader changes the voters before the last change is committed.";
+    MetadataIsNotSynced: "A controller does not sync the batches of the metadata log.";
+    AnswersBeforeCommit: "The active controller answers before its decision is committed.";
+    EmptyNodesFoundAlone: "A controller with an empty directory founds a cluster although others have data.";
+    AnyReplicaIsElected: "A controller elects replicas that are neither in sync nor eligible.";
+    EveryLeaverIsEligible: "A replica that leaves the ISR is eligible even if the high watermark still moves.";
+    StaleMembersJoin: "A controller ignores the broker epochs of the members of a new ISR.";
+    StaleProposalsCount: "A controller takes a new ISR whatever its leader and its epochs are.";
 }
 
 impl Defect {
@@ -96,6 +103,18 @@ impl Defect {
         Defect::EmptyVotersCount,
         Defect::GuestsNeedNoCommit,
         Defect::VotersChangeTogether,
+    ];
+
+    /// The defects of a controller's files, answers and decisions.
+    #[doc(hidden)]
+    pub const OF_CONTROLLERS: &[Defect] = &[
+        Defect::MetadataIsNotSynced,
+        Defect::AnswersBeforeCommit,
+        Defect::EmptyNodesFoundAlone,
+        Defect::AnyReplicaIsElected,
+        Defect::EveryLeaverIsEligible,
+        Defect::StaleMembersJoin,
+        Defect::StaleProposalsCount,
     ];
 
     /// The defects of replication. A single node does not show them.

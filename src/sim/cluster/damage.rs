@@ -9,9 +9,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::mix::Ingredient;
-use super::partition::NOBODY;
 use super::replicas::{self, files, segments};
 use super::run::{BROKERS, Cluster, Damaged};
+use super::witness::trusted;
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
 use crate::io::{clock, fs, random};
@@ -36,36 +36,35 @@ impl Cluster {
                 tracing::debug!(host, table.name, "the damage is gone");
                 table.flipped.set(None);
             }
-            if self.world.is_ending() {
-                self.replace_last_leader();
+            if self.world.is_ending()
+                && let Some((table, host)) = self.successor_of_damaged()
+            {
+                self.force(table, host).await;
             }
-            if random::one_in(60) && self.controller.borrow().is_in_sync() {
+            if random::one_in(60) && self.witness.borrow().is_in_sync() {
                 self.damage(random::between(1, BROKERS.into()) as u32, false);
             }
         }
     }
 
-    /// Acts as the broker's log advises if the damaged replica was the last one in sync, and cannot lead: elects the other replica
-    /// with the newest records. It has all committed ones, because a leader commits nothing alone.
-    fn replace_last_leader(&self) {
-        let Some(Damaged { host, table }) = &*self.damaged.borrow() else {
-            return;
-        };
-        let mut controller = self.controller.borrow_mut();
-        let partition = controller.partition(table.place);
-        let is_stuck = partition.leader == NOBODY
-            && self.settled.get() >= BROKERS - 1
-            && partition.trusted().all(|it| it as u32 == *host);
-        if !is_stuck {
-            return;
-        }
+    /// The replica to elect, as the broker's log advises, if the damaged one was the last in sync and cannot lead. That is the
+    /// one with the newest records. It has all committed ones, because a leader commits nothing alone.
+    fn successor_of_damaged(&self) -> Option<(&'static str, u32)> {
+        let (damaged, witness) = (self.damaged.borrow(), self.witness.borrow());
+        let Damaged { host, table } = damaged.as_ref()?;
+        let partition = witness.partition(table.place);
+        let is_stuck = witness.leader_of(table.place).is_none()
+            && self.settled.get() as usize >= self.hosts().len() - 1
+            && trusted(partition).all(|it| it == *host);
         let end = |host: &u32| {
             let last = replicas::read(&self.replica(*host, table.name)).pop();
             last.map(|(offset, epoch, _)| (epoch, offset))
         };
-        let others = (1..=BROKERS).filter(|it| it != host);
-        let newest = others.max_by_key(end).expect("there are others");
-        controller.force(table.place, newest as i32);
+        let others = (1..=BROKERS).filter(|it| is_stuck && it != host);
+        let newest = others
+            .max_by_key(end)
+            .filter(|it| witness.may_lead(partition, *it));
+        Some((table.name, newest?))
     }
 
     /// Damages a table on a host, if no other replica is damaged. Files vanish only while their broker is down.
@@ -161,8 +160,7 @@ impl Cluster {
         loop {
             match &*self.damaged.borrow() {
                 Some(Damaged { host: at, table }) if *at == host => {
-                    let has_leader =
-                        self.controller.borrow().partition(table.place).leader != NOBODY;
+                    let has_leader = self.witness.borrow().leader_of(table.place).is_some();
                     if has_leader && table.offline.borrow_mut().remove(&host) {
                         return true;
                     }
@@ -194,7 +192,7 @@ impl Cluster {
             })
         };
         let (host, life) = (*host, 0);
-        self.controller.borrow().is_whole(table.place)
+        self.witness.borrow().is_whole(table.place)
             && (segments(&directory).iter()).all(|it| is_intact(&read(it)))
             && (self.world.is_ending() || executor::within(Process { host, life }, is_durable))
     }
@@ -205,7 +203,7 @@ impl Cluster {
         let mut since_us = BTreeMap::new();
         loop {
             sleep(Duration::from_secs(1)).await;
-            let offline = self.controller.borrow().offline_in_sync();
+            let offline = self.witness.borrow().offline_in_sync();
             since_us.retain(|it, _| offline.contains(it));
             for (place, broker) in offline {
                 let since_us = *since_us.entry((place, broker)).or_insert(clock::mono_us());

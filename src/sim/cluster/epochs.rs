@@ -25,11 +25,10 @@ impl Cluster {
     pub async fn audit_epochs(self: Rc<Self>, name: &'static str, topic: TopicId) {
         let place = (topic, 0);
         let current = || {
-            let controller = self.controller.borrow();
-            let partition = controller.partition(place);
+            let witness = self.witness.borrow();
             Some((
-                u32::try_from(partition.leader).ok()?,
-                partition.leader_epoch,
+                witness.leader_of(place)?,
+                witness.partition(place).leader_epoch.get(),
             ))
         };
         let mut audited = 0;

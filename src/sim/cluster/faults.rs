@@ -1,12 +1,10 @@
-//! The faults of brokers, their hosts and the network. The seed chooses them.
+//! The faults of nodes, their hosts and the network. The seed chooses them.
 
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::CONTROLLER;
-use super::broker::{self, DATA_DIRS, Plan, Progress};
 use super::mix::Ingredient;
-use super::office::Office;
+use super::node::{self, DATA_DIRS, Plan, Progress};
 use super::run::{BROKERS, Cluster};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE, Process};
@@ -16,7 +14,7 @@ use crate::sim::client::pause;
 use crate::sim::history::Place;
 use crate::sim::world::SECOND_US;
 
-/// The longest interruption of the network, of a process or of the controller. Clients wait longer for an answer.
+/// The longest interruption of the network or of a process. Clients wait longer for an answer.
 const FAULT_US_MAX: u64 = 40 * SECOND_US;
 
 /// The ways in which a process ends.
@@ -30,7 +28,9 @@ enum End {
 impl Cluster {
     /// Starts the faults that concern more than one host.
     pub fn start_faults(self: &Rc<Self>) {
-        executor::start(OUTSIDE, self.clone().run_controller());
+        if self.mix.has(Ingredient::VoterChanges) {
+            executor::start(OUTSIDE, self.clone().run_voter_changes());
+        }
         if self.mix.has(Ingredient::NetworkTroubles) {
             executor::start(OUTSIDE, self.clone().run_network());
         }
@@ -50,7 +50,6 @@ impl Cluster {
     /// Starts the processes of a host, one after the other, and ends them.
     pub async fn keep_alive(self: Rc<Self>, host: u32) {
         let plan = Plan {
-            office: Office::new(self.controller.clone()),
             data_dir: self.disk(host).join(DATA_DIRS[0]),
             shards: random::between(1, 2) as usize,
             lag_ms_max: 1000 * random::between(3, 12),
@@ -77,10 +76,13 @@ impl Cluster {
             let changes = random::below(1 << random::between(2, 9));
             executor::within(process, || fs::end_after(Some(changes)));
         }
-        let progress = broker::start(process, plan);
+        let progress = node::start(process, plan);
         let (mut is_disturbed, mut is_broken) = (false, false);
         let has_ended = || progress.has_stopped.get() || executor::within(process, fs::has_ended);
-        let until_us = clock::mono_us() + random::below(random::between(20, 300) * SECOND_US);
+        let until_us = clock::mono_us()
+            + self
+                .mix
+                .paced(random::below(random::between(20, 300) * SECOND_US));
         let is_repaired = || self.in_repair.get() == Some(process.host);
         let is_due =
             || clock::mono_us() >= until_us.max(self.spared_until_us.get()) || is_repaired();
@@ -115,10 +117,14 @@ impl Cluster {
             end = End::PowerCut;
         }
         tracing::debug!(?process, ?end, "a process ends");
-        let down_us = random::below(if is_repaired() { 5 } else { 20 } * SECOND_US);
+        let down_us = self.mix.paced(random::below(
+            if is_repaired() { 5 } else { 20 } * SECOND_US,
+        ));
         if end == End::PowerCut {
             self.power_cuts.update(|it| it + 1);
-            cut_off(process.host, down_us); // Nobody hears that the host is down.
+            // Nobody hears that the host is down.
+            self.others(process.host)
+                .for_each(|it| cut(process.host, it, down_us));
         }
         executor::within(process, fs::end);
         executor::kill(process);
@@ -132,30 +138,34 @@ impl Cluster {
         sleep(Duration::from_micros(down_us)).await;
         self.stay_away(process).await;
         self.replace_disk(process);
-        self.leave_orphans(process.host);
-        if !self.controller.borrow().trusts(process.host as i32) && random::one_in(2) {
-            self.damage(process.host, true);
+        if process.host <= BROKERS {
+            self.leave_orphans(process.host);
+            if !self.witness.borrow().trusts(process.host) && random::one_in(2) {
+                self.damage(process.host, true);
+            }
         }
         false
     }
 
-    /// Sometimes keeps one broker down until the others have deleted or compacted the records after its log.
+    /// Sometimes keeps one node down until the others have deleted or compacted the records after its logs.
     async fn stay_away(&self, process: Process) {
         let may = self.mix.has(Ingredient::Absences) && self.in_repair.get().is_none();
         if !may || self.is_damaged() || random::one_in(3) || self.is_one_away.replace(true) {
             return;
         }
-        let until_us = clock::mono_us() + random::between(20, 120) * SECOND_US;
-        tracing::debug!(process.host, until_us, "a broker stays away");
+        let until_us = clock::mono_us() + self.mix.paced(random::between(20, 120) * SECOND_US);
+        tracing::debug!(process.host, until_us, "a node stays away");
         while clock::mono_us() < until_us && !self.world.is_ending() {
             sleep(Duration::from_secs(1)).await;
         }
         self.is_one_away.set(false);
     }
 
-    /// Gives a host an empty disk, if the controller does not trust the old one anyway.
+    /// Gives a host an empty disk, if the controllers do not trust its replicas anyway, and keep a majority without it.
     fn replace_disk(&self, process: Process) {
-        let is_trusted = self.controller.borrow().trusts(process.host as i32);
+        let mut witness = self.witness.borrow_mut();
+        let is_trusted = witness.trusts(process.host)
+            || self.mix.controllers().contains(&process.host) && !witness.has_spare_voter();
         let is_repaired = self.in_repair.get() == Some(process.host);
         if is_repaired {
             self.in_repair.set(None);
@@ -163,6 +173,7 @@ impl Cluster {
         let may = self.mix.has(Ingredient::NewDisks) && !self.is_damaged();
         if may && !is_trusted && (is_repaired || random::one_in(3)) {
             tracing::debug!(process.host, "a disk is replaced");
+            witness.forget(process.host);
             let disk = self.disk(process.host);
             std::fs::remove_dir_all(&disk).expect("the old disk is there");
             std::fs::create_dir(&disk).expect("there is room in memory");
@@ -183,7 +194,7 @@ impl Cluster {
     /// Creates some problems for a process and its disk. Returns true if some writes and syncs will fail.
     fn disturb(&self, process: Process, progress: &Progress) -> bool {
         let until = |odds| match random::one_in(odds) && !self.world.is_ending() {
-            true => clock::mono_us() + random::below(100 * SECOND_US),
+            true => clock::mono_us() + random::below(self.mix.paced(100 * SECOND_US)),
             false => 0,
         };
         let trouble = match self.mix.has(Ingredient::DiskTroubles) {
@@ -194,19 +205,20 @@ impl Cluster {
             },
             false => Trouble::default(),
         };
-        let fails = self.mix.has(Ingredient::FailedDirectories) && until(4) > 0;
+        let fails =
+            self.mix.has(Ingredient::FailedDirectories) && process.host <= BROKERS && until(4) > 0;
         if fails {
             let directory = self.disk(process.host).join(DATA_DIRS[1]);
             let fail = move || fs::fail_directory(directory);
-            executor::after_in(process, random::below(30 * SECOND_US), fail);
+            executor::after_in(process, random::below(self.mix.paced(30 * SECOND_US)), fail);
         }
         executor::within(process, || fs::trouble(trouble));
         let mut delays_us = progress.delays_us.borrow_mut();
         delays_us.push(0..trouble.slow_until_us);
         if until(3) > 0 {
-            let span_us = random::below(FAULT_US_MAX);
+            let span_us = random::below(self.fault_us_max());
             let freeze = move || executor::pause(process, span_us);
-            let after_us = random::below(60 * SECOND_US);
+            let after_us = random::below(self.mix.paced(60 * SECOND_US));
             executor::after_in(process, after_us, freeze);
             let from_us = clock::mono_us() + after_us;
             delays_us.push(from_us..from_us + span_us);
@@ -224,7 +236,7 @@ impl Cluster {
     /// Cuts the power of all hosts at the same time, now and then.
     async fn run_blackouts(self: Rc<Self>) {
         loop {
-            pause(400_000).await;
+            pause(self.mix.paced(400_000)).await;
             if self.world.is_ending() {
                 return;
             }
@@ -240,18 +252,20 @@ impl Cluster {
 
     /// Interrupts the network or slows it down, between two hosts or around one.
     async fn run_network(self: Rc<Self>) {
+        let hosts = self.hosts();
         loop {
-            pause(60_000).await;
+            // A broker has its problems as often as if all hosts were brokers.
+            pause(self.mix.paced(60_000) * u64::from(BROKERS) / hosts.len() as u64).await;
             if self.world.is_ending() {
                 return;
             }
-            let span_us = random::below(FAULT_US_MAX);
-            let host = random::between(1, BROKERS.into()) as u32;
+            let span_us = random::below(self.fault_us_max());
+            let host = hosts[random::below(hosts.len() as u64) as usize];
             if random::one_in(3) {
-                isolate(host, span_us);
+                self.isolate(host, span_us);
                 continue;
             }
-            let peers: Vec<u32> = others(host).collect();
+            let peers: Vec<u32> = self.others(host).collect();
             let peer = peers[random::below(peers.len() as u64) as usize];
             let until_us = clock::mono_us() + span_us;
             let trouble = match random::one_in(3) {
@@ -279,7 +293,7 @@ impl Cluster {
     /// lack, so their histories diverge in more than one epoch (KIP-279).
     async fn run_elections(self: Rc<Self>) {
         loop {
-            pause(150_000).await;
+            pause(self.mix.paced(150_000)).await;
             if self.world.is_ending() {
                 return;
             }
@@ -292,10 +306,7 @@ impl Cluster {
             let until_us = clock::mono_us() + span_us;
             while clock::mono_us() < until_us {
                 pause(2000).await;
-                let mut controller = self.controller.borrow_mut();
-                if controller.away_until_us <= clock::mono_us() {
-                    controller.prefer(random::below(BROKERS.into()) as usize);
-                }
+                self.move_leaders().await;
             }
         }
     }
@@ -303,13 +314,13 @@ impl Cluster {
     /// Isolates the leader of a partition and returns its host, unless the cluster has other problems or has just had this one.
     /// No process ends meanwhile, so that the other two brokers go on without it.
     pub(super) fn isolate_leader(&self, place: Place) -> Option<u32> {
-        let (controller, now_us) = (self.controller.borrow(), clock::mono_us());
+        let (witness, now_us) = (self.witness.borrow(), clock::mono_us());
         let has_rested = now_us > self.spared_until_us.get() + FAULT_US_MAX;
-        if !has_rested || !controller.is_in_sync() || self.world.is_ending() {
+        if !has_rested || !witness.is_in_sync() || self.world.is_ending() {
             return None;
         }
-        let leader = u32::try_from(controller.partition(place).leader).ok()?;
-        isolate(leader, FAULT_US_MAX);
+        let leader = witness.leader_of(place)?;
+        self.isolate(leader, FAULT_US_MAX);
         self.spared_until_us.set(now_us + FAULT_US_MAX);
         Some(leader)
     }
@@ -318,8 +329,8 @@ impl Cluster {
     /// restart, and promises records that the broker no longer has (KIP-903).
     async fn run_repairs(self: Rc<Self>) {
         loop {
-            pause(150_000).await;
-            while !self.controller.borrow().is_in_sync() && !self.world.is_ending() {
+            pause(self.mix.paced(150_000)).await;
+            while !self.witness.borrow().is_in_sync() && !self.world.is_ending() {
                 pause(2000).await;
             }
             if self.world.is_ending() {
@@ -330,7 +341,9 @@ impl Cluster {
             };
             // Without the other follower, the high watermark stays where that fetch reaches it.
             let (repaired, other) = (next(leader), next(next(leader)));
-            let span_us = random::between(10 * SECOND_US, FAULT_US_MAX / 2);
+            let span_us = self
+                .mix
+                .paced(random::between(10 * SECOND_US, FAULT_US_MAX / 2));
             hold_back(repaired, leader, span_us);
             hold_back(other, leader, span_us + SECOND_US);
             sleep(Duration::from_secs(1)).await;
@@ -338,22 +351,21 @@ impl Cluster {
         }
     }
 
-    /// Lets the time pass for the controller, which is sometimes away.
-    async fn run_controller(self: Rc<Self>) {
-        loop {
-            sleep(Duration::from_millis(100)).await;
-            if random::one_in(1000) && !self.world.is_ending() {
-                let away_us = random::below(FAULT_US_MAX);
-                self.controller.borrow_mut().away_until_us = clock::mono_us() + away_us;
-                sleep(Duration::from_micros(away_us)).await;
-                self.controller.borrow_mut().take_over();
-            }
-            let mut controller = self.controller.borrow_mut();
-            controller.expire();
-            if random::one_in(300) {
-                controller.prefer(0);
-            }
-        }
+    /// The longest interruption of the network or of a process.
+    fn fault_us_max(&self) -> u64 {
+        self.mix.paced(FAULT_US_MAX)
+    }
+
+    /// Cuts a node off from the cluster. Clients still reach it, and it may believe that it leads.
+    fn isolate(&self, host: u32, span_us: u64) {
+        let cluster = self.others(host).filter(|it| *it != OUTSIDE.host);
+        cluster.for_each(|it| cut(host, it, span_us));
+    }
+
+    /// All hosts that a node talks to.
+    fn others(&self, host: u32) -> impl Iterator<Item = u32> + use<> {
+        let nodes = self.hosts().into_iter().filter(move |it| *it != host);
+        nodes.chain([OUTSIDE.host])
     }
 }
 
@@ -369,18 +381,6 @@ async fn end_amid_changes(process: Process) {
     while !executor::within(process, fs::has_ended) && clock::mono_us() < latest_us {
         sleep(Duration::from_millis(20)).await;
     }
-}
-
-/// Cuts a broker off from the cluster. Clients still reach it, and it may believe that it leads.
-fn isolate(host: u32, span_us: u64) {
-    let cluster = others(host).filter(|it| *it != OUTSIDE.host);
-    cluster.for_each(|it| cut(host, it, span_us));
-}
-
-/// All hosts that a broker talks to.
-fn others(host: u32) -> impl Iterator<Item = u32> {
-    let brokers = (1..=BROKERS).filter(move |it| *it != host);
-    brokers.chain([OUTSIDE.host, CONTROLLER])
 }
 
 /// The next broker in a circle.
@@ -400,8 +400,4 @@ fn hold_back(from: u32, to: u32, span_us: u64) {
 fn cut(one: u32, other: u32, span_us: u64) {
     hold_back(one, other, span_us);
     hold_back(other, one, span_us);
-}
-
-fn cut_off(host: u32, span_us: u64) {
-    others(host).for_each(|it| cut(host, it, span_us));
 }

@@ -29,10 +29,21 @@ pub(crate) enum Ingredient {
     NetworkTroubles,
     /// Leaders move while brokers cannot reach each other.
     Elections,
+    /// The controllers run in the processes of the brokers.
+    Combined,
+    /// The metadata log names the voters. A fourth controller joins them, and any one is removed and added again.
+    VoterChanges,
+    /// Brokers have Kafka's sessions, so one that falls silent is replaced late.
+    LongSessions,
+    /// Faults are five times as frequent and as short, and there are no tables. No seed draws this.
+    Storm,
 }
 
+/// The hosts of controllers without a broker. The last one is no first voter.
+const CONTROLLERS: [u32; 4] = [101, 102, 103, 104];
+
 /// Each ingredient, with the percentage of seeds that have it.
-const SHARES: [(Ingredient, u64); 14] = [
+const SHARES: [(Ingredient, u64); 17] = [
     (Ingredient::Compaction, 75),
     (Ingredient::Retention, 40),
     (Ingredient::DeleteRecords, 50),
@@ -47,6 +58,9 @@ const SHARES: [(Ingredient, u64); 14] = [
     (Ingredient::Blackouts, 50),
     (Ingredient::NetworkTroubles, 70),
     (Ingredient::Elections, 70),
+    (Ingredient::Combined, 50),
+    (Ingredient::VoterChanges, 60),
+    (Ingredient::LongSessions, 40),
 ];
 
 /// A set of ingredients.
@@ -63,6 +77,46 @@ impl Mix {
 
     pub(crate) fn has(self, ingredient: Ingredient) -> bool {
         self.0 & (1 << ingredient as u32) != 0
+    }
+
+    /// The mix that tries the controllers most, for little CPU time.
+    pub(crate) fn in_storm(self) -> Mix {
+        use Ingredient::*;
+        let of_records = [
+            Compaction,
+            Retention,
+            DeleteRecords,
+            Transactions,
+            Pipelines,
+            FollowerReads,
+            Damage,
+        ];
+        Mix(of_records
+            .iter()
+            .fold(self.0 | 1 << Storm as u32, |all, it| {
+                all & !(1 << *it as u32)
+            }))
+    }
+
+    /// The length of a fault, or of the time between two, in any unit.
+    pub(super) fn paced(self, span: u64) -> u64 {
+        if self.has(Ingredient::Storm) {
+            span / 5
+        } else {
+            span
+        }
+    }
+
+    /// The hosts with a controller. The first three found the cluster.
+    pub(super) fn controllers(self) -> Vec<u32> {
+        let first = match self.has(Ingredient::Combined) {
+            true => &[1, 2, 3],
+            false => &CONTROLLERS[..3],
+        };
+        let spare = CONTROLLERS[3..]
+            .iter()
+            .filter(|_| self.has(Ingredient::VoterChanges));
+        first.iter().chain(spare).copied().collect()
     }
 
     /// False if this mix lacks an ingredient without which the defect does no harm.
@@ -82,7 +136,7 @@ impl Mix {
 
 impl fmt::Display for Mix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let all = SHARES.iter().map(|it| it.0);
+        let all = SHARES.iter().map(|it| it.0).chain([Ingredient::Storm]);
         let present = all.filter(|it| self.has(*it));
         f.debug_list().entries(present).finish()
     }

@@ -1,35 +1,40 @@
-//! Simulates a cluster: three brokers, and a controller that follows the rules of Kafka's.
+//! Simulates a cluster: three brokers, and a quorum of controllers in the same processes or in their own.
 //!
 //! | to see | look at |
 //! | --- | --- |
 //! | a simulation from its start to its end | [`run`] |
 //! | which features and faults a seed has | [`mix`] |
-//! | what happens to the brokers, the network and the files | [`faults`], [`damage`] |
+//! | what happens to the nodes, the network and the files | [`faults`], [`damage`] |
 //! | how consumers read from followers | [`racks`] |
-//! | how a broker is put together | [`broker`] |
-//! | how a broker reaches its controller | [`office`] |
-//! | what the controller decides | [`controller`], [`partition`] |
+//! | how a node is put together | [`node`] |
+//! | what the controllers must agree on | [`witness`] |
+//! | what an operator asks of them | [`operator`] |
 //! | how the logs of replicas are read | [`replicas`] |
 //! | what a new leader must say about earlier epochs | [`epochs`] |
 
-pub mod broker;
-pub mod controller;
 mod damage;
 pub mod epochs;
 pub mod faults;
 pub(crate) mod mix;
-pub mod office;
-pub mod partition;
+mod node;
+mod operator;
 mod racks;
 pub mod replicas;
 pub mod run;
-
-/// The host of the controller.
-pub const CONTROLLER: u32 = 100;
+mod witness;
 
 /// The port on which the broker of a host listens.
 pub fn port_of(host: u32) -> u16 {
     9092 + host as u16
+}
+
+/// The same for its controller.
+fn controller_port_of(host: u32) -> u16 {
+    10_000 + port_of(host)
+}
+
+fn host_name(host: u32) -> String {
+    format!("host-{host}")
 }
 
 /// The rack of the broker of a host.

@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::broker::DATA_DIRS;
-use super::controller::Controller;
 use super::mix::{Ingredient, Mix};
+use super::node::DATA_DIRS;
+use super::witness::{Witness, trusted};
 use super::{racks, replicas};
 use crate::base::TopicId;
+use crate::control::voter::simulated::watch;
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE, Process};
 use crate::io::{clock, fs, random};
@@ -36,7 +37,7 @@ const IDLE: [&str; 2] = ["idle", "unused"];
 /// The state that all tasks of the simulation share.
 pub struct Cluster {
     pub world: Rc<World>,
-    pub controller: Rc<RefCell<Controller>>,
+    pub(super) witness: Rc<RefCell<Witness>>,
     pub(super) mix: Mix,
     directory: PathBuf,
     /// The newest process of each host.
@@ -47,7 +48,7 @@ pub struct Cluster {
     pub blackouts: Cell<u32>,
     /// The host that should shut down now, and return with an empty disk.
     pub in_repair: Cell<Option<u32>>,
-    /// The number of brokers that run until the end.
+    /// The number of nodes that run until the end.
     pub settled: Cell<u32>,
     /// True while a broker stays down for long.
     pub(super) is_one_away: Cell<bool>,
@@ -79,12 +80,22 @@ struct Topic {
 /// # Panics
 /// If the cluster breaks a rule.
 pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
-    let mix = Mix::draw(seed);
+    simulate_mix(Mix::draw(seed), hours, directory)
+}
+
+/// The same with a mix that was just drawn.
+pub(crate) fn simulate_mix(mix: Mix, hours: f64, directory: &Path) -> Summary {
+    let home = |host: u32| (host, directory.join(host.to_string()).join(DATA_DIRS[0]));
+    let witness = Rc::new(RefCell::new(Witness::new(
+        mix.controllers().into_iter().map(home).collect(),
+    )));
+    let watcher = witness.clone();
+    watch(move |sight| watcher.borrow_mut().see(sight));
     IN_CLUSTER.set(true);
     let world = Rc::new(World::draw(BROKERS, 7..=12));
     let cluster = Rc::new(Cluster {
         world: world.clone(),
-        controller: Rc::new(RefCell::new(Controller::new())),
+        witness,
         mix,
         directory: directory.to_owned(),
         processes: RefCell::default(),
@@ -100,7 +111,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         topics: RefCell::default(),
         checked: Cell::new(0),
     });
-    for host in 1..=BROKERS {
+    for host in cluster.hosts() {
         let disk = cluster.disk(host);
         std::fs::create_dir(&disk).expect("there is room in memory");
         executor::within(Process { host, life: 0 }, || fs::mount(&disk));
@@ -119,7 +130,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         cluster.state()
     );
     // The last records reach all replicas, and their disks.
-    let still_us = clock::mono_us() + 30 * SECOND_US;
+    let still_us = clock::mono_us() + mix.paced(30 * SECOND_US);
     executor::run(|| clock::mono_us() > still_us);
     cluster.compare();
     let records = world.history.borrow().record_count();
@@ -143,6 +154,16 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
 }
 
 impl Cluster {
+    /// The hosts of all brokers and controllers.
+    pub(super) fn hosts(&self) -> Vec<u32> {
+        let others = self
+            .mix
+            .controllers()
+            .into_iter()
+            .filter(|it| *it > BROKERS);
+        (1..=BROKERS).chain(others).collect()
+    }
+
     /// The directory that stands for the disk of a host.
     pub fn disk(&self, host: u32) -> PathBuf {
         self.directory.join(host.to_string())
@@ -152,7 +173,7 @@ impl Cluster {
     pub fn any_leader(&self) -> Option<u32> {
         let topics = self.topics.borrow();
         let topic = topics.get(random::below(topics.len().max(1) as u64) as usize)?;
-        u32::try_from(self.controller.borrow().partition((topic.id, 0)).leader).ok()
+        self.witness.borrow().leader_of((topic.id, 0))
     }
 
     pub(super) fn any_table(&self) -> Option<Rc<Table>> {
@@ -162,14 +183,17 @@ impl Cluster {
             .cloned()
     }
 
-    /// Runs until `is_over`. Checks the replicas whenever a client learns of a record or the controller decides something.
+    /// Runs until `is_over`. Checks the replicas whenever a client learns of a record or the controllers commit something.
     fn run(&self, is_over: impl Fn() -> bool) {
         executor::run(|| {
-            let end = self.controller.borrow().end();
+            let end = self.witness.borrow().image.version();
             let has_decided = self.checked.replace(end) != end;
             if has_decided {
-                let epochs = self.controller.borrow().leader_epochs();
-                self.world.leader_epochs.replace(epochs);
+                let witness = self.witness.borrow();
+                let epochs = witness
+                    .partitions()
+                    .map(|(place, it)| (place, it.leader_epoch.get()));
+                self.world.leader_epochs.replace(epochs.collect());
             }
             if self.world.has_learned.take() || has_decided {
                 self.topics
@@ -187,13 +211,13 @@ impl Cluster {
         let Some((offset, record)) = self.world.history.borrow().last_safe(place) else {
             return;
         };
-        let controller = self.controller.borrow();
-        let partition = controller.partition(place);
+        let witness = self.witness.borrow();
+        let partition = witness.partition(place);
         let state = (offset, partition.partition_epoch);
         if std::mem::replace(&mut topic.checked, state) == state {
             return;
         }
-        for host in partition.trusted().map(|it| it as u32) {
+        for host in trusted(partition) {
             let read = || replicas::synced_record(&self.replica(host, name), offset);
             let found = executor::within(Process { host, life: 0 }, read);
             assert!(
@@ -211,18 +235,19 @@ impl Cluster {
 
     fn is_done(&self) -> bool {
         self.world.clients.get() == 0
-            && self.settled.get() == BROKERS
+            && self.settled.get() as usize == self.hosts().len()
             && !self.is_damaged()
-            && self.controller.borrow().is_in_sync()
+            && self.witness.borrow().is_in_sync()
+            && self.witness.borrow().is_level()
     }
 
     fn state(&self) -> String {
         format!(
-            "{} clients, {} brokers, {}, {}",
+            "{} clients, {} nodes, {}, {}",
             self.world.clients.get(),
             self.settled.get(),
             self.damage_state(),
-            self.controller.borrow().state()
+            self.witness.borrow().state()
         )
     }
 
@@ -239,17 +264,9 @@ impl Cluster {
         }
     }
 
-    /// Creates a topic on all brokers.
-    fn place(&self, name: &str, settings: &[(&str, &str)]) -> TopicId {
-        let first = random::below(BROKERS.into()) as i32;
-        let replicas = (0..3).map(|it| 1 + (first + it) % 3).collect();
-        let mut controller = self.controller.borrow_mut();
-        controller.create(name, replicas, settings)
-    }
-
     /// Creates a topic. Replicas compact their logs at different times, so only other topics are compared.
-    fn create(&self, name: &'static str, settings: Settings) -> TopicId {
-        let id = self.place(name, settings);
+    async fn create(&self, name: &'static str, settings: Settings) -> TopicId {
+        let id = self.place(name, settings).await;
         tracing::debug!(name, ?id, "created a topic");
         if settings != COMPACTED {
             let checked = (-1, -1);
@@ -260,14 +277,20 @@ impl Cluster {
 
     /// Creates the topics, and starts the clients.
     async fn begin(self: Rc<Self>) {
-        while !self.controller.borrow().are_active(BROKERS as usize) {
+        while !(1..=BROKERS).all(|it| self.witness.borrow().is_active(it)) {
             sleep(Duration::from_millis(100)).await;
         }
-        let topics = TOPICS.map(|name| self.create(name, &[]));
+        if random::one_in(4) {
+            self.turn_off_eligible_leaders().await;
+        }
+        let topics = [
+            self.create(TOPICS[0], &[]).await,
+            self.create(TOPICS[1], &[]).await,
+        ];
         let world = &self.world;
         let (producers, consumers) = (random::between(2, 6) as usize, TOPICS.len());
         world.producers.set(producers);
-        world.clients.set(producers + consumers);
+        world.clients.update(|it| it + producers + consumers);
         for number in 0..producers {
             let topic = topics[number % TOPICS.len()];
             let producer = Producer::new(world.clone(), number as u32, topic, 0);
@@ -280,31 +303,44 @@ impl Cluster {
         }
         let has = |ingredient| self.mix.has(ingredient);
         let has_transactions = has(Ingredient::Pipelines) || has(Ingredient::Transactions);
-        let topics = has_transactions.then(|| Topics {
-            input_name: TOPICS[0],
-            input: topics[0],
-            outputs: OUTPUTS.map(|(name, settings)| self.create(name, settings)),
-            offsets: self.create(CONSUMER_OFFSETS, COMPACTED),
-            states: self.create(TRANSACTION_STATE, COMPACTED),
-        });
+        let topics = match has_transactions {
+            true => Some(self.create_for_transactions(topics[0]).await),
+            false => None,
+        };
         if let Some(topics) = topics.filter(|_| has(Ingredient::Pipelines)) {
             self.join(transactions::run(world.clone(), topics));
         }
-        for name in TABLES {
-            let create = |settings: &[(&str, &str)]| self.place(name, settings);
-            let table = Rc::new(Table::new(world.clone(), name, self.mix, create));
+        for name in TABLES.into_iter().filter(|_| !has(Ingredient::Storm)) {
+            let create = async |settings: &[(&str, &str)]| self.place(name, settings).await;
+            let table = Rc::new(Table::new(world.clone(), name, self.mix, create).await);
             self.tables.borrow_mut().push(table.clone());
             let (cluster, place) = (self.clone(), table.place);
             self.join(table.run(self.mix, topics, move || cluster.isolate_leader(place)));
         }
         if has(Ingredient::FollowerReads) {
-            let place = (self.create("nearby", &[]), 0);
+            let place = (self.create("nearby", &[]).await, 0);
             self.join(racks::read_nearby(world.clone(), place));
         }
         if has(Ingredient::FailedDirectories) {
             for name in IDLE {
-                self.create(name, &[]);
+                self.create(name, &[]).await;
             }
+        }
+        // Until now, this task has counted as a client.
+        world.leave();
+    }
+
+    async fn create_for_transactions(&self, input: TopicId) -> Topics {
+        let mut outputs = OUTPUTS.map(|_| TopicId::ZERO);
+        for (id, (name, settings)) in outputs.iter_mut().zip(OUTPUTS) {
+            *id = self.create(name, settings).await;
+        }
+        Topics {
+            input_name: TOPICS[0],
+            input,
+            outputs,
+            offsets: self.create(CONSUMER_OFFSETS, COMPACTED).await,
+            states: self.create(TRANSACTION_STATE, COMPACTED).await,
         }
     }
 

@@ -50,11 +50,11 @@ pub(crate) struct Table {
 
 impl Table {
     /// Draws the settings of a table. `create` makes its topic.
-    pub(crate) fn new(
+    pub(crate) async fn new(
         world: Rc<World>,
         name: &'static str,
         mix: Mix,
-        create: impl FnOnce(&[(&str, &str)]) -> TopicId,
+        create: impl AsyncFnOnce(&[(&str, &str)]) -> TopicId,
     ) -> Table {
         let draw_ms =
             |ingredient, from, to| (mix.has(ingredient)).then(|| 1000 * random::between(from, to));
@@ -81,7 +81,8 @@ impl Table {
             ("delete.retention.ms", &*tombstones_ms),
             ("internal.segment.bytes", &*SEGMENT_BYTES.to_string()),
             ("min.cleanable.dirty.ratio", "0.001"),
-        ]);
+        ])
+        .await;
         tracing::debug!(name, ?topic, ?cleanup, "created a table");
         Table {
             world,

@@ -19,7 +19,7 @@
 //! | measure a file system | [`volume`] |
 //! | read what the disk really has | [`direct_read`] |
 //! | open, read, warm and remove files | [`segment_file`], [`residency`], [`files`], [`fs`] |
-//! | run what blocks | [`blocking`] |
+//! | run what blocks | [`blocking`], [`worker`] |
 //! | tell systemd the state of the process | [`supervisor`] |
 //! | choose what is logged | [`loggers`] |
 //! | print names that others have chosen | [`terminal`] |
@@ -64,6 +64,8 @@ pub mod tls;
 pub mod topology;
 mod traffic;
 pub mod volume;
+#[doc(hidden)]
+pub mod worker;
 
 #[cfg(not(feature = "sim"))]
 mod linux;

@@ -1,13 +1,13 @@
 //! Follows the metadata log, from whichever controller leads it.
 
 use std::io;
-use std::thread::sleep;
 use std::time::Duration;
 
 use super::connection::{Connection, SOON};
 use super::link::Cluster;
 use super::{MemberError, News};
 use crate::base::LeaderEpoch;
+use crate::io::worker::sleep;
 use crate::kraft::{Heard, ObserveError, Observer, SnapshotName};
 use crate::limits::METADATA_SNAPSHOT_BYTES_MAX;
 use crate::metadata::topic_name::CLUSTER_METADATA;
@@ -41,7 +41,7 @@ impl From<io::Error> for Ended {
     }
 }
 
-pub(super) fn run(cluster: &Cluster) {
+pub(super) async fn run(cluster: &Cluster) {
     let mut observer = Observer::new(cluster.node, &cluster.id);
     let mut turns = cluster.bootstrap.iter().cycle();
     let mut is_lost = false;
@@ -49,7 +49,7 @@ pub(super) fn run(cluster: &Cluster) {
         let address = cluster.active().or_else(|| turns.next().cloned());
         let Some(address) = address else { return };
         let epoch = observer.epoch();
-        let (ended, has_read) = follow(cluster, &mut observer, &address);
+        let (ended, has_read) = follow(cluster, &mut observer, &address).await;
         is_lost &= !has_read;
         match ended {
             Ended::Leader(Some(leader)) if leader != address => cluster.set_active(Some(leader)),
@@ -59,7 +59,7 @@ pub(super) fn run(cluster: &Cluster) {
             }
             Ended::Leader(_) => {
                 cluster.lose(&address);
-                cluster.await_successor(None);
+                cluster.await_successor(None).await;
             }
             Ended::Lost(error) => {
                 if !std::mem::replace(&mut is_lost, true) {
@@ -67,7 +67,7 @@ pub(super) fn run(cluster: &Cluster) {
                 }
                 cluster.lose(&address);
                 if !has_read {
-                    cluster.await_successor(None);
+                    cluster.await_successor(None).await;
                 }
             }
             Ended::Fatal(why) => {
@@ -80,14 +80,14 @@ pub(super) fn run(cluster: &Cluster) {
 }
 
 /// Follows one controller as long as it leads. Also returns whether it has sent records.
-fn follow(cluster: &Cluster, observer: &mut Observer, address: &str) -> (Ended, bool) {
-    let mut connection = match cluster.connect(address) {
+async fn follow(cluster: &Cluster, observer: &mut Observer, address: &str) -> (Ended, bool) {
+    let mut connection = match cluster.connect(address).await {
         Ok(connection) => connection,
         Err(error) => return (Ended::Lost(error), false),
     };
     let mut has_read = false;
     loop {
-        match step(cluster, observer, &mut connection, address) {
+        match step(cluster, observer, &mut connection, address).await {
             Ok(()) if !has_read => {
                 has_read = true;
                 *cluster.versions() = connection.versions().clone().into();
@@ -99,7 +99,7 @@ fn follow(cluster: &Cluster, observer: &mut Observer, address: &str) -> (Ended, 
     }
 }
 
-fn step(
+async fn step(
     cluster: &Cluster,
     observer: &mut Observer,
     connection: &mut Connection,
@@ -107,13 +107,15 @@ fn step(
 ) -> Result<(), Ended> {
     // A controller in this process hears of a new leader long before a silent one is given up.
     let is_wanted = || cluster.check_active(address);
-    let answer = connection.call_while(
-        &observer.request(),
-        Patience {
-            is_wanted: &is_wanted,
-            ..SOON
-        },
-    )?;
+    let answer = connection
+        .call_while(
+            &observer.request(),
+            Patience {
+                is_wanted: &is_wanted,
+                ..SOON
+            },
+        )
+        .await?;
     let response: FetchResponse<'_> = answer.read()?;
     let heard = match observer.take(&response) {
         Err(why @ (ObserveError::Refused(_) | ObserveError::Older)) => {
@@ -129,7 +131,7 @@ fn step(
             is_current,
         } => {
             if records.is_empty() && !is_current {
-                sleep(UNCOMMITTED_PAUSE);
+                sleep(UNCOMMITTED_PAUSE).await;
                 return Ok(());
             }
             News::Records {
@@ -144,7 +146,7 @@ fn step(
                 end = name.end.get(),
                 "reading a snapshot of the cluster's metadata"
             );
-            let bytes = download(cluster, connection, name, observer.epoch())?;
+            let bytes = download(cluster, connection, name, observer.epoch()).await?;
             let records = observer.take_snapshot(name, &bytes).map_err(Ended::Fatal)?;
             News::Snapshot {
                 records,
@@ -159,7 +161,7 @@ fn step(
 }
 
 /// Reads a whole snapshot, in pieces.
-fn download(
+async fn download(
     cluster: &Cluster,
     connection: &mut Connection,
     name: SnapshotName,
@@ -177,15 +179,17 @@ fn download(
             position: bytes.len() as i64,
             ..SnapshotPartition::default()
         };
-        let answer = connection.call(&FetchSnapshotRequest {
-            cluster_id: Some(&cluster.id),
-            replica_id: cluster.node.get(),
-            max_bytes: SNAPSHOT_PIECE_BYTES,
-            topics: vec![SnapshotTopic {
-                name: CLUSTER_METADATA,
-                partitions: vec![partition],
-            }],
-        })?;
+        let answer = connection
+            .call(&FetchSnapshotRequest {
+                cluster_id: Some(&cluster.id),
+                replica_id: cluster.node.get(),
+                max_bytes: SNAPSHOT_PIECE_BYTES,
+                topics: vec![SnapshotTopic {
+                    name: CLUSTER_METADATA,
+                    partitions: vec![partition],
+                }],
+            })
+            .await?;
         let response: FetchSnapshotResponse<'_> = answer.read()?;
         let mut pieces = response.topics.iter().flat_map(|topic| &topic.partitions);
         let piece = pieces.next().filter(|it| it.error_code == 0);

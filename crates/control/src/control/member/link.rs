@@ -2,23 +2,22 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
-use std::thread::sleep;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::watch;
 
 use super::connection::{Answer, Connection, is_ringlog};
 use super::{MemberError, News, client_name};
 use crate::base::{NodeId, Offset, TopicId};
+use crate::io::worker::{sleep, within};
 use crate::limits::{
     CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX, QUICK_HEARTBEAT_MS,
 };
 use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::net::client::blocking::Patience;
-use crate::net::client::in_both_readings;
-use crate::net::client::session::Fault;
 use crate::protocol::Message;
 use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 
@@ -37,8 +36,7 @@ pub struct Cluster {
     /// True if this process is a controller, too.
     pub is_voter: bool,
     security: PeerSecurity,
-    active: Mutex<Option<String>>,
-    has_new_active: Condvar,
+    active: watch::Sender<Option<String>>,
     cordoned: Mutex<Option<Vec<TopicId>>>,
     versions: Mutex<ApiRanges>,
     /// True if the registration must be sent again.
@@ -59,8 +57,7 @@ impl Cluster {
             is_quick: config.beats_quickly(),
             is_voter: config.voter().is_some(),
             security: config.peers().controllers.clone(),
-            active: Mutex::default(),
-            has_new_active: Condvar::new(),
+            active: watch::Sender::new(None),
             cordoned: Mutex::default(),
             versions: Mutex::default(),
             is_outdated: AtomicBool::new(false),
@@ -71,39 +68,37 @@ impl Cluster {
     }
 
     /// Connects to a controller.
-    pub fn connect(&self, address: &str) -> io::Result<Connection> {
-        Connection::open(address, &client_name(self.node), &self.security)
+    pub async fn connect(&self, address: &str) -> io::Result<Connection> {
+        Connection::open(address, &client_name(self.node), &self.security).await
     }
 
     /// The address of the active controller, if it is known.
     pub fn active(&self) -> Option<String> {
-        let active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
-        active.clone()
+        self.active.borrow().clone()
     }
 
     pub fn set_active(&self, address: Option<String>) {
-        let mut active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
-        if *active != address {
-            *active = address;
-            self.has_new_active.notify_all();
-        }
+        self.active
+            .send_if_modified(|it| std::mem::replace(it, address) != *it);
     }
 
     /// Forgets a controller, unless its successor is known already.
     pub(super) fn lose(&self, address: &str) {
-        let mut active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
-        active.take_if(|it| it == address);
+        self.active
+            .send_if_modified(|it| it.take_if(|it| it == address).is_some());
     }
 
     /// Waits before another attempt, but not if another controller than the one that has failed is known.
-    pub(super) fn await_successor(&self, failed: Option<&str>) {
-        let active = self.active.lock().unwrap_or_else(PoisonError::into_inner);
-        let pause = Duration::from_millis(CONTROLLER_RETRY_MS);
-        let is_old = |it: &mut Option<String>| it.is_none() || it.as_deref() == failed;
-        drop(
-            self.has_new_active
-                .wait_timeout_while(active, pause, is_old),
+    pub(super) async fn await_successor(&self, failed: Option<&str>) {
+        let (mut active, pause) = (
+            self.active.subscribe(),
+            Duration::from_millis(CONTROLLER_RETRY_MS),
         );
+        within(
+            pause,
+            active.wait_for(|it| it.is_some() && it.as_deref() != failed),
+        )
+        .await;
     }
 
     /// Fails once another controller is known to be active. Without a successor, this one may still answer.
@@ -139,7 +134,7 @@ impl Cluster {
         self.broker_epoch.load(Ordering::Acquire)
     }
 
-    pub fn set_broker_epoch(&self, epoch: i64) {
+    pub(super) fn set_broker_epoch(&self, epoch: i64) {
         self.broker_epoch.store(epoch, Ordering::Release);
     }
 
@@ -168,24 +163,26 @@ pub(crate) struct Link {
 
 impl Link {
     /// Sends a request to the active controller, which may be repeated. After an error, the next call connects again.
-    pub(crate) fn call<'m, Q: Message<'m>>(
+    pub(crate) async fn call<'m, Q: Message<'m>>(
         &mut self,
         cluster: &Cluster,
         request: &Q,
     ) -> io::Result<Answer> {
         self.call_within(cluster, request, CONTROLLER_DECISION_MS_MAX)
+            .await
     }
 
     /// Does the same for a client's request, which may take long.
-    pub(crate) fn call_for_client<'m, Q: Message<'m>>(
+    pub(crate) async fn call_for_client<'m, Q: Message<'m>>(
         &mut self,
         cluster: &Cluster,
         request: &Q,
     ) -> io::Result<Answer> {
         self.call_within(cluster, request, PEER_RESPONSE_MS_MAX)
+            .await
     }
 
-    fn call_within<'m, Q: Message<'m>>(
+    async fn call_within<'m, Q: Message<'m>>(
         &mut self,
         cluster: &Cluster,
         request: &Q,
@@ -198,7 +195,7 @@ impl Link {
         let (address, connection) = match &mut self.open {
             Some(open) => open,
             none => {
-                let connection = cluster.connect(&active)?;
+                let connection = cluster.connect(&active).await?;
                 none.insert((active, connection))
             }
         };
@@ -207,7 +204,7 @@ impl Link {
             silence: Duration::from_millis(silence_ms_max),
             is_wanted: &is_wanted,
         };
-        let answered = connection.call_while(request, patience);
+        let answered = connection.call_while(request, patience).await;
         if answered.is_err() {
             self.open = None;
         }
@@ -215,17 +212,17 @@ impl Link {
     }
 
     /// Waits before another attempt, because the controller has failed or is about to change.
-    pub(crate) fn pause(&mut self, cluster: &Cluster) {
+    pub(crate) async fn pause(&mut self, cluster: &Cluster) {
         self.open = None;
-        cluster.await_successor(self.called.as_deref());
+        cluster.await_successor(self.called.as_deref()).await;
     }
 }
 
 /// Asks the controllers for the id of their cluster, until one answers.
-pub fn find_cluster(config: &BrokerConfig) -> String {
+pub async fn find_cluster(config: &BrokerConfig) -> String {
     let mut is_told = false;
     loop {
-        match ask_for_cluster(config) {
+        match ask_for_cluster(config).await {
             Ok(id) => return id,
             Err(why) if !is_told => {
                 is_told = true;
@@ -233,15 +230,15 @@ pub fn find_cluster(config: &BrokerConfig) -> String {
             }
             Err(_) => {}
         }
-        sleep(Duration::from_millis(CONTROLLER_RETRY_MS));
+        sleep(Duration::from_millis(CONTROLLER_RETRY_MS)).await;
     }
 }
 
 /// Asks each controller once.
-pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
+pub async fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
     let mut last = None;
     for address in &config.bootstrap_controllers {
-        match cluster_id(address, config) {
+        match cluster_id(address, config).await {
             Ok(id) => return Ok(id),
             Err(why) => last = Some((address, why)),
         }
@@ -253,28 +250,28 @@ pub fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
 
 /// Asks one controller.
 #[doc(hidden)]
-pub fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
-    described_cluster(&mut log_in(address, &client_name(config.node_id), config)?)
+pub async fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
+    described_cluster(&mut log_in(address, &client_name(config.node_id), config).await?).await
 }
 
 /// Connects to a controller before it is known which reading of the password it takes.
-pub(in crate::control) fn log_in(
+pub(in crate::control) async fn log_in(
     address: &str,
     name: &str,
     config: &BrokerConfig,
 ) -> io::Result<Connection> {
-    let security = &config.peers().controllers;
-    let is_refused = |why: &io::Error| why.get_ref().is_some_and(|it| it.is::<Fault>());
-    in_both_readings(security, is_refused, || {
-        Connection::open(address, name, security)
-    })
+    Connection::open_in_both_readings(address, name, &config.peers().controllers).await
 }
 
-pub(in crate::control) fn described_cluster(connection: &mut Connection) -> io::Result<String> {
-    let answer = connection.call(&DescribeClusterRequest {
-        endpoint_type: CONTROLLERS,
-        ..DescribeClusterRequest::default()
-    })?;
+pub(in crate::control) async fn described_cluster(
+    connection: &mut Connection,
+) -> io::Result<String> {
+    let answer = connection
+        .call(&DescribeClusterRequest {
+            endpoint_type: CONTROLLERS,
+            ..DescribeClusterRequest::default()
+        })
+        .await?;
     let response: DescribeClusterResponse<'_> = answer.read()?;
     match response.cluster_id {
         "" => Err(io::Error::other("the controller does not know its cluster")),

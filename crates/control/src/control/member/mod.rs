@@ -11,21 +11,19 @@
 pub(super) mod connection;
 mod follow;
 pub mod link;
-pub mod presence;
-pub mod requests;
+mod presence;
+mod requests;
 mod stand_in;
 
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::thread;
-use std::time::Instant;
 
 use thiserror::Error;
-use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::base::{NodeId, Offset, ShardId, TopicId, TopicPartition};
+use crate::io::worker::spawn;
 use crate::kraft::{ObserveError, Record};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::{internal_topic, missing_topics};
@@ -37,7 +35,7 @@ use link::Cluster;
 pub use link::{ask_for_cluster, find_cluster};
 pub use presence::Registration;
 use presence::Wish;
-use requests::{Arrived, Job};
+use requests::{Job, Queued};
 
 /// Threads for requests of clients. A slow one delays only some of the others.
 const ADMIN_THREADS: usize = 2;
@@ -100,52 +98,29 @@ pub enum News {
 pub struct Member {
     cluster: Arc<Cluster>,
     news: UnboundedReceiver<News>,
-    wishes: Option<Sender<Wish>>,
+    wishes: Option<UnboundedSender<Wish>>,
     /// The id of this process at the controllers.
     incarnation: Option<TopicId>,
-    partitions: Sender<Arrived>,
-    admin: Sender<Arrived>,
-}
-
-/// Work that the control thread passes to these threads.
-pub struct Work {
-    pub cluster: Arc<Cluster>,
-    /// Requests about partitions.
-    pub partitions: Receiver<Arrived>,
-    /// Requests of clients.
-    pub admin: Receiver<Arrived>,
+    /// The queues of requests about partitions, and of those of clients.
+    partitions: UnboundedSender<Queued>,
+    admin: UnboundedSender<Queued>,
 }
 
 impl Member {
     /// Begins to follow the metadata of a cluster.
     pub fn start(config: &BrokerConfig, cluster_id: &str) -> Result<Member, MemberError> {
-        let (member, work) = Member::new(config, cluster_id);
-        let following = work.cluster.clone();
-        spawn("cluster-log", move || follow::run(&following))?;
-        requests::serve(&work.cluster, work.partitions, 1)?;
-        requests::serve(&work.cluster, work.admin, ADMIN_THREADS)?;
-        Ok(member)
-    }
-
-    /// A member without its threads, and the work for them.
-    pub fn new(config: &BrokerConfig, cluster_id: &str) -> (Member, Work) {
         let (sender, news) = unbounded_channel();
         let cluster = Arc::new(Cluster::new(config, cluster_id, sender));
-        let ((partitions, of_partitions), (admin, of_admin)) = (channel(), channel());
-        let work = Work {
-            cluster: cluster.clone(),
-            partitions: of_partitions,
-            admin: of_admin,
-        };
-        let member = Member {
-            cluster,
+        let following = cluster.clone();
+        spawn("cluster-log", async move || follow::run(&following).await)?;
+        Ok(Member {
             news,
             wishes: None,
             incarnation: None,
-            partitions,
-            admin,
-        };
-        (member, work)
+            partitions: requests::serve(&cluster, 1)?,
+            admin: requests::serve(&cluster, ADMIN_THREADS)?,
+            cluster,
+        })
     }
 
     /// The way for a controller in this process to say who leads.
@@ -154,44 +129,34 @@ impl Member {
     }
 
     /// Waits for the cluster's state. `empty` is the image of this node without topics.
-    pub fn catch_up(&mut self, empty: &ClusterImage) -> Result<ClusterImage, MemberError> {
+    pub async fn catch_up(&mut self, empty: &ClusterImage) -> Result<ClusterImage, MemberError> {
         let (mut image, mut is_current) = (empty.clone(), false);
         while !is_current {
-            (image, is_current) = next_image(&mut self.news, empty, image)?;
+            (image, is_current) = next_image(&mut self.news, empty, image).await?;
         }
         Ok(image)
     }
 
     /// Waits until the state has the registration of this broker, which no old leader of the quorum can confirm. Before that, a
     /// new partition may look as if it had been deleted.
-    pub fn settle(
+    pub async fn settle(
         &mut self,
         empty: &ClusterImage,
         mut image: ClusterImage,
     ) -> Result<ClusterImage, MemberError> {
         let epoch = || self.cluster.broker_epoch();
         while epoch() < 0 || image.version() <= epoch() {
-            (image, _) = next_image(&mut self.news, empty, image)?;
+            (image, _) = next_image(&mut self.news, empty, image).await?;
         }
         Ok(image)
     }
 
     /// Registers the broker and begins its heartbeats. It stays fenced until [`Member::ready`].
     pub fn register(&mut self, registration: Registration) -> Result<(), MemberError> {
-        let heard = self.enlist(&registration);
-        let cluster = self.cluster.clone();
-        spawn("cluster-beat", move || {
-            presence::run(&cluster, &registration, &heard)
-        })?;
-        Ok(())
-    }
-
-    /// Notes the registration, and returns the wishes that belong to its heartbeats.
-    pub fn enlist(&mut self, registration: &Registration) -> Receiver<Wish> {
-        self.incarnation = Some(registration.incarnation);
-        let (wishes, heard) = channel();
-        self.wishes = Some(wishes);
-        heard
+        let ((wishes, mut heard), cluster) = (unbounded_channel(), self.cluster.clone());
+        (self.incarnation, self.wishes) = (Some(registration.incarnation), Some(wishes));
+        let beat = async move || presence::run(&cluster, &registration, &mut heard).await;
+        Ok(spawn("cluster-beat", beat)?)
     }
 
     /// Fails if another process has registered with the same node id. It leads the partitions now.
@@ -269,23 +234,22 @@ impl Member {
             }
             _ => (&self.admin, Job::Request(request)),
         };
-        let _ = jobs.send((Instant::now(), job));
+        job.send_to(jobs);
     }
 
     /// Reports to the controller which data directory has these replicas.
     pub fn assign(&self, directory: TopicId, replicas: Vec<TopicPartition>) {
-        let job = Job::Assign(directory, replicas);
-        let _ = self.partitions.send((Instant::now(), job));
+        Job::Assign(directory, replicas).send_to(&self.partitions);
     }
 }
 
 /// The state after the next event, and whether the leader has committed no more.
-fn next_image(
+async fn next_image(
     news: &mut UnboundedReceiver<News>,
     empty: &ClusterImage,
     image: ClusterImage,
 ) -> Result<(ClusterImage, bool), MemberError> {
-    Ok(match news.blocking_recv() {
+    Ok(match news.recv().await {
         Some(News::Records {
             records,
             end,
@@ -298,11 +262,6 @@ fn next_image(
             return Err(io::Error::other("the thread that follows the metadata has ended").into());
         }
     })
-}
-
-pub(super) fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
-    let thread = thread::Builder::new().name(name.to_owned());
-    thread.spawn(work).map(drop)
 }
 
 /// The client id of this broker at the controllers.

@@ -3,12 +3,15 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::link::{Cluster, Link};
 use super::{MemberError, News};
 use crate::base::TopicId;
+use crate::io::clock;
+use crate::io::worker::within;
 use crate::kraft::supported_features;
 use crate::limits::{HEARTBEAT_MS_IN_CHANGE, LEAVE_WITHOUT_QUORUM_MS_MAX};
 use crate::metadata::Broker;
@@ -35,7 +38,7 @@ pub struct Registration {
 
 /// The state that the broker requests with its heartbeats.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Wish {
+pub(super) enum Wish {
     /// To be fenced, while it starts.
     Fence,
     /// To lead partitions.
@@ -52,11 +55,15 @@ enum Ended {
     Left,
 }
 
-pub(crate) fn run(cluster: &Cluster, registration: &Registration, wishes: &Receiver<Wish>) {
+pub(super) async fn run(
+    cluster: &Cluster,
+    registration: &Registration,
+    wishes: &mut UnboundedReceiver<Wish>,
+) {
     let mut link = Link::default();
     let mut wish = Wish::Fence;
     loop {
-        match register(cluster, &mut link, registration) {
+        match register(cluster, &mut link, registration).await {
             Ok(epoch) => {
                 cluster.set_broker_epoch(epoch);
                 cluster.tell(News::Registered);
@@ -72,28 +79,30 @@ pub(crate) fn run(cluster: &Cluster, registration: &Registration, wishes: &Recei
             &mut link,
             wishes,
             &mut wish,
-        ) {
+        )
+        .await
+        {
             return;
         }
     }
 }
 
 /// Registers the broker, however long that takes. Returns its new epoch.
-fn register(
+async fn register(
     cluster: &Cluster,
     link: &mut Link,
     registration: &Registration,
 ) -> Result<i64, MemberError> {
     let mut last = None;
     loop {
-        let code = match try_to_register(cluster, link, registration) {
+        let code = match try_to_register(cluster, link, registration).await {
             Ok(response) => match ErrorCode::from_code(response.error_code) {
                 Some(ErrorCode::None) => return Ok(response.broker_epoch),
                 code => code.unwrap_or(ErrorCode::UnknownServerError),
             },
             Err(error) => {
                 tracing::debug!(target: "ringlog::control::member::presence", %error, "cannot register the broker yet");
-                link.pause(cluster);
+                link.pause(cluster).await;
                 continue;
             }
         };
@@ -118,11 +127,11 @@ fn register(
             _ => {}
         }
         last = Some(code);
-        link.pause(cluster);
+        link.pause(cluster).await;
     }
 }
 
-fn try_to_register(
+async fn try_to_register(
     cluster: &Cluster,
     link: &mut Link,
     registration: &Registration,
@@ -150,35 +159,36 @@ fn try_to_register(
         log_dirs: registration.log_dirs.iter().map(|it| it.id).collect(),
         previous_broker_epoch: registration.previous_epoch.unwrap_or(-1),
     };
-    link.call(cluster, &request)?.read()
+    link.call(cluster, &request).await?.read()
 }
 
 /// Sends heartbeats until the controller forgets the broker, or lets it go.
-fn beat(
+async fn beat(
     cluster: &Cluster,
     log_dirs: &LogDirs,
     link: &mut Link,
-    wishes: &Receiver<Wish>,
+    wishes: &mut UnboundedReceiver<Wish>,
     wish: &mut Wish,
 ) -> Ended {
     // After a failure, or while the broker is fenced, the next heartbeat comes soon: the session may be about to end.
     let (mut is_settled, mut is_broken) = (false, false);
-    let mut answered = Instant::now();
+    let mut answered = clock::now().mono;
     loop {
         let pause = match is_settled && *wish != Wish::Leave {
             true => cluster.heartbeat_interval(),
             false => Duration::from_millis(HEARTBEAT_MS_IN_CHANGE),
         };
-        match wishes.recv_timeout(pause) {
-            Ok(new) => *wish = new,
-            Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => return Ended::Left,
+        match within(pause, wishes.recv()).await {
+            Some(Some(new)) => *wish = new,
+            None => {}
+            Some(None) => return Ended::Left,
         }
         if cluster.is_outdated.swap(false, Ordering::Relaxed) {
             return Ended::Forgotten;
         }
         // The last nodes of a cluster that stops have no quorum any more.
-        let is_deserted = answered.elapsed() > Duration::from_millis(LEAVE_WITHOUT_QUORUM_MS_MAX);
+        let is_deserted =
+            clock::now().mono > answered.plus_ms(LEAVE_WITHOUT_QUORUM_MS_MAX.cast_signed());
         if *wish == Wish::Leave && cluster.is_voter && !is_settled && is_deserted {
             cluster.tell(News::MayStop);
             return Ended::Left;
@@ -187,23 +197,23 @@ fn beat(
         if all_failed && !std::mem::replace(&mut is_broken, true) {
             cluster.tell(News::Failed(MemberError::Disks));
         }
-        let response = match heartbeat(cluster, log_dirs, link, *wish) {
+        let response = match heartbeat(cluster, log_dirs, link, *wish).await {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(target: "ringlog::control::member::presence", %error, "a heartbeat has failed");
                 is_settled = false;
-                link.pause(cluster);
+                link.pause(cluster).await;
                 continue;
             }
         };
         match ErrorCode::from_code(response.error_code) {
-            Some(ErrorCode::None) => answered = Instant::now(),
+            Some(ErrorCode::None) => answered = clock::now().mono,
             Some(ErrorCode::StaleBrokerEpoch | ErrorCode::BrokerIdNotRegistered) => {
                 return Ended::Forgotten;
             }
             _ => {
                 is_settled = false;
-                link.pause(cluster);
+                link.pause(cluster).await;
                 continue;
             }
         }
@@ -218,7 +228,7 @@ fn beat(
     }
 }
 
-fn heartbeat(
+async fn heartbeat(
     cluster: &Cluster,
     log_dirs: &LogDirs,
     link: &mut Link,
@@ -234,5 +244,5 @@ fn heartbeat(
         offline_log_dirs: log_dirs.failed(),
         cordoned_log_dirs: cluster.cordoned().clone(),
     };
-    link.call(cluster, &request)?.read()
+    link.call(cluster, &request).await?.read()
 }

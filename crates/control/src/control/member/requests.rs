@@ -3,14 +3,17 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
-use std::sync::mpsc::Receiver;
-use std::sync::{Arc, Mutex, Once, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Once};
 
+use tokio::sync::Mutex;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+
+use super::News;
 use super::link::{Cluster, Link};
-use super::{News, spawn};
 use crate::access::Principal;
-use crate::base::{NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
+use crate::base::{MonoMs, NodeId, PartitionIndex, ProducerId, TopicId, TopicPartition};
+use crate::io::clock;
+use crate::io::worker::spawn;
 use crate::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::metadata::controller::{CreateTopic, ProducerIdBlock};
 use crate::node::calls::control::{
@@ -38,7 +41,7 @@ use crate::protocol::{Encoded, ErrorCode, Message, RequestHeader, Writer};
 const ASSIGNED_TOGETHER_MAX: usize = 2_000;
 
 /// Work for the controller.
-pub enum Job {
+pub(super) enum Job {
     Request(ControlRequest),
     /// Create these topics, if they are missing. The request waits for that.
     Create(ControlRequest, Vec<CreateTopic>),
@@ -46,40 +49,49 @@ pub enum Job {
     Assign(TopicId, Vec<TopicPartition>),
 }
 
-/// A job, and the moment when it arrived.
-pub(crate) type Arrived = (Instant, Job);
+impl Job {
+    /// Puts the job into a queue. Its client waits from now on.
+    pub(super) fn send_to(self, queue: &UnboundedSender<Queued>) {
+        let given_up = clock::now()
+            .mono
+            .plus_ms(CONTROLLER_ANSWER_MS_MAX.cast_signed());
+        let _ = queue.send((given_up, self));
+    }
+}
 
-/// Starts threads that do the jobs. Each has a connection of its own.
-pub(crate) fn serve(
-    cluster: &Arc<Cluster>,
-    jobs: Receiver<Arrived>,
-    threads: usize,
-) -> io::Result<()> {
+/// A job, and the moment when its client gives up.
+pub(super) type Queued = (MonoMs, Job);
+
+/// Starts threads that do the jobs of the queue that this returns. Each has a connection of its own.
+pub(super) fn serve(cluster: &Arc<Cluster>, threads: usize) -> io::Result<UnboundedSender<Queued>> {
+    let (queue, jobs) = unbounded_channel();
     let jobs = Arc::new(Mutex::new(jobs));
     for _ in 0..threads {
         let (cluster, jobs) = (cluster.clone(), jobs.clone());
-        spawn("cluster-ask", move || work(&cluster, &jobs))?;
+        spawn("cluster-ask", async move || work(&cluster, &jobs).await)?;
     }
-    Ok(())
+    Ok(queue)
 }
 
-fn work(cluster: &Cluster, jobs: &Mutex<Receiver<Arrived>>) {
+async fn work(cluster: &Cluster, jobs: &Mutex<UnboundedReceiver<Queued>>) {
     let mut asker = Asker {
         cluster,
         link: Link::default(),
-        arrived: Instant::now(),
+        given_up: MonoMs(0),
     };
     loop {
-        let next = jobs.lock().unwrap_or_else(PoisonError::into_inner).recv();
-        let Ok((arrived, job)) = next else { return };
-        asker.arrived = arrived;
+        let next = jobs.lock().await.recv().await;
+        let Some((given_up, job)) = next else { return };
+        asker.given_up = given_up;
         match job {
             Job::Request(request) => {
-                let reply = asker.answer(&request.call);
+                let reply = asker.answer(&request.call).await;
                 reply_to(cluster, &request, reply);
             }
             Job::Create(request, topics) => {
-                let results = asker.create(topics.iter().map(CreateTopic::creatable).collect());
+                let results = asker
+                    .create(topics.iter().map(CreateTopic::creatable).collect())
+                    .await;
                 let reply = match request.call {
                     ControlCall::EnsureTopic(_) => ControlReply::EnsureTopic(ensured(&results)),
                     _ => ControlReply::AutoCreate(results),
@@ -87,7 +99,7 @@ fn work(cluster: &Cluster, jobs: &Mutex<Receiver<Arrived>>) {
                 reply_to(cluster, &request, reply);
             }
             Job::Assign(directory, replicas) => {
-                let _ = asker.assign(directory, &replicas);
+                let _ = asker.assign(directory, &replicas).await;
             }
         }
     }
@@ -101,39 +113,39 @@ fn reply_to(cluster: &Cluster, request: &ControlRequest, reply: ControlReply) {
 struct Asker<'c> {
     cluster: &'c Cluster,
     link: Link,
-    /// The moment when the current job arrived.
-    arrived: Instant,
+    /// The moment when the client of the current job gives up.
+    given_up: MonoMs,
 }
 
 impl Asker<'_> {
-    fn answer(&mut self, call: &ControlCall) -> ControlReply {
+    async fn answer(&mut self, call: &ControlCall) -> ControlReply {
         match call {
-            ControlCall::Forward(request) => ControlReply::Forward(self.forward(request)),
+            ControlCall::Forward(request) => ControlReply::Forward(self.forward(request).await),
             ControlCall::AutoCreate(_) | ControlCall::EnsureTopic(_) => {
                 unreachable!("its settings come with the job, see Job::Create")
             }
             ControlCall::AllocateProducerIds(_) => {
-                ControlReply::AllocateProducerIds(self.producer_ids())
+                ControlReply::AllocateProducerIds(self.producer_ids().await)
             }
             ControlCall::Moved(moved) => {
-                ControlReply::Moved(self.assign(moved.directory, &moved.partitions))
+                ControlReply::Moved(self.assign(moved.directory, &moved.partitions).await)
             }
             // The cluster's controller removes them by itself.
             ControlCall::RemoveTokens(_) => ControlReply::RemoveTokens(false),
-            ControlCall::AlterIsr(changes) => ControlReply::AlterIsr(self.alter_isr(changes)),
+            ControlCall::AlterIsr(changes) => ControlReply::AlterIsr(self.alter_isr(changes).await),
         }
     }
 
     /// Calls the active controller until it answers, but not for longer than clients wait. A client that has given up may
     /// have sent its request again, so a request that has waited for too long is not sent. `read` also returns the error that
     /// shows whether the controller is still the active one.
-    fn ask<'m, Q: Message<'m>, T>(
+    async fn ask<'m, Q: Message<'m>, T>(
         &mut self,
         request: &Q,
         read: impl Fn(&super::connection::Answer) -> io::Result<(i16, T)>,
     ) -> Option<T> {
-        while self.arrived.elapsed() < Duration::from_millis(CONTROLLER_ANSWER_MS_MAX) {
-            let answer = self.link.call_for_client(self.cluster, request);
+        while clock::now().mono < self.given_up {
+            let answer = self.link.call_for_client(self.cluster, request).await;
             match answer.and_then(|answer| read(&answer)) {
                 Ok((code, answer)) if code != ErrorCode::NotController.code() => {
                     return Some(answer);
@@ -143,13 +155,16 @@ impl Asker<'_> {
                     tracing::debug!(target: "ringlog::control::member::requests", %error, "the controller does not answer")
                 }
             }
-            self.link.pause(self.cluster);
+            self.link.pause(self.cluster).await;
         }
         None
     }
 
     /// Passes a client's request on. The controller's response goes back to the client as it is.
-    fn forward(&mut self, request: &ForwardedRequest) -> Result<ForwardedResponse, ForwardError> {
+    async fn forward(
+        &mut self,
+        request: &ForwardedRequest,
+    ) -> Result<ForwardedResponse, ForwardError> {
         let client_host_address = match request.host {
             IpAddr::V4(address) => address.octets().to_vec(),
             IpAddr::V6(address) => address.octets().to_vec(),
@@ -169,11 +184,13 @@ impl Asker<'_> {
             request_principal: Some(&principal),
             client_host_address: &client_host_address,
         };
-        let frame = self.ask(&envelope, |answer| {
-            let response: EnvelopeResponse<'_> = answer.read()?;
-            let frame = response.response_data.map(framed);
-            Ok((response.error_code, frame.ok_or(known(response.error_code))))
-        });
+        let frame = self
+            .ask(&envelope, |answer| {
+                let response: EnvelopeResponse<'_> = answer.read()?;
+                let frame = response.response_data.map(framed);
+                Ok((response.error_code, frame.ok_or(known(response.error_code))))
+            })
+            .await;
         let frame = frame.unwrap_or(Err(ErrorCode::RequestTimedOut));
         Ok(ForwardedResponse {
             frame: frame.map_err(ForwardError::Failed)?,
@@ -181,21 +198,23 @@ impl Asker<'_> {
         })
     }
 
-    fn create(&mut self, topics: Vec<CreatableTopic<'_>>) -> Vec<(String, ErrorCode)> {
+    async fn create(&mut self, topics: Vec<CreatableTopic<'_>>) -> Vec<(String, ErrorCode)> {
         let names: Vec<String> = topics.iter().map(|topic| topic.name.to_owned()).collect();
         let request = CreateTopicsRequest {
             topics,
             ..CreateTopicsRequest::default()
         };
-        let created = self.ask(&request, |answer| {
-            let response: CreateTopicsResponse<'_> = answer.read()?;
-            let results = response.topics.iter();
-            let results: Vec<_> = results
-                .map(|it| (it.name.to_owned(), known(it.error_code)))
-                .collect();
-            let code = results.first().map_or(0, |it| it.1.code());
-            Ok((code, results))
-        });
+        let created = self
+            .ask(&request, |answer| {
+                let response: CreateTopicsResponse<'_> = answer.read()?;
+                let results = response.topics.iter();
+                let results: Vec<_> = results
+                    .map(|it| (it.name.to_owned(), known(it.error_code)))
+                    .collect();
+                let code = results.first().map_or(0, |it| it.1.code());
+                Ok((code, results))
+            })
+            .await;
         created.unwrap_or_else(|| {
             let names = names.into_iter();
             names
@@ -204,15 +223,17 @@ impl Asker<'_> {
         })
     }
 
-    fn producer_ids(&mut self) -> Result<ProducerIdBlock, ErrorCode> {
+    async fn producer_ids(&mut self) -> Result<ProducerIdBlock, ErrorCode> {
         let request = AllocateProducerIdsRequest {
             broker_id: self.cluster.node.get(),
             broker_epoch: self.cluster.broker_epoch(),
         };
-        let block = self.ask(&request, |answer| {
-            let response: AllocateProducerIdsResponse = answer.read()?;
-            Ok((response.error_code, response))
-        });
+        let block = self
+            .ask(&request, |answer| {
+                let response: AllocateProducerIdsResponse = answer.read()?;
+                Ok((response.error_code, response))
+            })
+            .await;
         match block.filter(|block| block.error_code == 0) {
             Some(block) => Ok(ProducerIdBlock {
                 first: ProducerId(block.producer_id_start),
@@ -222,10 +243,10 @@ impl Asker<'_> {
         }
     }
 
-    fn alter_isr(&mut self, changes: &[IsrChange]) -> IsrAltered {
+    async fn alter_isr(&mut self, changes: &[IsrChange]) -> IsrAltered {
         let (node, epoch) = (self.cluster.node, self.cluster.broker_epoch());
         let request = isr_request(node, epoch, changes);
-        let answered = self.link.call(self.cluster, &request);
+        let answered = self.link.call(self.cluster, &request).await;
         let decided = answered.and_then(|answer| {
             let response: AlterPartitionResponse = answer.read()?;
             match known(response.error_code) {
@@ -237,7 +258,7 @@ impl Asker<'_> {
             Ok(reply) => reply,
             Err(error) => {
                 tracing::debug!(target: "ringlog::control::member::requests", %error, "the controller has not changed the ISR");
-                self.link.pause(self.cluster);
+                self.link.pause(self.cluster).await;
                 IsrAltered {
                     refused: Vec::new(),
                     unsent: changes.to_vec(),
@@ -250,16 +271,20 @@ impl Asker<'_> {
     ///
     /// This waits for as long as no controller answers. A replica with a wrong directory is never elected, or stays in the ISR
     /// when its disk fails. Changes of the ISR wait meanwhile, but they need a controller, too.
-    fn assign(&mut self, directory: TopicId, replicas: &[TopicPartition]) -> Result<(), ErrorCode> {
+    async fn assign(
+        &mut self,
+        directory: TopicId,
+        replicas: &[TopicPartition],
+    ) -> Result<(), ErrorCode> {
         for some in replicas.chunks(ASSIGNED_TOGETHER_MAX) {
             let code = loop {
                 // The broker may have registered again since the last attempt.
                 let request = assignment(self.cluster, directory, some);
-                let answer = self.link.call_for_client(self.cluster, &request);
+                let answer = self.link.call_for_client(self.cluster, &request).await;
                 let response = answer.and_then(|it| it.read::<AssignReplicasToDirsResponse>());
                 match decision(response.map(|it| known(it.error_code))) {
                     Some(code) => break code,
-                    None => self.link.pause(self.cluster),
+                    None => self.link.pause(self.cluster).await,
                 }
             };
             if code != ErrorCode::None {
@@ -325,11 +350,7 @@ fn decision(answer: io::Result<ErrorCode>) -> Option<ErrorCode> {
 }
 
 /// The request of a leader to change the ISR of some partitions.
-pub fn isr_request(
-    node: NodeId,
-    broker_epoch: i64,
-    changes: &[IsrChange],
-) -> AlterPartitionRequest {
+fn isr_request(node: NodeId, broker_epoch: i64, changes: &[IsrChange]) -> AlterPartitionRequest {
     let me = IsrMember {
         broker_id: node.get(),
         broker_epoch,
@@ -371,7 +392,7 @@ pub fn isr_request(
 /// A proposal that was sent twice may have succeeded the first time. The answer is then INVALID_UPDATE_VERSION. Until the
 /// metadata says what the ISR is, the leader must wait for everyone whom the controller could elect. So the proposal only ends
 /// here if the controller has never made the change.
-pub fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrAltered {
+fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrAltered {
     let (mut refused, mut unsent) = (Vec::new(), Vec::new());
     for topic in &response.topics {
         for partition in &topic.partitions {
@@ -514,16 +535,15 @@ mod tests {
     fn a_request_that_has_waited_too_long_is_not_sent() {
         let (news, _heard) = tokio::sync::mpsc::unbounded_channel();
         let cluster = Cluster::new(&BrokerConfig::default(), "cluster", news);
-        let waited = Duration::from_millis(CONTROLLER_ANSWER_MS_MAX);
         let mut asker = Asker {
             cluster: &cluster,
             link: Link::default(),
-            arrived: Instant::now().checked_sub(waited).unwrap(),
+            given_up: clock::now().mono,
         };
         let controller = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         controller.set_nonblocking(true).unwrap();
         cluster.set_active(Some(controller.local_addr().unwrap().to_string()));
-        assert!(asker.producer_ids().is_err());
+        assert!(crate::io::worker::block_on(asker.producer_ids()).is_err());
         assert_eq!(
             controller.accept().unwrap_err().kind(),
             io::ErrorKind::WouldBlock

@@ -11,6 +11,7 @@ use super::load::{
     recovery_point,
 };
 use super::{MetadataLogError, keep_private, open_segment, read_names, upgrade};
+use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, Offset};
 use crate::io::files::{create_directory, overwrite, remove_file, replace};
 use crate::io::fs::WriteFile;
@@ -187,6 +188,9 @@ impl ReplicatedLog {
     }
 
     pub(crate) fn sync(&self) -> io::Result<()> {
+        if has(Defect::MetadataIsNotSynced) {
+            return Ok(());
+        }
         self.file.sync_data()
     }
 

@@ -6,17 +6,20 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::Ordering;
-use std::thread::sleep;
 use std::time::Duration;
 
+use super::apis::Api;
 use super::limits::{FOUNDING_ALONE_MS, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS};
 use super::links::{check_code, connect};
-use super::shared::{Event, Shared};
+use super::shared::{Asked, Event, Frame, Shared};
 use crate::base::TopicId;
+use crate::base::defects::{Defect, has};
 use crate::control::member::connection::{Connection, is_ringlog};
 use crate::control::member::link::described_cluster;
 use crate::io::clock;
+use crate::io::worker::sleep;
 use crate::node::ids::fresh_id;
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
 
 /// What another controller says of itself.
@@ -34,7 +37,7 @@ struct Hello {
 type Round<'a> = Vec<(&'a str, Result<Hello, String>)>;
 
 /// The id of the cluster: that of the settings, that of any other controller, or a new one if this node is the first of all.
-pub(super) fn find_cluster(shared: &Shared) -> String {
+pub(super) async fn find_cluster(shared: &Shared) -> String {
     if let Some(given) = shared.config.new_cluster_id() {
         return given.to_owned();
     }
@@ -49,11 +52,12 @@ pub(super) fn find_cluster(shared: &Shared) -> String {
             .find_map(|it| it.1.as_ref().ok()?.cluster_id.clone());
         known.map_or_else(|| check_first(round).map(|()| fresh_id().to_string()), Ok)
     })
+    .await
 }
 
 /// Lets the node found the cluster, unless it finds a living one first. `voters` are the addresses of the other first voters,
 /// if the settings or the directory name any.
-pub(super) fn found(shared: &Shared, voters: Option<Vec<String>>) {
+pub(super) async fn found(shared: &Shared, voters: Option<Vec<String>>) {
     let mut addresses = shared.config.bootstrap_controllers.clone();
     addresses.extend(voters.iter().flatten().cloned());
     addresses.sort_unstable();
@@ -61,7 +65,7 @@ pub(super) fn found(shared: &Shared, voters: Option<Vec<String>>) {
     // A node that knows only itself can learn of a living cluster only from its calls.
     let is_lonely = voters.is_none() && addresses.len() == 1;
     if is_lonely {
-        sleep(Duration::from_millis(FOUNDING_ALONE_MS));
+        sleep(Duration::from_millis(FOUNDING_ALONE_MS)).await;
     }
     ask_until(shared, &addresses, |round| {
         if shared.is_fresh.load(Ordering::SeqCst) {
@@ -72,7 +76,7 @@ pub(super) fn found(shared: &Shared, voters: Option<Vec<String>>) {
             shared.tell(Event::Found);
         }
         Ok(())
-    });
+    }).await;
 }
 
 fn check_fresh(
@@ -89,7 +93,11 @@ fn check_fresh(
                 cluster_id: Some(theirs),
                 ..
             }) if Some(theirs) != cluster_id => "it belongs to another cluster",
-            Ok(hello) if hello.cluster_id.is_some() && !hello.is_fresh => {
+            Ok(hello)
+                if hello.cluster_id.is_some()
+                    && !hello.is_fresh
+                    && !has(Defect::EmptyNodesFoundAlone) =>
+            {
                 "it has data of the cluster, whose other voters must elect a leader"
             }
             Ok(hello) if hello.has_first_voters && voters.is_none() => {
@@ -131,7 +139,7 @@ fn check_first(round: &Round<'_>) -> Result<(), String> {
 }
 
 /// Asks all addresses again and again, until `judge` finds no reason to wait.
-fn ask_until<T>(
+async fn ask_until<T>(
     shared: &Shared,
     addresses: &[String],
     mut judge: impl FnMut(&Round<'_>) -> Result<T, String>,
@@ -139,21 +147,16 @@ fn ask_until<T>(
     let (mut connections, mut since, mut told) =
         (BTreeMap::new(), clock::now().mono, String::new());
     loop {
-        let mut ask = |address: &String| {
-            let mut connection = connections
-                .remove(address)
-                .map_or_else(|| connect(shared, address), Ok)?;
-            let hello = hello(shared, &mut connection)?;
-            connections.insert(address.clone(), connection);
-            Ok(hello)
-        };
-        let round = addresses.iter().map(|it| {
-            (
-                it.as_str(),
-                ask(it).map_err(|why: io::Error| why.to_string()),
-            )
-        });
-        match judge(&round.collect()) {
+        let mut round = Round::new();
+        for address in addresses {
+            let answer = ask(shared, address, connections.remove(address)).await;
+            let answer = answer.map(|(hello, connection)| {
+                connections.insert(address, connection);
+                hello
+            });
+            round.push((address, answer.map_err(|why| why.to_string())));
+        }
+        match judge(&round) {
             Ok(found) => return found,
             Err(why) if clock::now().mono > since.plus_ms(FOUNDING_UNTOLD_MS) && why != told => {
                 tracing::warn!(
@@ -164,30 +167,60 @@ fn ask_until<T>(
             }
             Err(_) => {}
         }
-        sleep(Duration::from_millis(FOUNDING_PAUSE_MS));
+        sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
     }
 }
 
-fn hello(shared: &Shared, connection: &mut Connection) -> io::Result<Hello> {
+async fn ask(
+    shared: &Shared,
+    address: &str,
+    open: Option<Connection>,
+) -> io::Result<(Hello, Connection)> {
+    let mut connection = match open {
+        Some(connection) => connection,
+        None => connect(shared, address).await?,
+    };
     if !is_ringlog(connection.versions()) {
-        let cluster_id = Some(described_cluster(connection)?);
-        return Ok(Hello {
-            cluster_id,
-            ..Hello::default()
-        });
+        let cluster_id = Some(described_cluster(&mut connection).await?);
+        return Ok((
+            Hello {
+                cluster_id,
+                ..Hello::default()
+            },
+            connection,
+        ));
     }
-    let answer = connection.call(&RinglogHelloRequest {
-        node_id: shared.node().get(),
-    })?;
+    let node_id = shared.node().get();
+    let answer = connection.call(&RinglogHelloRequest { node_id }).await?;
     let response: RinglogHelloResponse<'_> = answer.read()?;
     check_code(response.error_code)?;
-    Ok(Hello {
+    let hello = Hello {
         node: response.node_id,
         incarnation: response.incarnation_id,
         is_me: response.incarnation_id == shared.incarnation,
         cluster_id: response.cluster_id.map(str::to_owned),
         is_fresh: response.is_fresh,
         has_first_voters: response.has_first_voters,
+    };
+    Ok((hello, connection))
+}
+
+/// Says what this node is. The listener answers by itself, because the controller begins only once it knows its cluster.
+pub(super) fn answer_hello(shared: &Shared, asked: &Asked) -> Frame {
+    let image = shared.image.borrow().clone();
+    // A lone controller asks itself before it has a log. As in Kafka, it needs no super user.
+    let authorizer = shared.config.authorizer.as_ref();
+    let is_open = image.features().is_empty() && authorizer.is_some_and(|it| it.opens_unprotected);
+    if !is_open && !asked.caller.may(&image, Api::Hello.needs()) {
+        return Api::Hello.bare(asked, ErrorCode::ClusterAuthorizationFailed);
+    }
+    asked.frame(&RinglogHelloResponse {
+        error_code: 0,
+        node_id: shared.node().get(),
+        incarnation_id: shared.incarnation,
+        cluster_id: shared.cluster_id.get().map(String::as_str),
+        is_fresh: shared.is_fresh.load(Ordering::SeqCst),
+        has_first_voters: shared.has_first_voters.load(Ordering::SeqCst),
     })
 }
 

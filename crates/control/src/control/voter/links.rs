@@ -4,18 +4,17 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::thread::sleep;
 use std::time::Duration;
+
+use tokio::sync::mpsc::{Receiver, Sender, channel};
 
 use super::limits::{CONTACT_MS_MAX, LINK_QUEUE_MAX, PROBE_PAUSE_MS, PROBES_MAX};
 use super::shared::{Event, Finding, Shared};
 use crate::base::{LeaderEpoch, MonoMs, NodeId};
 use crate::control::member::connection::{Connection, is_ringlog};
 use crate::control::member::link::log_in;
-use crate::control::member::spawn;
 use crate::io::clock;
-use crate::io::dial::dial;
+use crate::io::worker::{knock, sleep, spawn};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::protocol::ErrorCode;
@@ -42,7 +41,7 @@ pub(super) struct Links {
     shared: Arc<Shared>,
     /// The way to each thread, and the time of its last errand. A registration has a thread of its own, because its answer
     /// waits for a commit, which may need the messages after it.
-    open: BTreeMap<(String, bool), (SyncSender<Errand>, MonoMs)>,
+    open: BTreeMap<(String, bool), (Sender<Errand>, MonoMs)>,
 }
 
 impl Links {
@@ -59,13 +58,13 @@ impl Links {
         let key = (address, matches!(errand, Errand::Register));
         if !self.open.contains_key(&key) {
             self.open.retain(|_, it| now < it.1.plus_ms(CONTACT_MS_MAX));
-            let (sender, errands) = sync_channel(LINK_QUEUE_MAX);
+            let (sender, errands) = channel(LINK_QUEUE_MAX);
             let link = Link {
                 shared: self.shared.clone(),
                 address: key.0.clone(),
                 connection: None,
             };
-            if spawn("controller-link", move || link.run(&errands)).is_ok() {
+            if spawn("controller-link", async move || link.run(errands).await).is_ok() {
                 self.open.insert(key.clone(), (sender, now));
             }
         }
@@ -78,21 +77,22 @@ impl Links {
     /// Tries the port of a node, once or until it refuses. [`Event::Probed`] follows, unless this returns false.
     pub(super) fn probe(&self, node: NodeId, address: String, is_suspected: bool) -> bool {
         let (shared, began) = (self.shared.clone(), clock::now().mono);
-        let probe = move || {
+        let probe = async move || {
             let mut finding = Finding::Unclear;
             for _ in 0..if is_suspected { PROBES_MAX } else { 1 } {
-                finding = match dial(&*address, Duration::from_millis(CONTROLLER_SILENCE_MS_MAX))
+                finding = match knock(&address, Duration::from_millis(CONTROLLER_SILENCE_MS_MAX))
+                    .await
                     .map_err(|it| it.kind())
                 {
                     // A process that dies resets the connections that it has not accepted.
-                    Ok(_) | Err(io::ErrorKind::ConnectionReset) => Finding::Open,
+                    Ok(()) | Err(io::ErrorKind::ConnectionReset) => Finding::Open,
                     Err(io::ErrorKind::ConnectionRefused) => Finding::Refused,
                     Err(_) => Finding::Unclear,
                 };
                 if finding != Finding::Open {
                     break;
                 }
-                sleep(Duration::from_millis(PROBE_PAUSE_MS));
+                sleep(Duration::from_millis(PROBE_PAUSE_MS)).await;
             }
             shared.tell(Event::Probed(node, began, finding));
         };
@@ -101,12 +101,13 @@ impl Links {
 }
 
 /// Connects to another controller, and logs in.
-pub(super) fn connect(shared: &Shared, address: &str) -> io::Result<Connection> {
+pub(super) async fn connect(shared: &Shared, address: &str) -> io::Result<Connection> {
     log_in(
         address,
         &format!("controller-{}", shared.node()),
         &shared.config,
     )
+    .await
 }
 
 /// Turns the error code of another controller into an error that names its cure.
@@ -130,23 +131,22 @@ struct Link {
 }
 
 impl Link {
-    fn run(mut self, errands: &Receiver<Errand>) {
+    async fn run(mut self, mut errands: Receiver<Errand>) {
         let mut trouble = None;
-        while let Ok(first) = errands.recv() {
-            let all = Vec::from_iter(
-                [first]
-                    .into_iter()
-                    .chain(errands.try_iter().take(LINK_QUEUE_MAX)),
-            );
+        loop {
+            let mut all = Vec::new();
+            if errands.recv_many(&mut all, LINK_QUEUE_MAX).await == 0 {
+                return;
+            }
             // A connection between two followers is unused until an election, and may have ended long ago.
             let was_open = self.connection.is_some();
-            let mut sent = self.deliver(&all);
+            let mut sent = self.deliver(&all).await;
             if was_open
                 && sent
                     .as_ref()
                     .is_err_and(|it| it.kind() != io::ErrorKind::TimedOut)
             {
-                sent = self.deliver(&all);
+                sent = self.deliver(&all).await;
             }
             let (controller, before) = (&self.address, trouble);
             trouble = sent.as_ref().err().map(io::Error::kind);
@@ -162,23 +162,30 @@ impl Link {
         }
     }
 
-    fn deliver(&mut self, errands: &[Errand]) -> io::Result<()> {
+    async fn deliver(&mut self, errands: &[Errand]) -> io::Result<()> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
-            None => connect(&self.shared, &self.address)?,
+            None => connect(&self.shared, &self.address).await?,
         };
         let code = match is_ringlog(connection.versions()) {
-            true => self.tell_ringlog(&mut connection, errands)?,
-            false => self.tell_kafka(&mut connection, errands)?,
+            true => self.tell_ringlog(&mut connection, errands).await?,
+            false => self.tell_kafka(&mut connection, errands).await?,
         };
         self.connection = Some(connection);
         check_code(code)
     }
 
-    fn tell_ringlog(&self, connection: &mut Connection, errands: &[Errand]) -> io::Result<i16> {
+    async fn tell_ringlog(
+        &self,
+        connection: &mut Connection,
+        errands: &[Errand],
+    ) -> io::Result<i16> {
         if errands.iter().any(|it| matches!(it, Errand::Register)) {
             // It is repeated until the log has it.
-            return connection.call(&self.shared.registration()).map(|_| 0);
+            return connection
+                .call(&self.shared.registration())
+                .await
+                .map(|_| 0);
         }
         let messages = errands.iter().filter_map(|errand| match errand {
             Errand::Message(message) => Some(message.to_wire()),
@@ -189,16 +196,18 @@ impl Link {
             host: &it.host,
             port: it.port,
         });
-        let answer = connection.call(&RinglogQuorumRequest {
-            cluster_id: self.shared.cluster_id.get().map_or("", String::as_str),
-            listeners: listeners.collect(),
-            wants_to_vote: self.shared.wants_to_vote.load(Ordering::Relaxed),
-            messages: messages.collect(),
-        })?;
+        let answer = connection
+            .call(&RinglogQuorumRequest {
+                cluster_id: self.shared.cluster_id.get().map_or("", String::as_str),
+                listeners: listeners.collect(),
+                wants_to_vote: self.shared.wants_to_vote.load(Ordering::Relaxed),
+                messages: messages.collect(),
+            })
+            .await?;
         Ok(answer.read::<RinglogQuorumResponse>()?.error_code)
     }
 
-    fn tell_kafka(&self, connection: &mut Connection, errands: &[Errand]) -> io::Result<i16> {
+    async fn tell_kafka(&self, connection: &mut Connection, errands: &[Errand]) -> io::Result<i16> {
         let announcement = errands.iter().rev().find_map(|errand| match errand {
             Errand::Announce(voter, epoch) => Some((*voter, *epoch)),
             _ => None,
@@ -207,11 +216,13 @@ impl Link {
             // Only a request shows when Ringlog has taken the place of this process.
             let (client_software_name, client_software_version) =
                 ("ringlog", env!("CARGO_PKG_VERSION"));
-            connection.call(&ApiVersionsRequest {
-                client_software_name,
-                client_software_version,
-                ..Default::default()
-            })?;
+            connection
+                .call(&ApiVersionsRequest {
+                    client_software_name,
+                    client_software_version,
+                    ..Default::default()
+                })
+                .await?;
             return Ok(0);
         };
         let partition = EpochPartition {
@@ -225,15 +236,17 @@ impl Link {
             host: &it.host,
             port: it.port,
         });
-        let answer = connection.call(&BeginQuorumEpochRequest {
-            cluster_id: self.shared.cluster_id.get().map(String::as_str),
-            voter_id: voter.node.get(),
-            topics: vec![EpochTopic {
-                topic_name: CLUSTER_METADATA,
-                partitions: vec![partition],
-            }],
-            leader_endpoints: endpoints.collect(),
-        })?;
+        let answer = connection
+            .call(&BeginQuorumEpochRequest {
+                cluster_id: self.shared.cluster_id.get().map(String::as_str),
+                voter_id: voter.node.get(),
+                topics: vec![EpochTopic {
+                    topic_name: CLUSTER_METADATA,
+                    partitions: vec![partition],
+                }],
+                leader_endpoints: endpoints.collect(),
+            })
+            .await?;
         let response: BeginQuorumEpochResponse<'_> = answer.read()?;
         let mut results = response.topics.iter().flat_map(|it| &it.partitions);
         if let Some(newer) = results.find(|it| it.leader_epoch > epoch.get()) {

@@ -5,29 +5,28 @@ use std::io;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::oneshot;
 use tokio::task::{LocalSet, spawn_blocking, spawn_local};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::TlsAcceptor;
 
 use super::apis::{self, Api};
+use super::founding::answer_hello;
 use super::limits::{
     CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, STRANGER_REQUEST_BYTES_MAX,
 };
-use super::shared::{Asked, Call, Caller, Event, Frame, Shared};
+use super::shared::{Asked, Caller, Event, Frame, Shared};
 use crate::access::{Operation, Principal};
 use crate::admin::web::{EXHAUSTED_PAUSE, runtime};
 use crate::base::LogLimit;
 use crate::certificates::subject;
-use crate::control::member::spawn;
 use crate::io::clock;
 use crate::io::tls::faults::explained;
+use crate::io::worker::spawn;
 use crate::limits::{
     CERTIFICATE_CHECK_MS, LOGIN_MS_MAX, METADATA_SNAPSHOT_BYTES_MAX, REFUSAL_LOG_LINES_MAX,
     STORY_WINDOW_MS,
@@ -36,8 +35,7 @@ use crate::metadata::ClusterImage;
 use crate::net::listeners::{Certificates, reload};
 use crate::net::logins::{Form, Session};
 use crate::protocol::messages::{
-    RinglogHelloResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
-    SaslHandshakeResponse,
+    SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::protocol::{ApiKey, ErrorCode};
 
@@ -63,7 +61,7 @@ pub(super) fn start(
         Ok((name, TcpListener::from_std(socket)?))
     };
     let sockets: Vec<_> = sockets.into_iter().map(adopt).collect::<io::Result<_>>()?;
-    spawn("controller-net", move || {
+    spawn("controller-net", async move || {
         let gate = Rc::new(Gate {
             shared,
             certificates: RefCell::new(certificates),
@@ -270,7 +268,7 @@ impl Connection {
             ApiKey::ApiVersions => apis::api_versions(&asked, &self.gate.image()),
             ApiKey::SaslHandshake => self.begin_login(&asked),
             ApiKey::SaslAuthenticate => self.log_in(&asked).await,
-            _ if Api::of(asked.key) == Some(Api::Hello) => self.hello(&asked),
+            _ if Api::of(asked.key) == Some(Api::Hello) => answer_hello(&self.gate.shared, &asked),
             _ => {
                 // The nodes of a new cluster begin a moment apart.
                 let has_begun = || self.gate.shared.cluster_id.get().is_some();
@@ -280,37 +278,8 @@ impl Connection {
                     sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
                 }
                 has_begun().then_some(())?;
-                let (reply, answer) = oneshot::channel();
-                self.gate.shared.tell(Event::Call(Call {
-                    asked,
-                    connection: self.number,
-                    reply,
-                }));
-                answer.await.ok()?
+                self.gate.shared.call(asked, self.number).await?
             }
-        })
-    }
-
-    fn hello(&self, asked: &Asked) -> Frame {
-        let shared = &self.gate.shared;
-        let image = self.gate.image();
-        // A lone controller asks itself before it has a log. As in Kafka, it needs no super user.
-        let is_open = image.features().is_empty()
-            && shared
-                .config
-                .authorizer
-                .as_ref()
-                .is_some_and(|it| it.opens_unprotected);
-        if !is_open && !self.caller.may(&image, Api::Hello.needs()) {
-            return Api::Hello.bare(asked, ErrorCode::ClusterAuthorizationFailed);
-        }
-        asked.frame(&RinglogHelloResponse {
-            error_code: 0,
-            node_id: shared.node().get(),
-            incarnation_id: shared.incarnation,
-            cluster_id: shared.cluster_id.get().map(String::as_str),
-            is_fresh: shared.is_fresh.load(Ordering::SeqCst),
-            has_first_voters: shared.has_first_voters.load(Ordering::SeqCst),
         })
     }
 

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::Sender;
+
+use tokio::sync::oneshot::Sender;
 
 use super::chores::Chores;
 use super::founding;
@@ -14,8 +15,8 @@ use super::shared::{Call, Frame, Shared};
 use super::state::{Home, Opening, State, VoterError};
 use crate::base::{LeaderEpoch, LogLimit, MonoMs, NodeId, Now, Offset, TimestampMs, TopicId};
 use crate::control::member::link::Cluster;
-use crate::control::member::spawn;
 use crate::control::metadata_log::replicated::ReplicatedLog;
+use crate::io::worker::spawn;
 use crate::io::{clock, random};
 use crate::kraft::Record;
 use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
@@ -167,8 +168,10 @@ impl Machine {
                     .filter_map(|it| machine.address_of(it.node))
                     .collect()
             });
-            spawn("controller-seek", move || founding::found(&shared, others))
-                .map_err(VoterError::Threads)?;
+            spawn("controller-seek", async move || {
+                founding::found(&shared, others).await
+            })
+            .map_err(VoterError::Threads)?;
         } else if machine.replica.is_fresh() && machine.home.has_partitions {
             tracing::warn!(
                 target: "ringlog::control::voter",

@@ -27,6 +27,8 @@ mod office;
 mod requests;
 mod sessions;
 mod shared;
+#[cfg(feature = "sim")]
+pub mod simulated;
 mod state;
 mod turn;
 mod voters;
@@ -35,18 +37,19 @@ use std::io::{self, Write};
 use std::net::TcpListener;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use tokio::sync::{oneshot, watch};
 
 use super::member::link::Cluster;
-use super::member::{MemberError, News, spawn};
+use super::member::{MemberError, News};
 use super::run::ControlError;
 use super::signals::Signals;
 use crate::admin::surveyor::Surveyor;
 use crate::admin::web::{self, Launch, Pages};
 use crate::io::supervisor;
+use crate::io::worker::{block_on, spawn, within};
 use crate::kraft::Record;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
@@ -68,7 +71,7 @@ pub struct VoterSocket {
 pub struct Voter {
     shared: Arc<Shared>,
     /// `None` once the controller runs.
-    events: Option<Receiver<Event>>,
+    events: Option<UnboundedReceiver<Event>>,
 }
 
 impl Voter {
@@ -79,31 +82,40 @@ impl Voter {
         certificates: Certificates,
         first_users: Vec<Record>,
     ) -> Result<Voter, VoterError> {
-        let (sender, events) = channel();
         let endpoints = sockets.iter().map(|it| it.advertised.clone()).collect();
-        let shared = Arc::new(Shared::new(config, endpoints, first_users, sender));
+        let voter = Voter::new(config, endpoints, first_users);
         let sockets = sockets
             .into_iter()
             .map(|it| (it.advertised.name.into(), it.socket));
-        listener::start(&shared, sockets.collect(), certificates).map_err(VoterError::Threads)?;
-        Ok(Voter {
-            shared,
+        listener::start(&voter.shared, sockets.collect(), certificates)
+            .map_err(VoterError::Threads)?;
+        Ok(voter)
+    }
+
+    fn new(config: &BrokerConfig, endpoints: Vec<Listener>, first_users: Vec<Record>) -> Voter {
+        let (sender, events) = unbounded_channel();
+        Voter {
+            shared: Arc::new(Shared::new(config, endpoints, first_users, sender)),
             events: Some(events),
-        })
+        }
     }
 
     /// Waits for the id of the cluster, for a node with empty directories.
-    pub fn find_cluster(&self) -> String {
-        founding::find_cluster(&self.shared)
+    pub async fn find_cluster(&self) -> String {
+        founding::find_cluster(&self.shared).await
     }
 
     /// Reads the metadata log, and takes part in the quorum. `broker` learns who leads, and if the controller fails.
     pub fn begin(&mut self, home: Home, broker: Option<Arc<Cluster>>) -> Result<(), VoterError> {
-        let events = self.events.take().expect("a controller begins once");
+        let mut events = self.events.take().expect("a controller begins once");
         let machine = Machine::open(self.shared.clone(), home, broker.clone())?;
         let shared = self.shared.clone();
-        let run = move || {
-            let failure = machine.run(&events).err().map(|why| why.to_string());
+        let run = async move || {
+            let failure = machine
+                .run(&mut events)
+                .await
+                .err()
+                .map(|why| why.to_string());
             if let (Some(why), Some(broker)) = (&failure, broker) {
                 broker.tell(News::Failed(MemberError::Voter(why.clone())));
             }
@@ -115,10 +127,10 @@ impl Voter {
     }
 
     /// Lets another controller take over, if this one is active.
-    pub fn stop(&self) {
-        let (done, is_done) = channel();
+    pub async fn stop(&self) {
+        let (done, is_done) = oneshot::channel();
         self.shared.tell(Event::Stop(done));
-        let _ = is_done.recv_timeout(Duration::from_millis(2 * HAND_OVER_MS_MAX));
+        within(Duration::from_millis(2 * HAND_OVER_MS_MAX), is_done).await;
     }
 
     /// Runs a node that is only a controller until a signal. Its admin port has no console.
@@ -149,14 +161,7 @@ impl Voter {
                 ready.store(true, Ordering::Relaxed);
                 supervisor::ready(ready_line);
             }
-            match status
-                .wait_for(|it| matches!(it, Status::Failed(_)))
-                .await
-                .as_deref()
-            {
-                Ok(Status::Failed(why)) => why.clone(),
-                _ => "the controller has ended".to_owned(),
-            }
+            Status::failure(status).await
         };
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
@@ -173,7 +178,7 @@ impl Voter {
         })?;
         ready.store(false, Ordering::Relaxed);
         supervisor::stopping();
-        self.stop();
+        block_on(self.stop());
         Ok(())
     }
 }

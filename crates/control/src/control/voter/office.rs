@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::limits::{BATCH_BYTES_MAX, BATCH_RECORDS_MAX};
 use super::shared::{Call, Frame};
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset};
 use crate::control::draft::Draft;
 use crate::kraft::{Batch, ChangeError, Quorum, Record, Stamp};
@@ -139,6 +140,7 @@ impl Office {
     /// Holds back an answer until all decisions so far are committed.
     pub(super) fn answer(&mut self, call: Call, frame: Frame) {
         match frame {
+            Ok(frame) if has(Defect::AnswersBeforeCommit) => call.answer(Ok(frame)),
             Ok(frame) => self.waiting.push_back((self.end(), call, frame)),
             Err(why) => call.answer(Err(why)),
         }

@@ -2,10 +2,10 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::AtomicBool;
-use std::sync::mpsc::Sender;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{oneshot, watch};
 
 use crate::access::{Access, Authorizer, CLUSTER, Client, Operation, Principal, ResourceType};
@@ -42,7 +42,7 @@ pub(super) struct Shared {
     /// The newest state, for logins and ACLs.
     pub image: watch::Sender<Arc<ClusterImage>>,
     pub status: watch::Sender<Status>,
-    events: Sender<Event>,
+    events: UnboundedSender<Event>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -52,6 +52,20 @@ pub(super) enum Status {
     Led,
     Stopped,
     Failed(String),
+}
+
+impl Status {
+    /// Waits until the controller cannot go on, and returns the reason.
+    pub(super) async fn failure(mut status: watch::Receiver<Status>) -> String {
+        match status
+            .wait_for(|it| matches!(it, Status::Failed(_)))
+            .await
+            .as_deref()
+        {
+            Ok(Status::Failed(why)) => why.clone(),
+            _ => "the controller has ended".to_owned(),
+        }
+    }
 }
 
 pub(super) enum Event {
@@ -66,7 +80,7 @@ pub(super) enum Event {
     Found,
     /// A snapshot is on disk, or has failed.
     Snapshot(Result<Snapshot, String>),
-    Stop(Sender<()>),
+    Stop(oneshot::Sender<()>),
 }
 
 /// What a probe has found at a node's port.
@@ -153,7 +167,7 @@ impl Shared {
         config: &BrokerConfig,
         endpoints: Vec<Listener>,
         first_users: Vec<Record>,
-        events: Sender<Event>,
+        events: UnboundedSender<Event>,
     ) -> Shared {
         let config = Arc::new(config.clone());
         Shared {
@@ -179,6 +193,17 @@ impl Shared {
     /// Passes an event on. False once the machine has ended.
     pub(super) fn tell(&self, event: Event) -> bool {
         self.events.send(event).is_ok()
+    }
+
+    /// Has the machine answer a request. `None` if it has ended.
+    pub(super) async fn call(&self, asked: Asked, connection: u64) -> Option<Frame> {
+        let (reply, answer) = oneshot::channel();
+        self.tell(Event::Call(Call {
+            asked,
+            connection,
+            reply,
+        }));
+        answer.await.ok()
     }
 
     pub(super) fn registration(&self) -> ControllerRegistrationRequest<'_> {

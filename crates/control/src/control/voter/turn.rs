@@ -2,9 +2,9 @@
 
 use std::io;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::Receiver;
-use std::thread::sleep;
 use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::chores::Chores;
 use super::limits::{CONTACT_MS_MAX, EVENTS_PER_TURN_MAX, HAND_OVER_MS_MAX, SHORTAGE_PAUSE_MS};
@@ -15,9 +15,9 @@ use super::sessions::Sessions;
 use super::shared::{Event, Finding, Status};
 use super::state::VoterError;
 use crate::base::{MonoMs, NodeId, Offset};
-use crate::control::member::spawn;
 use crate::io::clock;
 use crate::io::files::replace;
+use crate::io::worker::{sleep, spawn, within};
 use crate::kraft::{Quorum, Record, SnapshotName, encode_snapshot, new_cluster};
 use crate::limits::METADATA_LOG_BYTES_MAX;
 use crate::metadata::controller::first_settings;
@@ -28,9 +28,12 @@ use crate::quorum::replica::Effect;
 
 impl Machine {
     /// Runs until the node stops. While its disk is full, the controller is away as if it had crashed.
-    pub(super) fn run(mut self, events: &Receiver<Event>) -> Result<(), VoterError> {
+    pub(super) async fn run(
+        mut self,
+        events: &mut UnboundedReceiver<Event>,
+    ) -> Result<(), VoterError> {
         loop {
-            let mut failure = match self.serve(events) {
+            let mut failure = match self.serve(events).await {
                 Err(why) if why.is_shortage() => why,
                 ended => return ended,
             };
@@ -39,8 +42,10 @@ impl Machine {
                 (self.shared.clone(), self.home.clone(), self.broker.take());
             drop(self);
             self = loop {
-                sleep(Duration::from_millis(SHORTAGE_PAUSE_MS));
-                if events.try_iter().any(|it| matches!(it, Event::Stop(_))) {
+                sleep(Duration::from_millis(SHORTAGE_PAUSE_MS)).await;
+                if std::iter::from_fn(|| events.try_recv().ok())
+                    .any(|it| matches!(it, Event::Stop(_)))
+                {
                     return Ok(());
                 }
                 failure = match Machine::open(shared.clone(), home.clone(), broker.clone()) {
@@ -54,17 +59,13 @@ impl Machine {
         }
     }
 
-    fn serve(&mut self, events: &Receiver<Event>) -> Result<(), VoterError> {
+    async fn serve(&mut self, events: &mut UnboundedReceiver<Event>) -> Result<(), VoterError> {
         let mut next_tick = self.now.mono;
         loop {
-            let first = events.recv_timeout(Duration::from_millis(
-                next_tick.0.saturating_sub(clock::now().mono.0),
-            ));
-            for event in first
-                .into_iter()
-                .chain(events.try_iter())
-                .take(EVENTS_PER_TURN_MAX)
-            {
+            let idle = Duration::from_millis(next_tick.0.saturating_sub(clock::now().mono.0));
+            let first = within(idle, events.recv()).await.flatten();
+            let others = std::iter::from_fn(|| events.try_recv().ok());
+            for event in first.into_iter().chain(others).take(EVENTS_PER_TURN_MAX) {
                 self.read_clock();
                 self.take(event)?;
             }
@@ -75,6 +76,12 @@ impl Machine {
                 self.tick();
             }
             self.conclude()?;
+            #[cfg(feature = "sim")]
+            super::simulated::show(super::simulated::Sight {
+                replica: &self.replica,
+                directory: self.home.directory,
+                image: &self.state.image,
+            });
             let has_successor = !self.replica.leads() && self.leader.is_some();
             if let Some((done, _)) = self
                 .stopping
@@ -445,7 +452,7 @@ impl Machine {
             self.state.image.clone(),
             self.home.path.join(name.to_string()),
         );
-        let write = move || {
+        let write = async move || {
             let bytes = encode_snapshot(
                 &quorum,
                 image.snapshot(),

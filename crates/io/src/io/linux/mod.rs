@@ -29,5 +29,6 @@ mod sendfile;
 pub mod socket;
 mod threads;
 mod uring;
+pub(super) mod worker;
 
 pub use uring::ring;

@@ -18,3 +18,10 @@ pub async fn connect(_host: &str, port: u16, timeout: Duration) -> io::Result<Ra
         false => listener::connect(port),
     }
 }
+
+/// The same for an address of the form `host:port`.
+#[doc(hidden)]
+pub async fn to(address: &str, timeout: Duration) -> io::Result<RawConnection> {
+    let (host, port) = address.rsplit_once(':').unwrap_or_default();
+    connect(host, port.parse().map_err(io::Error::other)?, timeout).await
+}

@@ -266,19 +266,23 @@ impl<T: Clone> Own<T> {
     }
 
     pub fn set(&self, value: T) {
-        let process = with(|state| state.process());
+        let process = process();
         self.0.borrow_mut().insert(process, value);
     }
 
     pub fn get(&self) -> Option<T> {
-        let process = with(|state| state.process());
+        let process = process();
         self.0.borrow().get(&process).cloned()
     }
 }
 
+pub(super) fn process() -> Process {
+    with(|state| state.process())
+}
+
 /// The host of the current process.
 pub fn host() -> u32 {
-    with(|state| state.process()).host
+    process().host
 }
 
 /// Runs `work` as a part of a process.
@@ -291,7 +295,7 @@ pub fn within<T>(process: Process, work: impl FnOnce() -> T) -> T {
 
 /// Stops the current process before its next step, until it is killed.
 pub fn freeze() {
-    let process = with(|state| state.process());
+    let process = process();
     if process != OUTSIDE {
         pause_until(process, u64::MAX);
     }
@@ -313,7 +317,7 @@ fn pause_until(process: Process, until: u64) {
 
 /// Runs `event` later, unless the current process is killed before.
 pub fn after(delay_us: u64, event: impl FnOnce() + 'static) {
-    let process = with(|state| state.process());
+    let process = process();
     after_in(process, delay_us, event);
 }
 

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
 use std::io;
+use std::mem::ManuallyDrop;
 use std::net::{SocketAddr, TcpStream};
 use std::task::{Poll, Waker};
 
@@ -28,8 +29,8 @@ struct Backlog {
 }
 
 thread_local! {
-    /// The listening sockets by number, each with its port.
-    static BACKLOGS: RefCell<BTreeMap<u64, (u16, Backlog)>> = RefCell::default();
+    /// The listening sockets by number, each with its port. At the thread's end, a connection could not close any more.
+    static BACKLOGS: RefCell<ManuallyDrop<BTreeMap<u64, (u16, Backlog)>>> = RefCell::default();
     /// The host that has listened on a port.
     static HOSTS: RefCell<BTreeMap<u16, u32>> = RefCell::default();
 }

@@ -15,3 +15,4 @@ pub mod residency;
 pub mod ring;
 pub mod socket;
 pub mod wire;
+pub(super) mod worker;

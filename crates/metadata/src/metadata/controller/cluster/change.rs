@@ -1,6 +1,7 @@
 //! One change of a partition. The caller says what it wants. The leader, the eligible leaders and the epochs follow from that.
 
 use super::Decider;
+use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, TopicId};
 use crate::kraft::Record;
 use crate::metadata::directories::{LOST, UNASSIGNED, is_named};
@@ -176,7 +177,7 @@ impl Change<'_> {
         let factor = self.topic.partitions[0].replicas.len();
         let enough = factor.min(self.topic.config.min_insync_replicas as usize);
         let mut eligible = match self.image.has_eligible_leaders() {
-            true if self.isr.len() < enough => {
+            true if self.isr.len() < enough || has(Defect::EveryLeaverIsEligible) => {
                 without(&[&self.standing.eligible, old_isr].concat(), &self.isr)
             }
             // The feature was turned off while the partition had no leader.
@@ -210,7 +211,7 @@ impl Change<'_> {
             return (last, true);
         }
         let any = self.replicas.iter().find(|it| self.may_lead(**it));
-        match any.filter(|_| self.choice == Choice::Unclean) {
+        match any.filter(|_| self.choice == Choice::Unclean || has(Defect::AnyReplicaIsElected)) {
             Some(any) => (*any, true),
             None => (NO_LEADER, false),
         }

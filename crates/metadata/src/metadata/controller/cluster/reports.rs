@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::change::{has_all, is_online};
 use super::{Decider, registered};
+use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, PartitionIndex, TopicId};
 use crate::kraft::Record;
 use crate::metadata::controller::{Outcome, ProducerIdBlock, allocate_producer_ids};
@@ -63,7 +64,9 @@ impl Decider<'_> {
             .ok_or(ErrorCode::UnknownTopicId)?;
         let info = topic.partition(PartitionIndex(index)).ok_or(unknown)?;
         let mut change = self.change(topic, index).ok_or(unknown)?;
-        check_epochs(broker, info, wanted)?;
+        if !has(Defect::StaleProposalsCount) {
+            check_epochs(broker, info, wanted)?;
+        }
         let with_epochs = wanted.new_isr_with_epochs.iter();
         let with_epochs = with_epochs.map(|it| (it.broker_id, it.broker_epoch));
         let members = Vec::from_iter(with_epochs.chain(wanted.new_isr.iter().map(|it| (*it, -1))));
@@ -78,7 +81,8 @@ impl Decider<'_> {
         }
         let is_current = |(member, epoch): &(i32, i64)| {
             let active = self.image.active_epoch(NodeId(*member));
-            active.is_some_and(|active| [-1, active].contains(epoch))
+            active
+                .is_some_and(|active| [-1, active].contains(epoch) || has(Defect::StaleMembersJoin))
         };
         if !members.iter().all(is_current) {
             return Err(ErrorCode::IneligibleReplica);

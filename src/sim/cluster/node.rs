@@ -1,4 +1,4 @@
-//! Runs one broker of a cluster, from its start to its end.
+//! Runs one node of a cluster, from its start to its end: a broker, a controller, or both.
 
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
@@ -7,24 +7,28 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_lite::future::or;
 use tokio::sync::mpsc::unbounded_channel;
-use tokio::sync::watch;
 
 use super::mix::{Ingredient, Mix};
-use super::office::Office;
-use super::{port_of, rack_of};
-use crate::base::NodeId;
-use crate::boot::join::Joining;
+use super::run::BROKERS;
+use super::{controller_port_of, host_name, port_of, rack_of};
+use crate::boot::data_dir::read_meta;
+use crate::boot::data_dirs::{DataDirs, DataPaths};
+use crate::boot::join::{Joining, cluster_of};
+use crate::boot::quorum::settle_in;
 use crate::boot::{BootError, Loaded};
 use crate::control::controller::Controller;
-use crate::control::member::{Member, MemberError};
+use crate::control::member::MemberError;
 use crate::control::run::{Control, ControlError, MetadataLeader, ShardNews, Source};
+use crate::control::voter::Voter;
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
-use crate::io::{clock, fs};
+use crate::io::{clock, fs, random};
 use crate::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
+use crate::node::ids::fresh_id;
 use crate::sim::broker::shard_starts;
 use crate::sim::broker::{balance_setting, journal_setting};
 use crate::sim::client::within;
@@ -33,23 +37,22 @@ const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelect
 /// The names of the data directories on a disk. The first one also has the metadata.
 pub(super) const DATA_DIRS: [&str; 2] = ["data", "more"];
 
-/// The facts about a broker that stay the same for all of its processes.
+/// The facts about a node that stay the same for all of its processes.
 #[derive(Clone)]
-pub struct Plan {
-    pub office: Office,
+pub(super) struct Plan {
     pub data_dir: PathBuf,
     pub shards: usize,
     /// `replica.lag.time.max.ms`.
     pub lag_ms_max: u64,
-    pub(super) mix: Mix,
+    pub mix: Mix,
 }
 
-/// The progress of a broker's process, for the simulation.
+/// The progress of a node's process, for the simulation.
 #[derive(Default)]
-pub struct Progress {
-    /// The broker has recovered its replicas.
+pub(super) struct Progress {
+    /// The node has read its directories.
     pub has_started: Cell<bool>,
-    /// The broker should shut down.
+    /// The node should shut down.
     pub should_stop: Cell<bool>,
     pub has_stopped: Cell<bool>,
     /// The times in which the process is frozen or its disk is slow. A shutdown may then miss its deadline.
@@ -57,7 +60,7 @@ pub struct Progress {
 }
 
 /// Starts a process.
-pub fn start(process: Process, plan: Plan) -> Rc<Progress> {
+pub(super) fn start(process: Process, plan: Plan) -> Rc<Progress> {
     let progress = Rc::new(Progress::default());
     let shared = progress.clone();
     executor::start(process, async move {
@@ -67,7 +70,7 @@ pub fn start(process: Process, plan: Plan) -> Rc<Progress> {
             && !fs::is_failing()
             && !has_no_disk(&error)
         {
-            panic!("broker {} ends: {error}", process.host);
+            panic!("node {} ends: {error}", process.host);
         }
         shared.has_stopped.set(true);
         std::future::pending::<()>().await;
@@ -84,19 +87,16 @@ fn has_no_disk(error: &BootError) -> bool {
     )
 }
 
-fn settings(process: Process, plan: &Plan) -> BrokerConfig {
-    let (id, lag_ms_max) = (process.host.to_string(), plan.lag_ms_max.to_string());
+fn settings(host: u32, plan: &Plan) -> BrokerConfig {
+    let (id, lag_ms_max) = (host.to_string(), plan.lag_ms_max.to_string());
     let mut log_dirs = plan.data_dir.display().to_string();
-    if plan.mix.has(Ingredient::FailedDirectories) {
+    if plan.mix.has(Ingredient::FailedDirectories) && host <= BROKERS {
         let second = plan.data_dir.with_file_name(DATA_DIRS[1]);
         log_dirs = format!("{log_dirs},{}", second.display());
     }
-    let rack = rack_of(process.host);
+    let (rack, quorum) = (rack_of(host), quorum_settings(host, plan.mix));
     let mut settings = vec![
-        ("process.roles", "broker"),
         ("node.id", &*id),
-        ("controller.quorum.bootstrap.servers", "controller:9093"),
-        ("controller.listener.names", "CONTROLLER"),
         ("log.dirs", &*log_dirs),
         ("log.segment.bytes", "1048576"),
         ("replica.lag.time.max.ms", &*lag_ms_max),
@@ -108,6 +108,7 @@ fn settings(process: Process, plan: &Plan) -> BrokerConfig {
         journal_setting(),
         balance_setting(),
     ];
+    settings.extend(quorum.iter().map(|(name, value)| (*name, &**value)));
     if plan.mix.has(Ingredient::Damage) {
         // About two segments a second.
         settings.push(("ringlog.scrub.interval.ms", "1"));
@@ -117,39 +118,98 @@ fn settings(process: Process, plan: &Plan) -> BrokerConfig {
         .0
 }
 
-async fn run(process: Process, plan: Plan, progress: &Progress) -> Result<(), BootError> {
-    let config = Arc::new(settings(process, &plan));
-    let host = format!("broker-{}", process.host);
-    let broker = Broker {
-        id: NodeId(process.host as i32),
-        endpoints: vec![Endpoint::plaintext(&host, port_of(process.host))],
-        rack: Some(rack_of(process.host)),
-    };
-    let joining = Joining::begin(&config, broker, plan.shards, || "cluster".to_owned())?;
-    let (mut member, work) = Member::new(&config, joining.cluster_id());
-    let cluster = work.cluster.clone();
-    // Members wait for news on their thread. Here, the news must have come before they do that.
-    let (heard, mut end) = watch::channel(0);
-    executor::spawn(plan.office.clone().follow(cluster.clone(), heard)).detach();
-    let _ = end.wait_for(|end| *end > 0).await;
-    let image = member.catch_up(&joining.empty)?;
-    let (places, registration) = joining.take_stock(&image)?;
-    let wishes = member.enlist(&registration);
-    let attending = plan
-        .office
-        .clone()
-        .attend(cluster.clone(), registration, wishes);
-    executor::spawn(attending).detach();
-    let is_registered = |end: &i64| cluster.broker_epoch() >= 0 && *end > cluster.broker_epoch();
-    while !is_registered(&end.borrow()) {
-        sleep(Duration::from_millis(10)).await;
+/// The roles and the listeners of a node, and where it finds the controllers.
+fn quorum_settings(host: u32, mix: Mix) -> Vec<(&'static str, String)> {
+    let address = |host| format!("{}:{}", host_name(host), controller_port_of(host));
+    let controllers = mix.controllers();
+    let (mut roles, mut listeners) = (Vec::new(), Vec::new());
+    if host <= BROKERS {
+        roles.push("broker");
+        listeners.push(format!("PLAINTEXT://{}:{}", host_name(host), port_of(host)));
     }
-    let image = member.settle(&joining.empty, image)?;
-    let loaded = joining.load(member, image, &places)?;
-    let (_locked, control) = assemble(process, plan.shards, loaded)?;
-    progress.has_started.set(true);
-    plan.office.serve(work, serve(control, progress)).await?;
-    Ok(())
+    if controllers.contains(&host) {
+        roles.push("controller");
+        listeners.push(format!("CONTROLLER://{}", address(host)));
+    }
+    let first = controllers[..3].iter();
+    let (name, voters): (_, Vec<_>) = match mix.has(Ingredient::VoterChanges) {
+        true => (
+            "controller.quorum.bootstrap.servers",
+            first.map(|it| address(*it)).collect(),
+        ),
+        false => (
+            "controller.quorum.voters",
+            first.map(|it| format!("{it}@{}", address(*it))).collect(),
+        ),
+    };
+    // Whoever was away for a while needs a snapshot.
+    let between_snapshots = 1_u64 << random::between(10, 15);
+    let mut settings = vec![
+        ("process.roles", roles.join(",")),
+        ("listeners", listeners.join(",")),
+        ("controller.listener.names", "CONTROLLER".to_owned()),
+        (name, voters.join(",")),
+        (
+            "metadata.log.max.record.bytes.between.snapshots",
+            between_snapshots.to_string(),
+        ),
+    ];
+    if mix.has(Ingredient::LongSessions) {
+        settings.push(("broker.session.timeout.ms", "9000".to_owned()));
+        settings.push(("broker.heartbeat.interval.ms", "2000".to_owned()));
+    }
+    settings
+}
+
+/// Follows `src/boot/mod.rs`.
+async fn run(process: Process, plan: Plan, progress: &Progress) -> Result<(), BootError> {
+    let config = Arc::new(settings(process.host, &plan));
+    let (mut voter, paths) = (Voter::listen_simulated(&config), DataPaths::of(&config));
+    // A real start waits for this while it opens the directories.
+    let cluster = match read_meta(paths.metadata())? {
+        Some(known) => known.cluster_id,
+        None => cluster_of(&config, voter.as_ref()).await,
+    };
+    let ended = match &mut voter {
+        Some(voter) if process.host > BROKERS => {
+            let data_dirs = DataDirs::open_in(&paths, config.node_id, || cluster, fresh_id)?;
+            voter.begin(settle_in(&data_dirs)?, None)?;
+            progress.has_started.set(true);
+            let failure = async { Err(MemberError::Voter(voter.failure().await)) };
+            or(failure, stopped(progress, ()))
+                .await
+                .map_err(BootError::Member)
+        }
+        voter => {
+            let broker = Broker {
+                id: config.node_id,
+                endpoints: vec![Endpoint::plaintext(
+                    &host_name(process.host),
+                    port_of(process.host),
+                )],
+                rack: Some(rack_of(process.host)),
+            };
+            let joining = Joining::begin(&config, broker, plan.shards, || cluster)?;
+            let loaded = joining.enter(&config, voter.as_mut()).await?;
+            let (_locked, control) = assemble(process, plan.shards, loaded)?;
+            progress.has_started.set(true);
+            serve(control, progress).await.map_err(BootError::Control)
+        }
+    };
+    // A full disk may have space again after the wait.
+    let is_excused = fs::is_failing();
+    if let Some(voter) = voter {
+        voter.stop().await;
+    }
+    if is_excused { Ok(()) } else { ended }
+}
+
+/// Succeeds with this value once the node should stop.
+async fn stopped<T, E>(progress: &Progress, value: T) -> Result<T, E> {
+    while !progress.should_stop.get() {
+        sleep(Duration::from_millis(50)).await;
+    }
+    Ok(value)
 }
 
 /// Starts the shards.
@@ -190,14 +250,8 @@ fn assemble(
 /// Serves until the broker should stop, and then shuts it down.
 async fn serve(mut control: Control, progress: &Progress) -> Result<(), ControlError> {
     control.join_cluster().await?;
-    let should_stop = async {
-        while !progress.should_stop.get() {
-            sleep(Duration::from_millis(50)).await;
-        }
-        Ok(None)
-    };
     let served = async { control.serve_until_end().await.map(Some) };
-    if let Some(why) = futures_lite::future::or(served, should_stop).await? {
+    if let Some(why) = or(served, stopped(progress, None)).await? {
         return Err(why);
     }
     if let Some(left) = within(Duration::from_millis(LEAVE_MS_MAX), control.leave()).await {
