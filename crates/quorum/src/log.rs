@@ -237,6 +237,11 @@ impl Log {
         self.quorum_at(self.end())
     }
 
+    /// The offset from which the newest voters hold.
+    pub fn quorum_since(&self) -> Offset {
+        self.quorums.last().map_or(Offset::ZERO, |it| it.0)
+    }
+
     /// An offset that is certainly committed. No leader changes the voters before the last change is.
     pub fn assured(&self) -> Offset {
         let before_last = self.quorums.iter().rev().nth(1);

@@ -11,11 +11,11 @@ use std::collections::BTreeSet;
 use raft::eraftpb::{ConfChange, ConfChangeType};
 use raft::{INVALID_ID, StateRole};
 
-use super::store::{Store, offset};
+use super::store::{Store, index, offset};
 use super::{Effect, Replica};
 use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, Offset, TopicId};
-use crate::kraft::Quorum;
+use crate::kraft::{Quorum, SnapshotName};
 use crate::limits::{VISITOR_TICKS, VISITORS_MAX};
 use crate::message::{Kind, Message, Peer};
 
@@ -53,6 +53,21 @@ impl Replica {
 
     pub fn is_guest(&self) -> bool {
         self.is_guest
+    }
+
+    /// The end of the last change of the voters, unless it is known to be committed.
+    pub fn doubtful_voters(&self) -> Option<SnapshotName> {
+        let end = Some(self.log().quorum_since()).filter(|it| *it > self.committed())?;
+        let epoch = self.log().epoch_before(end)?;
+        Some(SnapshotName { end, epoch })
+    }
+
+    /// Takes a leader's word that the batch with this end is committed, if this log has the same one.
+    pub fn hear_of_commit(&mut self, batch: SnapshotName) {
+        if !self.leads() && self.doubtful_voters() == Some(batch) {
+            self.node.raft.raft_log.commit_to(index(batch.end));
+            self.settle(Default::default());
+        }
     }
 
     /// True if a leader may propose a batch that adds or removes one voter.

@@ -194,12 +194,17 @@ impl ReplicatedLog {
         self.file.sync_data()
     }
 
-    /// A start applies the log up to here at once. An older offset does no harm, so this needs no sync.
-    pub(crate) fn note_committed(&self, offset: Offset) {
-        let _ = overwrite(
-            &self.directory.join(RECOVERY_POINT),
-            format_recovery_point(offset).as_bytes(),
+    /// A start applies the log up to here at once. An older offset is safe. But before a change of the voters, it would make the
+    /// node wait for voters that may be gone, so only then this syncs.
+    pub(crate) fn note_committed(&self, offset: Offset, has_other_voters: bool) {
+        let (path, text) = (
+            self.directory.join(RECOVERY_POINT),
+            format_recovery_point(offset),
         );
+        let _ = match has_other_voters {
+            true => replace(&path, text.as_bytes()),
+            false => overwrite(&path, text.as_bytes()),
+        };
     }
 
     /// Removes the batches that end after an offset.

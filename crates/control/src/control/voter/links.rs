@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
+use super::inquiry::Inquiry;
 use super::limits::{CONTACT_MS_MAX, LINK_QUEUE_MAX, PROBE_PAUSE_MS, PROBES_MAX};
 use super::shared::{Event, Finding, Shared};
 use crate::base::{LeaderEpoch, MonoMs, NodeId};
@@ -27,7 +28,7 @@ use crate::protocol::messages::ringlog_quorum::{
 };
 use crate::quorum::message::{Message, Peer};
 
-/// Something for another controller. Each kind is for one make, and the other never gets it.
+/// Something for another controller. What is for one make never reaches the other.
 pub(super) enum Errand {
     /// For Ringlog.
     Message(Message),
@@ -35,6 +36,8 @@ pub(super) enum Errand {
     Register,
     /// Tell a voter of Kafka that this node leads.
     Announce(Peer, LeaderEpoch),
+    /// For both.
+    Inquire(Inquiry),
 }
 
 pub(super) struct Links {
@@ -171,6 +174,13 @@ impl Link {
             true => self.tell_ringlog(&mut connection, errands).await?,
             false => self.tell_kafka(&mut connection, errands).await?,
         };
+        let inquiry = errands.iter().rev().find_map(|errand| match errand {
+            Errand::Inquire(inquiry) => Some(*inquiry),
+            _ => None,
+        });
+        if let Some(inquiry) = inquiry {
+            inquiry.make(&self.shared, &mut connection).await?;
+        }
         self.connection = Some(connection);
         check_code(code)
     }

@@ -88,6 +88,8 @@ pub(super) struct Machine {
     /// The leader at the end of the last turn, and the last other node that was one.
     pub leader: Option<NodeId>,
     pub predecessor: Option<NodeId>,
+    /// The address of the leader, as another controller has named it last.
+    pub rumour: Option<String>,
     pub probing: BTreeSet<NodeId>,
     pub ticks: usize,
     /// The bytes of the batches since the last snapshot began. `None` while it is written.
@@ -148,6 +150,7 @@ impl Machine {
             broker,
             leader: None,
             predecessor: None,
+            rumour: None,
             probing: BTreeSet::new(),
             ticks: 0,
             unsaved_bytes: Some(bytes),

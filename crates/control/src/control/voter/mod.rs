@@ -9,7 +9,7 @@
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
 //! | the answers to Kafka's voters | [`foreign`] |
 //! | changes of the voters, and their description | [`voters`], [`describe`] |
-//! | calls to other controllers, and evidence that a node is gone | [`links`] |
+//! | calls to other controllers, and evidence that a node is gone | [`links`], [`inquiry`] |
 //! | the first start of a cluster | [`founding`] |
 
 mod admin;
@@ -19,6 +19,7 @@ mod describe;
 mod fetch;
 mod foreign;
 mod founding;
+mod inquiry;
 mod limits;
 mod links;
 mod listener;

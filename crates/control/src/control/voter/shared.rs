@@ -10,7 +10,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::access::{Access, Authorizer, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
-use crate::kraft::{Record, supported_features};
+use crate::kraft::{Record, SnapshotName, supported_features};
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{ClusterImage, PLAINTEXT};
 use crate::node::ids::fresh_id;
@@ -76,6 +76,10 @@ pub(super) enum Event {
     Probed(NodeId, MonoMs, Finding),
     /// A voter that runs Kafka has this epoch.
     Epoch(LeaderEpoch),
+    /// Another controller says that the leader has this address.
+    Rumour(String),
+    /// A leader has committed the batch that ends here.
+    Committed(SnapshotName),
     /// All first voters are fresh.
     Found,
     /// A snapshot is on disk, or has failed.

@@ -119,6 +119,8 @@ impl Machine {
             }
             Event::Probed(node, began, finding) => self.take_finding(node, began, finding),
             Event::Epoch(epoch) => self.replica.hear_of(epoch, None),
+            Event::Rumour(address) => self.rumour = Some(address),
+            Event::Committed(batch) => self.replica.hear_of_commit(batch),
             Event::Found => self.found().map_err(|why| self.cannot_write(why))?,
             Event::Snapshot(written) => {
                 self.unsaved_bytes = Some(0);
@@ -236,6 +238,7 @@ impl Machine {
             self.fetchers
                 .retain(|_, it| now < it.fetched.mono.plus_ms(CONTACT_MS_MAX));
             self.announce();
+            self.inquire();
             report(self.register());
         }
         report(self.tend_voters());
@@ -351,7 +354,9 @@ impl Machine {
         }
         self.state.advance(log, committed, &self.home.path)?;
         if self.state.end() > before {
-            self.files.note_committed(self.state.end());
+            let has_other_voters = log.quorum_at(before) != log.quorum_at(self.state.end());
+            self.files
+                .note_committed(self.state.end(), has_other_voters);
             // At first, the published image is that of the whole log.
             let published = Offset(self.shared.image.borrow().version());
             if self.state.end() >= published.min(log.end()) {

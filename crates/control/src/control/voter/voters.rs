@@ -179,25 +179,23 @@ impl Machine {
         let Some(join) = self.replica.join() else {
             return;
         };
-        let (leader, voters) = (self.replica.leader(), self.replica.voters());
-        let nodes = voters
-            .iter()
-            .map(|it| it.node)
-            .filter(|_| leader.is_none())
-            .chain(leader);
-        let mut addresses = BTreeSet::from_iter(nodes.filter_map(|it| self.address_of(it)));
-        addresses.extend(
-            self.shared
-                .config
-                .bootstrap_controllers
-                .iter()
-                .filter(|_| leader.is_none())
-                .cloned(),
-        );
+        let addresses = match self.replica.leader() {
+            Some(leader) => self.address_of(leader).into_iter().collect(),
+            None => self.addresses_to_ask(),
+        };
+        for address in addresses {
+            self.links.send(address, Errand::Message(join.clone()));
+        }
+    }
+
+    /// All other controllers that may lead, or know who does.
+    pub(super) fn addresses_to_ask(&self) -> BTreeSet<String> {
+        let voters = self.replica.voters().into_iter();
+        let mut addresses = BTreeSet::from_iter(voters.filter_map(|it| self.address_of(it.node)));
+        let given = self.shared.config.bootstrap_controllers.iter();
+        addresses.extend(given.chain(&self.rumour).cloned());
         addresses.remove(&self.shared.endpoints[0].address());
         addresses
-            .into_iter()
-            .for_each(|it| self.links.send(it, Errand::Message(join.clone())));
     }
 
     /// Registers this process, until the log has it.

@@ -1,0 +1,93 @@
+//! Two things that Raft's messages may never tell a controller. A fetch asks for both, because either make answers it.
+//!
+//! - **Who leads**, if that is a voter that neither the settings nor this node's log name.
+//! - **Whether the last change of the voters is committed**, after Kafka has written the log. Kafka stores no such offset, and
+//!   until a node knows, it needs a majority of the voters before that change.
+
+use std::io;
+
+use super::links::Errand;
+use super::machine::Machine;
+use super::shared::{Event, Shared, endpoint};
+use crate::base::LeaderEpoch;
+use crate::control::member::connection::Connection;
+use crate::kraft::{METADATA_TOPIC, SnapshotName};
+use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+
+#[derive(Clone, Copy)]
+pub(super) struct Inquiry {
+    epoch: LeaderEpoch,
+    /// The end of a batch that may not be committed.
+    doubt: Option<SnapshotName>,
+}
+
+impl Machine {
+    pub(super) fn inquire(&mut self) {
+        let (epoch, doubt) = (self.replica.epoch(), self.replica.doubtful_voters());
+        let is_kafka = |node: &_| self.contacts.get(node).is_some_and(|it| !it.is_ringlog);
+        let addresses = match self.replica.leader() {
+            None => self.addresses_to_ask(),
+            leader => {
+                let leader = leader.filter(is_kafka).filter(|_| doubt.is_some());
+                leader
+                    .and_then(|it| self.address_of(it))
+                    .into_iter()
+                    .collect()
+            }
+        };
+        for address in addresses {
+            self.links
+                .send(address, Errand::Inquire(Inquiry { epoch, doubt }));
+        }
+    }
+}
+
+impl Inquiry {
+    /// Asks a controller, and tells the machine what it knows. The fetch names no node, so it confirms nothing.
+    pub(super) async fn make(self, shared: &Shared, connection: &mut Connection) -> io::Result<()> {
+        let partition = FetchPartition {
+            current_leader_epoch: self.epoch.get(),
+            fetch_offset: self.doubt.map_or(0, |it| it.end.get()),
+            last_fetched_epoch: self.doubt.map_or(0, |it| it.epoch.get()),
+            partition_max_bytes: 1,
+            ..FetchPartition::default()
+        };
+        let request = FetchRequest {
+            cluster_id: shared.cluster_id.get().map(String::as_str),
+            max_bytes: 1,
+            topics: vec![FetchTopic {
+                topic: CLUSTER_METADATA,
+                topic_id: METADATA_TOPIC,
+                partitions: vec![partition],
+            }],
+            ..FetchRequest::default()
+        };
+        let answer = connection.call(&request).await?;
+        let response: FetchResponse<'_> = answer.read()?;
+        let Some(data) = response
+            .responses
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .next()
+        else {
+            return Ok(());
+        };
+        let mut named = response.node_endpoints.iter();
+        if let Some(leader) = named.find(|it| it.node_id == data.current_leader.leader_id)
+            && let Ok(port) = leader.port.try_into()
+        {
+            shared.tell(Event::Rumour(endpoint("", leader.host, port).address()));
+        }
+        let has_it = data.error_code == 0
+            && data.diverging_epoch.end_offset < 0
+            && data.snapshot_id.end_offset < 0;
+        if let Some(batch) = self
+            .doubt
+            .filter(|it| has_it && data.high_watermark >= it.end.get())
+        {
+            shared.tell(Event::Committed(batch));
+        }
+        Ok(())
+    }
+}
