@@ -11,7 +11,7 @@ pub(crate) mod data_dirs;
 pub(crate) mod environment;
 pub(crate) mod images;
 pub(crate) mod join;
-mod next_step;
+pub(crate) mod next_step;
 mod parallel;
 pub(crate) mod preview;
 pub(crate) mod quorum;

@@ -1,33 +1,146 @@
-//! Says whether a node of a cluster may stop now, for a move between Kafka and Ringlog or for an upgrade.
+//! Says whether a node of a cluster may stop now, and whether it has caught up after its start. Both are for a move between Kafka
+//! and Ringlog, and for an upgrade.
 
+use std::io::{self, Read, Write};
+use std::net::{TcpStream, ToSocketAddrs};
 use std::sync::Arc;
+use std::time::Duration;
 
+use super::data_dir::read_meta;
 use super::data_dirs::DataPaths;
-use super::join;
 use super::recover::METADATA_DIRECTORY;
+use super::{BootConfig, join};
+use crate::base::NodeId;
 use crate::control::member::link::{ask_for_cluster, cluster_id};
-use crate::control::voter::logged_voters;
+use crate::control::voter::{has_vote, logged_voters};
 use crate::io::worker::block_on;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
+use crate::net::{kerberos, provider};
+
+/// The time limit for a broker to answer on its admin address.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The reasons to wait before a node stops.
+#[derive(Debug, Default)]
+pub(crate) struct Wait {
+    pub reasons: Vec<String>,
+    /// True if waiting protects nothing, because this node or the quorum is down already.
+    pub is_futile: bool,
+}
 
 /// The reasons to wait. Without any, the cluster has all its controllers and replicas.
 pub(super) fn reasons_to_wait(config: &BrokerConfig) -> Vec<String> {
-    let mut reasons = Vec::new();
-    for address in voters(config) {
-        if let Err(why) = block_on(cluster_id(&address, config)) {
+    ask_cluster(config).reasons
+}
+
+/// The same for a node of Ringlog. Unlike the checks of a start, this touches no port and no lock that the node may need.
+pub(crate) fn before_stop(config: &BootConfig) -> Wait {
+    match check_running(config) {
+        Ok(()) if config.broker.is_alone() => Wait::default(),
+        Ok(()) => ask_cluster(&config.broker),
+        Err(why) => Wait {
+            reasons: vec![why],
+            is_futile: true,
+        },
+    }
+}
+
+/// What a node still lacks after its start. Whatever other nodes lack does not count, as long as the quorum has a leader.
+pub(crate) fn arrears(config: &BootConfig) -> Vec<String> {
+    if let Err(why) = check_running(config) {
+        return vec![why];
+    }
+    let config = &config.broker;
+    if config.is_alone() {
+        return Vec::new();
+    }
+    let mut arrears = Vec::from_iter(check_vote(config).err());
+    let is_behind = |leader: NodeId, replicas: &[NodeId], isr: &[NodeId]| {
+        is_behind(config.node_id, leader, replicas, isr)
+    };
+    arrears.extend(match read_cluster(config) {
+        Ok(image) => count_partitions(&image, "its replicas are not in sync", is_behind),
+        Err(why) => Some(why),
+    });
+    arrears
+}
+
+/// A replica without a leader has nobody to catch up with.
+fn is_behind(node: NodeId, leader: NodeId, replicas: &[NodeId], isr: &[NodeId]) -> bool {
+    leader.get() >= 0 && replicas.contains(&node) && !isr.contains(&node)
+}
+
+/// Also prepares the logins at the controllers.
+fn check_running(config: &BootConfig) -> Result<(), String> {
+    if !is_healthy(&config.admin, "ready") {
+        let admin = &config.admin;
+        return Err(format!("no node is ready at the admin address {admin}"));
+    }
+    kerberos::check(&config.broker).map_err(|why| why.to_string())?;
+    provider::await_token(&config.broker.peers().controllers)
+}
+
+/// True if the broker at this admin address says that it is `live`, or `ready`.
+pub(super) fn is_healthy(admin: &str, state: &str) -> bool {
+    let ask = || -> io::Result<String> {
+        let address = admin.to_socket_addrs()?.next();
+        let address = address.ok_or(io::ErrorKind::AddrNotAvailable)?;
+        let mut stream = TcpStream::connect_timeout(&address, ANSWER_TIMEOUT)?;
+        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        let request =
+            format!("GET /health/{state} HTTP/1.1\r\nHost: ringlog\r\nConnection: close\r\n\r\n");
+        stream.write_all(request.as_bytes())?;
+        let mut answer = String::new();
+        stream.take(1024).read_to_string(&mut answer)?;
+        Ok(answer)
+    };
+    ask().is_ok_and(|answer| answer.ends_with(&format!("\r\n\r\n{state}\n")))
+}
+
+fn check_vote(config: &BrokerConfig) -> Result<(), String> {
+    // A controller that must not join by itself could wait for ever.
+    if config.voter().is_none() || config.joins_quorum() == Some(false) {
+        return Ok(());
+    }
+    let paths = DataPaths::of(config);
+    let meta = read_meta(paths.metadata()).map_err(|why| why.to_string())?;
+    let log = paths.metadata().join(METADATA_DIRECTORY);
+    match has_vote(&log, config.node_id, meta.and_then(|it| it.directory_id)) {
+        Ok(true) => Ok(()),
+        Ok(false) => Err("its controller is no voter".to_owned()),
+        // The node may be replacing the files just now, so the remedies for a start do not apply.
+        Err(_) => Err(format!("cannot read {} at the moment", log.display())),
+    }
+}
+
+fn ask_cluster(config: &BrokerConfig) -> Wait {
+    let (voters, mut reasons) = (voters(config), Vec::new());
+    for address in &voters {
+        if let Err(why) = block_on(cluster_id(address, config)) {
             reasons.push(format!("the controller {address} does not answer: {why}"));
         }
     }
+    // Without a majority there is no leader, and the question for the metadata would only time out.
+    let is_futile = !voters.is_empty() && reasons.len() * 2 >= voters.len();
+    let lacks_replica = |leader: NodeId, replicas: &[NodeId], isr: &[NodeId]| {
+        isr.len() < replicas.len() || leader.get() < 0
+    };
+    if !is_futile {
+        reasons.extend(match read_cluster(config) {
+            Ok(image) => count_partitions(&image, "not all replicas are in sync", lacks_replica),
+            Err(why) => Some(why),
+        });
+    }
+    Wait { reasons, is_futile }
+}
+
+fn read_cluster(config: &BrokerConfig) -> Result<ClusterImage, String> {
     let image = block_on(ask_for_cluster(config)).and_then(|cluster| {
         let empty = ClusterImage::empty(Arc::new(config.clone())).of_controller(&cluster);
         join::read_once(config, &cluster, empty)
     });
-    match image {
-        Ok(image) => reasons.extend(lacking_replicas(&image)),
-        Err(why) => reasons.push(why.to_string()),
-    }
-    reasons
+    image.map_err(|why| why.to_string())
 }
 
 /// The quorum of this node, if it has one. Voters may have come and gone since the settings were written.
@@ -43,16 +156,34 @@ fn voters(config: &BrokerConfig) -> Vec<String> {
     }
 }
 
-fn lacking_replicas(image: &ClusterImage) -> Option<String> {
-    let mut lacking = image.topics().flat_map(|topic| {
+/// Describes the partitions that have a problem, if there are any. `has_it` gets the leader, the replicas and the ISR.
+fn count_partitions(
+    image: &ClusterImage,
+    problem: &str,
+    has_it: impl Fn(NodeId, &[NodeId], &[NodeId]) -> bool,
+) -> Option<String> {
+    let mut found = image.topics().flat_map(|topic| {
         let partitions = topic.partitions.iter().enumerate();
-        let lacking =
-            partitions.filter(|(_, it)| it.isr.len() < it.replicas.len() || it.leader.get() < 0);
-        lacking.map(move |(index, _)| (&topic.name, index))
+        let found = partitions.filter(|(_, it)| has_it(it.leader, &it.replicas, &it.isr));
+        found.map(move |(index, _)| (&topic.name, index))
     });
-    let (topic, index) = lacking.next()?;
-    let count = 1 + lacking.count();
+    let (topic, index) = found.next()?;
+    let count = 1 + found.count();
     Some(format!(
-        "not all replicas are in sync (partitions: {count}, such as {topic}-{index})"
+        "{problem} (partitions: {count}, such as {topic}-{index})"
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_behind_only_where_it_can_catch_up() {
+        let [none, one, two, three] = [-1, 1, 2, 3].map(NodeId);
+        assert!(is_behind(one, two, &[one, two, three], &[two, three]));
+        assert!(!is_behind(one, two, &[one, two, three], &[one, two]));
+        assert!(!is_behind(one, two, &[two, three], &[two]));
+        assert!(!is_behind(one, none, &[one, two], &[two]));
+    }
 }

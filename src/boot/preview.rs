@@ -1,14 +1,13 @@
 //! Runs the checks of a start for `ringlog check`, without changing anything.
 
-use std::io::{self, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::address::{self, AddressError, Addresses};
 use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
+use super::next_step::{is_healthy, reasons_to_wait};
 use super::recover::{METADATA_DIRECTORY, places};
 use super::{BootConfig, BootError, check_settings, join, listen_options, threads};
 use crate::control::metadata_log::MetadataLog;
@@ -22,9 +21,6 @@ use crate::net::kerberos;
 use crate::net::listeners as certificates;
 use crate::net::provider;
 use crate::node::ids::fresh_id;
-
-/// The time limit for a broker to answer on its admin address.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result of the checks.
 #[derive(Debug, Default)]
@@ -107,9 +103,9 @@ pub(crate) fn preview(config: &BootConfig) -> Preview {
         }
     }
     let is_running = refusals.iter().any(is_locked)
-        || refusals.iter().any(is_taken) && broker_answers(&config.admin);
+        || refusals.iter().any(is_taken) && is_healthy(&config.admin, "live");
     let is_member = is_running && !config.broker.is_alone();
-    found.reasons_to_wait = is_member.then(|| super::next_step::reasons_to_wait(&config.broker));
+    found.reasons_to_wait = is_member.then(|| reasons_to_wait(&config.broker));
     let is_brokers = |error: &BootError| is_running && (is_locked(error) || is_taken(error));
     let (taken, others) = refusals.into_iter().partition(is_brokers);
     found.taken = taken;
@@ -175,23 +171,6 @@ fn is_taken(error: &BootError) -> bool {
         ) => why.kind() == io::ErrorKind::AddrInUse,
         _ => false,
     }
-}
-
-/// True if a broker answers at this admin address.
-fn broker_answers(admin: &str) -> bool {
-    let ask = || -> io::Result<String> {
-        let address = admin.to_socket_addrs()?.next();
-        let address = address.ok_or(io::ErrorKind::AddrNotAvailable)?;
-        let mut stream = TcpStream::connect_timeout(&address, ANSWER_TIMEOUT)?;
-        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-        stream.write_all(
-            b"GET /health/live HTTP/1.1\r\nHost: ringlog\r\nConnection: close\r\n\r\n",
-        )?;
-        let mut answer = String::new();
-        stream.take(1024).read_to_string(&mut answer)?;
-        Ok(answer)
-    };
-    ask().is_ok_and(|answer| answer.ends_with("\r\n\r\nlive\n"))
 }
 
 /// Binds the addresses, and releases them again.

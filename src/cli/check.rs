@@ -2,12 +2,14 @@
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
 use super::{CheckArgs, serve};
 use crate::boot::preview::{Preview, preview};
-use crate::boot::{BootConfig, BootError};
+use crate::boot::{BootConfig, BootError, next_step};
 use crate::io::backend::Choice;
 use crate::io::executor::allowed_cores;
 use crate::io::{kernel_tls, terminal};
@@ -17,11 +19,30 @@ use crate::tools::advice::{Cost, Finding, Host, advise};
 /// A limit of open files below this is too low for many partitions or connections.
 const NOFILE_ENOUGH: u64 = 65_536;
 
+/// The pause between two questions of `--wait-to-stop`. Each of them reads all metadata.
+const WAIT_PAUSE: Duration = Duration::from_secs(1);
+
+/// How long a cluster that has just healed must stay whole. A node with a new disk may be in its ISRs at once, but gets its vote
+/// only after a few seconds.
+const WAIT_CALM: Duration = Duration::from_secs(5);
+
+const MAY_STOP: &str =
+    "This node may stop now: the cluster has a leader, and all replicas are in sync.\n";
+const MAY_NOT_STOP: &str = "do not stop this node yet";
+
 /// Prints the problems that prevent a start, and then the settings that reduce performance. Fails if a start is
 /// impossible.
 pub(super) fn check(args: CheckArgs) -> ExitCode {
     let host = Host { root: args.root };
     let report = match serve::settle_placed(args.serve) {
+        Ok((config, ..)) if args.caught_up => {
+            let arrears = next_step::arrears(&config);
+            return answer(&arrears, "This node has caught up.\n", "not caught up");
+        }
+        Ok((config, ..)) if args.wait_to_stop.is_some() => {
+            let reasons = wait_to_stop(&config, args.wait_to_stop.unwrap_or_default());
+            return answer(&reasons, MAY_STOP, MAY_NOT_STOP);
+        }
         Ok((config, is_pinned, _)) => Report::of(&config, is_pinned, &host),
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
@@ -34,6 +55,35 @@ pub(super) fn check(args: CheckArgs) -> ExitCode {
     match report.obstacles.is_empty() {
         true => ExitCode::SUCCESS,
         false => ExitCode::FAILURE,
+    }
+}
+
+/// Returns the reasons that remain.
+fn wait_to_stop(config: &BootConfig, seconds: u32) -> Vec<String> {
+    let deadline = Instant::now() + Duration::from_secs(seconds.into());
+    let mut earliest = Instant::now();
+    loop {
+        let (wait, now) = (next_step::before_stop(config), Instant::now());
+        if !wait.reasons.is_empty() {
+            earliest = now + WAIT_CALM;
+        }
+        if now >= earliest.min(deadline) || wait.is_futile {
+            return wait.reasons;
+        }
+        sleep(WAIT_PAUSE);
+    }
+}
+
+/// Prints the answer to a question about the running node. It is yes without a reason against it.
+fn answer(reasons: &[String], yes: &str, no: &str) -> ExitCode {
+    let _ = terminal::print(&answer_text(reasons, yes, no));
+    ExitCode::from(u8::from(!reasons.is_empty()))
+}
+
+fn answer_text(reasons: &[String], yes: &str, no: &str) -> String {
+    match reasons {
+        [] => yes.to_owned(),
+        _ => reasons.iter().map(|it| format!("{no}: {it}\n")).collect(),
     }
 }
 
@@ -178,16 +228,8 @@ impl Report {
             None => "",
         });
         text.push_str(self.data.as_deref().unwrap_or_default());
-        match self.reasons_to_wait.as_deref() {
-            Some([]) => text.push_str(
-                "This node may stop now: the cluster has a leader, and all replicas are in sync.\n",
-            ),
-            Some(reasons) => text.extend(
-                reasons
-                    .iter()
-                    .map(|it| format!("do not stop this node yet: {it}\n")),
-            ),
-            None => {}
+        if let Some(reasons) = &self.reasons_to_wait {
+            text.push_str(&answer_text(reasons, MAY_STOP, MAY_NOT_STOP));
         }
         text.push_str(self.verdict());
         text

@@ -131,6 +131,12 @@ struct CheckArgs {
     /// Print JSON.
     #[arg(long)]
     json: bool,
+    /// Only ask if the running node is ready, is in all its ISRs, and has its vote. Exits with 0 if so, otherwise with 1.
+    #[arg(long, conflicts_with_all = ["json", "root", "wait_to_stop"])]
+    caught_up: bool,
+    /// Only wait, at most this long, until all voters answer and all replicas are in sync. Exits with 0 then, otherwise with 1.
+    #[arg(long, value_name = "SECONDS", conflicts_with_all = ["json", "root"])]
+    wait_to_stop: Option<u32>,
 }
 
 /// The reasons why a command fails.

@@ -34,6 +34,21 @@ impl Cluster {
         String::from_utf8_lossy(&command.output().expect("the binary runs").stdout).into_owned()
     }
 
+    /// Asks about a node that has run. Returns the text if the answer is no.
+    fn ask(&self, broker: i32, question: &str) -> Result<(), String> {
+        let output = self.output(broker);
+        let (_, ready) = output.rsplit_once(" admin=").expect("a ready line");
+        let admin = ready.split_whitespace().next().expect("an address");
+        let mut command = Command::new(ringlog_binary());
+        command.args(["check", question, "--admin", admin, "--config"]);
+        command.arg(self.data_dir(broker).with_file_name("server.properties"));
+        let said = command.output().expect("the binary runs");
+        match said.status.success() {
+            true => Ok(()),
+            false => Err(String::from_utf8_lossy(&said.stdout).into_owned()),
+        }
+    }
+
     /// The lines of `kafka-metadata-quorum.sh describe --replication` that have this status.
     fn members(&self, status: &str) -> usize {
         let mut command: Command = kafka::java();
@@ -78,6 +93,38 @@ fn three_nodes_need_no_other_controller_and_any_of_them_may_lose_its_disk() {
     cluster.script(&["up", "3"]);
     assert_eq!(cluster.read(), (0..300).collect::<Vec<_>>());
     assert_eq!(cluster.members("Follower"), 2);
+}
+
+#[test]
+fn a_node_has_caught_up_while_another_is_down_but_may_not_stop() {
+    if skips_without_kcat("a_node_has_caught_up_while_another_is_down_but_may_not_stop") {
+        return;
+    }
+    let cluster = Cluster::combined("");
+    let catches_up = |broker| {
+        wait_until("a node to catch up", LIMIT, || {
+            cluster.ask(broker, "--caught-up").is_ok()
+        });
+    };
+    cluster.script(&["up", "3"]);
+    cluster.create_topic();
+    (1..=3).for_each(catches_up);
+    cluster.script(&["kill", "3"]);
+    cluster.write(0..100);
+    catches_up(1);
+    let said = cluster.ask(3, "--caught-up").unwrap_err();
+    assert!(said.contains("no node is ready"), "{said}");
+    let said = cluster.ask(1, "--wait-to-stop=1").unwrap_err();
+    assert!(said.contains("does not answer"), "{said}");
+
+    std::fs::remove_dir_all(cluster.data_dir(3)).expect("removable");
+    cluster.script(&["start", "3"]);
+    catches_up(3);
+    assert_eq!(cluster.ask(1, "--wait-to-stop=60"), Ok(()));
+
+    // Without a quorum, or without this node, there is nothing to wait for.
+    (2..=3).for_each(|broker| cluster.script(&["kill", &broker.to_string()]));
+    (1..=2).for_each(|broker| assert!(cluster.ask(broker, "--wait-to-stop=86400").is_err()));
 }
 
 #[test]

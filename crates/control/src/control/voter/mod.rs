@@ -59,7 +59,7 @@ use crate::node::audit::Audit;
 use limits::HAND_OVER_MS_MAX;
 use machine::Machine;
 use shared::{Event, Shared, Status};
-pub use state::{Home, VoterError, check, logged_voters};
+pub use state::{Home, VoterError, check, has_vote, logged_voters};
 
 /// A socket for controllers and brokers.
 pub struct VoterSocket {

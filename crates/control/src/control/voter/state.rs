@@ -216,3 +216,14 @@ pub fn logged_voters(path: &Path, listener: &str) -> Vec<String> {
         .map(|it| endpoint(&it.name, &it.host, it.port).address())
         .collect()
 }
+
+/// True if the controller with this folder has a vote. One that has lost its disk has none at first, although the log names its id.
+pub fn has_vote(path: &Path, node: NodeId, directory: Option<TopicId>) -> Result<bool, VoterError> {
+    let found = Found::read(path)?.ok_or_else(|| VoterError::Early(path.to_owned()))?;
+    let voters = found.kept.log.quorum().voters();
+    let mut own = voters.iter().filter(|it| it.voter_id == node.get());
+    let is_named = voters.is_empty()
+        || own
+            .any(|it| it.voter_directory_id.is_zero() || Some(it.voter_directory_id) == directory);
+    Ok(is_named && !found.kept.has_guest_mark)
+}
