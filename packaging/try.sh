@@ -2,13 +2,14 @@
 # Tries the results of build.sh as a user would. It needs root, but installs nothing on this host: deb and rpm go into a new
 # Debian root with its own systemd. docs/install.md lists the tools.
 #
-#   packaging/try.sh [DIR] [tar] [deb] [rpm] [image] [compose] [chart]      (default: target/packages, and all of them)
+#   packaging/try.sh [DIR] [tar] [deb] [rpm] [image] [compose] [chart] [compose_cluster] [chart_cluster]
 #
+# The defaults are target/packages, and all trials. The last two are in try-clusters.sh.
 # With ROOT_TAR, it unpacks that result of an earlier mmdebstrap instead of making a new root.
 set -Eeuo pipefail
 
 main() {
-    local trials=(tar deb rpm image compose chart) trial
+    local trials=(tar deb rpm image compose chart compose_cluster chart_cluster) trial
     packages=$(dirname "$0")/../target/packages
     if [[ ${1:-} == */* ]]; then
         packages=$1
@@ -16,7 +17,7 @@ main() {
     fi
     packages=$(realpath -e "$packages")
     (($# == 0)) || trials=("$@")
-    arch=$(uname -m) broker='' machine=''
+    arch=$(uname -m) broker='' machine='' daemons=()
     work=$(mktemp -d)
     podman=(podman --root "$work/storage" --runroot "$work/run" --storage-driver vfs --cgroup-manager cgroupfs
         --events-backend none --runtime runc)
@@ -27,18 +28,42 @@ main() {
     tar -xf "$packages"/ringlog-*-"$arch"-linux-*.tar.gz -C "$work/own" --strip-components 1
     ringlog=$work/own/ringlog
     for trial in "${trials[@]}"; do
-        echo "== $trial"
-        "try_$trial"
+        [[ -n ${OWN_NETWORK:-} ]] || echo "== $trial"
+        if [[ $trial != *_cluster ]]; then
+            "try_$trial"
+        elif [[ -z ${OWN_NETWORK:-} ]]; then
+            OWN_NETWORK=1 unshare --net --mount "$0" "$packages" "$trial"
+        else
+            # shellcheck source=/dev/null # It is checked by itself.
+            source "$(dirname "$0")/try-clusters.sh"
+            "try_$trial"
+            return
+        fi
     done
     echo "all trials have passed"
 }
 
 clean_up() {
+    local status=$?
+    if ((${#daemons[@]})); then
+        ((status == 0)) || show_logs
+        kill -KILL "${daemons[@]}" 2> /dev/null || true
+        wait "${daemons[@]}" 2> /dev/null || true
+    fi
     stop_broker || true
     power_off || true
     [[ ! -d $work/storage ]] || "${podman[@]}" rm --all --force --time 0 > /dev/null || true
     rm -rf --one-file-system "$work"
 }
+
+show_logs() {
+    local name
+    tail -n 30 "$work"/{kubelet,writes}.log "$work"/kubernetes/*.log 2> /dev/null || true
+    for name in $("${podman[@]}" ps --all --format '{{.Names}}'); do
+        echo "==> $name <=="
+        "${podman[@]}" logs --tail 15 "$name" || true
+    done
+} >&2
 
 # says TEXT COMMAND...: the command prints the text, whatever its exit code.
 says() {
@@ -263,13 +288,17 @@ try_compose() {
 # Checks the files, and starts nothing.
 try_chart() {
     local chart=("$packages"/ringlog-*.tgz) values
-    for values in brokers=1 'brokers=3,controllers={c1:9093,c2:9093},serviceMonitor.enabled=true,seccomp.type=Unconfined'; do
+    for values in brokers=1 brokers=5,protocol=SSL,networkPolicy.enabled=true \
+        'brokers=3,controllers={c1:9093,c2:9093},serviceMonitor.enabled=true,seccomp.type=Unconfined'; do
         helm lint --quiet --strict "${chart[0]}" --set "$values"
         helm template trial "${chart[0]}" --set "$values" > "$work/objects.yaml"
         kubernetes-validate --strict --quiet "$work/objects.yaml"
     done
     says 'cpu: "500m"' helm template trial "${chart[0]}" --set cores=500m
-    says 'need KRaft controllers' helm template trial "${chart[0]}" --set brokers=2
+    says 'two nodes cannot survive' helm template trial "${chart[0]}" --set brokers=2
+    says 'add sasl.mechanism.controller.protocol' helm template trial "${chart[0]}" --set brokers=3,protocol=SASL_SSL
+    says 'CONTROLLER:SSL' helm template trial "${chart[0]}" --set brokers=3,protocol=SSL
+    says 'CONTROLLER:PLAINTEXT' helm template trial "${chart[0]}" --set 'controllers={c1:9093},protocol=SSL'
     says log.retention.ms=604800000 helm template trial "${chart[0]}" --values <(echo 'settings: {log.retention.ms: 604800000}')
 }
 

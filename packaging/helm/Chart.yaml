@@ -1,6 +1,6 @@
 apiVersion: v2
 name: ringlog
-description: A Kafka-compatible broker, as a single node or as brokers that join KRaft controllers
+description: A Kafka-compatible broker, as a single node, as a cluster, or as brokers that join KRaft controllers
 type: application
 version: 0.1.0
 appVersion: 0.1.0

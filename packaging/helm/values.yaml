@@ -6,12 +6,13 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The KRaft controllers of an existing cluster, as in [controller-1:9093, controller-2:9093]. Without them, the broker is a
-# single node. Do not change from one to the other: the data belongs to its cluster.
-controllers: []
-
-# More than one broker needs controllers. Move the partitions of a broker away before you lower the number.
+# 1 is a single node. 3 or more are a cluster, whose first three pods are also its controllers, and whose topics get three replicas.
+# To let a single node grow, upgrade to 0 first. Move the partitions of a broker away before you lower the number.
 brokers: 1
+
+# The KRaft controllers of an existing cluster, as in [controller-1:9093, controller-2:9093]. With them, all pods are only brokers,
+# and may be any number. Do not add or remove this later: the data belongs to its cluster.
+controllers: []
 
 # The node.id of the first broker. The ids must differ from those of the controllers and of other brokers.
 firstNodeId: 1
@@ -33,9 +34,11 @@ seccomp:
   type: RuntimeDefault
   localhostProfile: ringlog.json
 
-# The listener on port 9092. With SSL, SASL_PLAINTEXT or SASL_SSL, add the settings that it needs. Connections to
-# the controllers stay in plain text, unless listener.security.protocol.map in `settings` gives CONTROLLER another protocol.
+# The listener on port 9092, for clients and for replication. With SSL, SASL_PLAINTEXT or SASL_SSL, add the settings that it needs.
 protocol: PLAINTEXT
+# The listener CONTROLLER. By default, the chart's own controllers have the protocol above, and those in `controllers` PLAINTEXT.
+# With SSL, the chart's own ask for a certificate. A listener.security.protocol.map in `settings` overrides the protocol.
+controllerProtocol: ""
 
 # The content of server.properties, as in {num.partitions: 6}. It is stored in a ConfigMap, so keep passwords out of it.
 settings: {}
@@ -54,8 +57,18 @@ serviceMonitor:
   interval: 15s
   labels: {}
 
-# In an update of a cluster, the time that a broker gets to catch up before the next one stops.
+# Admits only the release's own pods, and the peers in these lists, as in [{podSelector: {matchLabels: {app: shop}}}].
+networkPolicy:
+  enabled: false
+  # To port 9092.
+  clients: []
+  # To port 9644, such as Prometheus.
+  admin: []
+
+# In an update of a cluster, a pod is ready once it has caught up. The next one stops this much later, so that leaders can return.
 minReadySeconds: 60
+# Before a pod of a cluster stops, it waits at most this long for missing replicas and controllers. 0 turns that off.
+stopWaitSeconds: 300
 
 clusterDomain: cluster.local
 podAnnotations: {}

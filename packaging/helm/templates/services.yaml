@@ -9,7 +9,7 @@ spec:
   ports:
     - { name: kafka, port: 9092, targetPort: kafka }
 ---
-# Gives each broker the name that it advertises. Other brokers need that name while it starts and stops.
+# Gives each broker the name that it advertises. Other nodes need that name while it starts and stops.
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,3 +23,6 @@ spec:
   ports:
     - { name: kafka, port: 9092, targetPort: kafka }
     - { name: admin, port: 9644, targetPort: admin }
+    {{- if eq (include "ringlog.kind" .) "cluster" }}
+    - { name: controller, port: 9093, targetPort: controller }
+    {{- end }}

@@ -1,11 +1,6 @@
-{{- if and (gt (int .Values.brokers) 1) (not .Values.controllers) }}
-{{- fail "several brokers need KRaft controllers: set controllers, or brokers=1" }}
-{{- end }}
-{{- range list "node.id" "broker.id" "advertised.listeners" }}
-{{- if hasKey $.Values.settings . }}
-{{- fail (printf "%s differs between brokers, so it cannot be in settings: use firstNodeId, or RINGLOG_ADVERTISED_LISTENERS in env" .) }}
-{{- end }}
-{{- end }}
+{{- include "ringlog.checks" . }}
+{{- $kind := include "ringlog.kind" . }}
+{{- $stopWait := eq $kind "single" | ternary 0 (include "ringlog.stopWaitSeconds" . | int) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,9 +11,9 @@ spec:
   replicas: {{ int .Values.brokers }}
   ordinals:
     start: {{ int .Values.firstNodeId }}
-  # After an outage, no broker should wait for the recovery of another one.
+  # A new cluster begins only once its three controllers are up. After an outage, no pod is ready without a majority of them.
   podManagementPolicy: Parallel
-  {{- if .Values.controllers }}
+  {{- if ne $kind "single" }}
   minReadySeconds: {{ int .Values.minReadySeconds }}
   {{- end }}
   selector:
@@ -33,7 +28,7 @@ spec:
       automountServiceAccountToken: false
       # The variables for a service named ringlog or kafka would look like settings.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 120
+      terminationGracePeriodSeconds: {{ add $stopWait 120 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -71,16 +66,39 @@ spec:
             # With this prefix, a variable RINGLOG_ADVERTISED_LISTENERS overrides it.
             - name: KAFKA_ADVERTISED_LISTENERS
               value: {{ .Values.protocol }}://$(POD_NAME).{{ include "ringlog.domain" . }}:9092
+            {{- if eq $kind "cluster" }}
+            - name: RINGLOG_CONFIG
+              value: /etc/ringlog/node-$(RINGLOG_NODE_ID).properties
+            {{- end }}
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           envFrom: {{ toJson .Values.envFrom }}
           ports:
             - { name: kafka, containerPort: 9092 }
             - { name: admin, containerPort: 9644 }
+            {{- if eq $kind "cluster" }}
+            - { name: controller, containerPort: 9093 }
+            {{- end }}
+          {{- if eq $kind "single" }}
           # Allows an hour for the recovery after a crash.
           startupProbe:
             httpGet: { path: /health/ready, port: admin }
             periodSeconds: 2
             failureThreshold: 1800
+          {{- else }}
+          # An update goes on when the pod is ready, and so only once it is in all its ISRs and has its vote. The kubelet asks this
+          # only after a start, so a pod that falls behind later stays ready. Allows a day to copy a lost disk.
+          startupProbe:
+            exec: { command: [ringlog, check, --caught-up] }
+            periodSeconds: 5
+            timeoutSeconds: 120
+            failureThreshold: 17280
+          {{- end }}
+          {{- if $stopWait }}
+          # An update does not look at the pods that it has not reached, and one of them may be down.
+          lifecycle:
+            preStop:
+              exec: { command: [ringlog, check, --wait-to-stop, {{ quote $stopWait }}] }
+          {{- end }}
           readinessProbe:
             httpGet: { path: /health/ready, port: admin }
             timeoutSeconds: 5

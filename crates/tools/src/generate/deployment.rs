@@ -20,27 +20,33 @@ const PACKAGED_BINARY: &str = "/usr/bin/ringlog";
 
 pub(super) const SECCOMP: &str = include_str!("../../../../packaging/container/seccomp.json");
 
-const COMPOSE: [File; 4] = files!("compose":
-    "compose.yaml", "prometheus.yml", "grafana/dashboards.yml", "grafana/datasources.yml"
-);
+const COMPOSE: [File; 2] = files!("compose": "compose.yaml", "prometheus.yml");
+const COMPOSE_CLUSTER: [File; 2] = files!("compose/cluster": "compose.yaml", "prometheus.yml");
+const GRAFANA: [File; 2] = files!("compose": "grafana/dashboards.yml", "grafana/datasources.yml");
 
-const HELM: [File; 9] = files!("helm":
+const HELM: [File; 11] = files!("helm":
     "Chart.yaml", "values.yaml", "templates/NOTES.txt", "templates/_helpers.tpl", "templates/configmap.yaml",
     "templates/disruptionbudget.yaml", "templates/servicemonitor.yaml", "templates/services.yaml",
-    "templates/statefulset.yaml"
+    "templates/statefulset.yaml", "templates/networkpolicy.yaml", "templates/_checks.tpl"
 );
 
 pub(super) fn unit(binary: &str) -> String {
     UNIT.replace(PACKAGED_BINARY, binary)
 }
 
-pub(super) fn write_compose(directory: &Path, dashboard: &str, alerts: &str) -> io::Result<()> {
+pub(super) fn write_compose(
+    directory: &Path,
+    is_cluster: bool,
+    dashboard: &str,
+    alerts: &str,
+) -> io::Result<()> {
+    let own = if is_cluster { COMPOSE_CLUSTER } else { COMPOSE };
     let others = [
         ("seccomp.json", SECCOMP),
         ("alerts.yml", alerts),
         ("grafana/ringlog.json", dashboard),
     ];
-    write(directory, &[&COMPOSE[..], &others].concat())
+    write(directory, &[&own[..], &GRAFANA, &others].concat())
 }
 
 pub(super) fn write_helm(directory: &Path) -> io::Result<()> {
@@ -71,7 +77,9 @@ mod tests {
     #[test]
     fn the_files_name_this_release() {
         let version = env!("CARGO_PKG_VERSION");
-        assert!(COMPOSE[0].1.contains(&format!("/ringlog:{version}}}")));
+        for files in [COMPOSE, COMPOSE_CLUSTER] {
+            assert!(files[0].1.contains(&format!("/ringlog:{version}}}")));
+        }
         assert!(
             HELM[0]
                 .1
@@ -87,9 +95,16 @@ mod tests {
 
     #[test]
     fn compose_gets_each_file_that_it_names_and_keeps_edits() {
+        check_compose(false);
+        check_compose(true);
+    }
+
+    fn check_compose(is_cluster: bool) {
         let home = tempfile::tempdir().unwrap();
-        write_compose(home.path(), "dashboard", "alerts").unwrap();
-        let named = COMPOSE[0].1.split("./").skip(1);
+        write_compose(home.path(), is_cluster, "dashboard", "alerts").unwrap();
+        let project = fs::read_to_string(home.path().join("compose.yaml")).unwrap();
+        assert_eq!(project.contains("ringlog-3:"), is_cluster);
+        let named = project.split("./").skip(1);
         let named: Vec<&str> = named
             .filter_map(|rest| rest.split([':', '\n']).next())
             .collect();
@@ -98,7 +113,7 @@ mod tests {
             assert!(home.path().join(name).is_file(), "{name}");
         }
         fs::remove_file(home.path().join("compose.yaml")).unwrap();
-        write_compose(home.path(), "other", "other").unwrap_err();
+        write_compose(home.path(), is_cluster, "other", "other").unwrap_err();
         assert!(!home.path().join("compose.yaml").exists());
         assert_eq!(fs::read(home.path().join("alerts.yml")).unwrap(), b"alerts");
     }

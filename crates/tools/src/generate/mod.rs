@@ -32,6 +32,9 @@ pub enum GenerateCommand {
         /// The directory for the files.
         #[arg(long, value_name = "DIR", default_value = "ringlog-compose")]
         to: PathBuf,
+        /// Three nodes instead of one, each a broker and a controller.
+        #[arg(long)]
+        cluster: bool,
     },
     /// Write a Helm chart.
     Helm {
@@ -68,9 +71,12 @@ pub fn generate(command: GenerateCommand, mut cli: Command) -> Result<ExitCode, 
         GenerateCommand::Alerts => text.extend(ALERTS.as_bytes()),
         GenerateCommand::Systemd { binary } => text.extend(deployment::unit(&binary).as_bytes()),
         GenerateCommand::Seccomp => text.extend(deployment::SECCOMP.as_bytes()),
-        GenerateCommand::Compose { to: directory } => {
+        GenerateCommand::Compose {
+            to: directory,
+            cluster,
+        } => {
             let dashboard = format!("{:#}\n", dashboard::dashboard());
-            let written = deployment::write_compose(&directory, &dashboard, ALERTS);
+            let written = deployment::write_compose(&directory, cluster, &dashboard, ALERTS);
             writeln!(
                 text,
                 "start it: cd {} && docker compose up",
