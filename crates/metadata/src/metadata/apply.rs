@@ -158,13 +158,16 @@ impl Draft {
         if dynamic == *image.settings.dynamic() {
             return Ok(());
         }
+        // Throttles come and go with reassignments. Only the topics that name replicas for them need to notice.
+        let is_for_all = !dynamic.differs_only_in_throttles(image.settings.dynamic());
         let (settings, wrong) = image.static_settings.with_stored(dynamic);
         image.settings = Arc::new(settings);
         for (name, why) in wrong {
             tracing::error!(target: "ringlog::metadata::apply", name, %why, "a setting that was changed at run time is ignored: correct it with kafka-configs.sh");
         }
-        let all: Vec<TopicId> = self.image.topics().map(|topic| topic.id).collect();
-        for id in all {
+        let is_affected = |topic: &&Arc<Topic>| is_for_all || topic.config.has_throttles();
+        let affected = self.image.topics().filter(is_affected);
+        for id in Vec::from_iter(affected.map(|topic| topic.id)) {
             self.topic(id)?;
         }
         for topic in self.changed.values_mut() {

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 
 use super::config::TopicConfig;
 use super::controller::*;
-use super::snapshot::topic_config;
+use super::snapshot::{broker_config, topic_config};
 use super::*;
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::{Record, new_cluster};
@@ -421,4 +421,25 @@ fn topics_come_by_name_from_anywhere() {
     assert_eq!(from(""), ["a.b", "c", "d"]);
     assert_eq!(from("c"), ["c", "d"]);
     assert_eq!(from("ca"), ["d"]);
+}
+
+#[test]
+fn a_new_throttle_rate_changes_only_the_topics_with_throttled_replicas() {
+    let topics = [
+        super::testing::topic(TopicId([1; 16]), "free"),
+        super::testing::topic(TopicId([2; 16]), "slow"),
+        topic_config("slow", "leader.replication.throttled.replicas", Some("*")),
+    ];
+    let before = super::testing::empty_image(1).apply(&topics).unwrap();
+    for (name, expected) in [
+        ("leader.replication.throttled.rate", 1),
+        ("log.retention.ms", 2),
+    ] {
+        let after = before
+            .apply(&[broker_config(None, name, Some("1000"))])
+            .unwrap();
+        assert_eq!(after.settings().dynamic().of_all[name], "1000");
+        let update = super::ImageUpdate::between(&before, after.into());
+        assert_eq!(update.changes.changed.len(), expected, "{name}");
+    }
 }

@@ -29,7 +29,7 @@ pub struct Changes {
     /// Topics that only the new image has.
     pub created: Vec<Arc<Topic>>,
     /// Topics with other partitions, leaders or settings, as they are in the new image. A change of the broker's settings
-    /// changes all topics.
+    /// changes all topics, and one of its replication quotas those with throttled replicas.
     pub changed: Vec<Arc<Topic>>,
     /// Topics that only the old image has.
     pub removed: Vec<Arc<Topic>>,

@@ -97,6 +97,11 @@ pub struct TopicConfig {
 }
 
 impl TopicConfig {
+    pub(in crate::metadata) fn has_throttles(&self) -> bool {
+        self.leader_throttled != ThrottledReplicas::None
+            || self.follower_throttled != ThrottledReplicas::None
+    }
+
     /// The settings of a new topic with these overrides on this broker. Errors have Kafka's text.
     pub fn resolve(
         overrides: &BTreeMap<String, String>,
