@@ -233,3 +233,19 @@ pub const VOTERS_MAX: usize = 15;
 pub const QUICK_HEARTBEAT_MS: u64 = 250;
 #[doc(hidden)]
 pub const QUICK_SESSION_MS: i64 = 2_000;
+
+/// The share of a disk that automatic moves may fill. The rest is for the growth of its partitions.
+pub(crate) const DISK_SHARE_MAX: f64 = 0.9;
+
+/// A disk takes replicas up to one such step above the cluster's mean, and gives some away above two. Retention changes sizes by
+/// less than that.
+pub(crate) const DISK_SHARE_STEP: f64 = 0.05;
+
+/// A smaller partition frees too little of a disk to be worth a move.
+pub(crate) const DISK_MOVE_BYTES_MIN: u64 = 1 << 20;
+
+/// Brokers may differ by one replica or leader, and by this part of the mean. So a new topic seldom causes a move.
+pub(crate) const COUNT_TOLERANCE_DIVISOR: usize = 20;
+
+/// A new preferred leader needs no copy, so this many count as one move.
+pub(crate) const LEADERS_PER_MOVE: usize = 10;

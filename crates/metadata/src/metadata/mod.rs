@@ -5,6 +5,8 @@
 //! every shard. This module uses no clock, no files and no random numbers.
 
 mod apply;
+#[doc(hidden)]
+pub mod balance;
 mod carried;
 pub mod config;
 pub mod controller;
