@@ -249,3 +249,6 @@ pub(crate) const COUNT_TOLERANCE_DIVISOR: usize = 20;
 
 /// A new preferred leader needs no copy, so this many count as one move.
 pub(crate) const LEADERS_PER_MOVE: usize = 10;
+
+/// The partitions that automatic moves copy at a time. All their throttled replicas must fit into one setting of a topic.
+pub(crate) const MOVES_MAX: i64 = 500;

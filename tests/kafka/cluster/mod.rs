@@ -2,6 +2,7 @@
 
 mod admin;
 mod audit;
+mod balance;
 mod disks;
 mod followers;
 mod kerberos;

@@ -9,18 +9,18 @@ use crate::common::{deps, kafka, wait_until};
 
 impl Cluster {
     /// Nodes that are brokers and controllers. None runs yet.
-    fn combined(settings: &str) -> Cluster {
+    pub(super) fn combined(settings: &str) -> Cluster {
         let mut cluster = Cluster::stopped(settings);
         cluster.environment.push(("CONTROLLERS", "0".to_owned()));
         cluster
     }
 
-    fn output(&self, broker: i32) -> String {
+    pub(super) fn output(&self, broker: i32) -> String {
         std::fs::read_to_string(self.data_dir(broker).with_file_name("log")).expect("a log")
     }
 
     /// Waits until the last start of a node has made it a voter.
-    fn wait_for_vote(&self, broker: i32) {
+    pub(super) fn wait_for_vote(&self, broker: i32) {
         wait_until("a voter", LIMIT, || {
             self.output(broker).contains("this controller is a voter")
         });

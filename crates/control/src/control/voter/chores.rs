@@ -1,7 +1,9 @@
 //! What the active controller does by itself, from time to time.
 
+use super::balance::Balancer;
 use super::limits::{LEADER_RETURN_MS, LEADER_RETURN_PAUSE_MS, LEADERS_RETURNED_MAX, SWEEP_MS};
 use super::office::Office;
+use super::sessions::Sessions;
 use crate::base::{MonoMs, Offset};
 use crate::kraft::Record;
 use crate::metadata::controller::remove_expired_tokens;
@@ -16,6 +18,7 @@ pub(super) struct Chores {
     doubt: MonoMs,
     /// The last tick, and the end of the log then.
     last: (MonoMs, Offset),
+    balancer: Balancer,
 }
 
 impl Chores {
@@ -25,6 +28,7 @@ impl Chores {
             sweep: now,
             doubt: now,
             last: (now, Offset::ZERO),
+            balancer: Balancer::new(),
         }
     }
 
@@ -48,7 +52,12 @@ impl Chores {
         }
     }
 
-    pub(super) fn run(&mut self, office: &mut Office, wants_record: bool) -> Result<(), String> {
+    pub(super) fn run(
+        &mut self,
+        office: &mut Office,
+        sessions: &Sessions,
+        wants_record: bool,
+    ) -> Result<(), String> {
         let (now, settings) = (office.now, office.head.settings().clone());
         if let Some(interval_ms) = settings.leader_check_ms() {
             self.leaders = self.leaders.min(now.mono.plus_ms(interval_ms));
@@ -76,6 +85,9 @@ impl Chores {
             .filter(|_| office.head.has_kafka_brokers());
         if wants_record || idle_ms.is_some_and(|ms| now.mono >= office.changed.plus_ms(ms)) {
             office.change(vec![Record::NoOp(NoOpRecord {})])?;
+        }
+        if self.balancer.run(office, sessions)? {
+            self.return_leaders_soon(now.mono);
         }
         Ok(())
     }

@@ -6,6 +6,7 @@
 //! | the loop, and what each event does | [`machine`], [`turn`] |
 //! | the requests, and who may send them | [`apis`], [`listener`], [`requests`] |
 //! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
+//! | the reassignments that it makes by itself | [`balance`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
 //! | the answers to Kafka's voters | [`foreign`] |
 //! | changes of the voters, and their description | [`voters`], [`describe`] |
@@ -14,6 +15,7 @@
 
 mod admin;
 mod apis;
+mod balance;
 mod chores;
 mod describe;
 mod fetch;

@@ -246,6 +246,11 @@ impl Sessions {
         office.change(office.decider().fence(broker))
     }
 
+    /// True while a broker sends heartbeats, even if it is fenced.
+    pub(super) fn has(&self, node: NodeId) -> bool {
+        self.all.contains_key(&node)
+    }
+
     pub(super) fn forget(&mut self, node: NodeId) {
         self.all.remove(&node);
     }

@@ -252,7 +252,7 @@ impl Machine {
         };
         let lost_ms = chores.lost_ms(office, self.state.end());
         report(sessions.expire(office, lost_ms));
-        report(chores.run(office, self.replica.wants_record()));
+        report(chores.run(office, sessions, self.replica.wants_record()));
     }
 
     /// Ends a turn. Nothing leaves the process before what it depends on is durable.

@@ -2,7 +2,7 @@
 //! `log.dir` and `node.id` have other defaults, so that Ringlog starts without a file.
 
 use super::def::*;
-use crate::limits::DEFAULT_PARTITIONS_MAX;
+use crate::limits::{DEFAULT_PARTITIONS_MAX, MOVES_MAX};
 
 /// Settings in effect, by name.
 pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
@@ -494,6 +494,14 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The id of a new cluster, as for kafka-storage.sh. Data directories that exist keep theirs.");
     boolean "ringlog.quorum.enable" = "false",
         in_effect("Runs the controller as part of a quorum although the settings name at most one, so that other nodes can join.");
+    string "ringlog.reassign.mode" = "none", one_of(&["none", "drain", "balance"]), dynamic,
+        in_effect("drain: Ringlog's controllers move all replicas off cordoned brokers. balance: they also spread replicas and leaders.");
+    short "ringlog.reassign.min.replicas" = "1", at_least(1), dynamic,
+        in_effect("Ringlog's controllers add replicas to each partition that has fewer, also in internal topics.");
+    long "ringlog.reassign.bytes.per.second" = "52428800", at_least(1024), dynamic,
+        in_effect("The most bytes that a broker sends, and that it copies, in a second for automatic reassignments.");
+    int "ringlog.reassign.max.partitions" = "10", between(1, MOVES_MAX), dynamic,
+        in_effect("The most partitions that automatic reassignments copy at a time.");
     boolean "ringlog.core.dumps.enable" = "false",
         in_effect("Allows core dumps and debuggers although the broker has keys or passwords.");
     boolean "ringlog.ssl.kernel.enable" = "true",

@@ -42,6 +42,7 @@ mod peers;
 pub mod properties;
 pub mod provider;
 mod quorum;
+mod reassign;
 #[doc(hidden)]
 pub mod references;
 mod secrets;
@@ -75,6 +76,7 @@ pub use describe::{
     describe_client_metrics_config, describe_group_config, describe_topic_config,
 };
 pub use dynamic::DynamicConfigs;
+pub(super) use dynamic::THROTTLED_RATES;
 pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
 pub(super) use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 #[doc(hidden)]

@@ -7,12 +7,15 @@
 //! | what leaders and brokers report of their replicas | [`reports`] |
 //! | elections and reassignments | [`moves`] |
 //! | the replicas of new partitions | [`stripes`] |
+//! | the reassignments that the controller makes by itself, and their throttles | [`steering`], [`throttles`] |
 
 mod brokers;
 mod change;
 mod moves;
 mod reports;
+pub mod steering;
 pub(super) mod stripes;
+pub mod throttles;
 
 #[cfg(test)]
 mod tests;

@@ -1,0 +1,246 @@
+//! Connects the [planner](crate::metadata::balance) with the image: its input, and the records of its moves.
+
+use std::collections::{BTreeMap, HashMap};
+
+use super::Decider;
+use super::moves::Reassignment;
+use super::throttles::{adding, throttle_brokers, throttle_replicas};
+use crate::base::{NodeId, PartitionIndex, TopicId};
+use crate::kraft::Record;
+use crate::metadata::balance::{self, Move, Plan, Wishes, pauses_writes};
+use crate::metadata::controller::ApiError;
+use crate::metadata::image::ClusterImage;
+use crate::metadata::partition_record::ids;
+use crate::metadata::snapshot::topic_config;
+use crate::metadata::topic::{PartitionInfo, Topic};
+use crate::metadata::topic_name::{SHARE_GROUP_STATE, TRANSACTION_STATE};
+use crate::protocol::messages::DescribeLogDirsResponse;
+use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
+
+const MIN_INSYNC: &str = "min.insync.replicas";
+
+/// The brokers' last answers to DescribeLogDirs.
+#[derive(Default, Debug)]
+pub struct Sizes {
+    capacities: BTreeMap<NodeId, u64>,
+    partitions: HashMap<TopicId, Vec<Option<u64>>>,
+}
+
+impl Sizes {
+    pub fn note(
+        &mut self,
+        image: &ClusterImage,
+        broker: NodeId,
+        answer: &DescribeLogDirsResponse<'_>,
+    ) {
+        let mut capacity = Some(0_u64);
+        for directory in answer.results.iter().filter(|it| it.error_code == 0) {
+            // Brokers before Kafka 3.3 do not tell their free space.
+            let free = u64::try_from(directory.usable_bytes).ok();
+            let mut bytes = free.filter(|_| !directory.is_cordoned).unwrap_or(0);
+            for described in &directory.topics {
+                let topic = image.topic(described.name);
+                for replica in described.partitions.iter().filter(|it| !it.is_future_key) {
+                    let size = u64::try_from(replica.partition_size).unwrap_or(0);
+                    bytes = bytes.saturating_add(size);
+                    let slot = topic.and_then(|it| self.slot(it, replica.partition_index));
+                    if let Some(slot) = slot {
+                        *slot = Some(size).max(*slot);
+                    }
+                }
+            }
+            capacity = free.and(capacity).map(|it| it.saturating_add(bytes));
+        }
+        self.capacities.extend(capacity.map(|it| (broker, it)));
+    }
+
+    fn slot(&mut self, topic: &Topic, index: i32) -> Option<&mut Option<u64>> {
+        let sizes = self.partitions.entry(topic.id).or_default();
+        sizes.resize(topic.partitions.len(), None);
+        sizes.get_mut(usize::try_from(index).ok()?)
+    }
+
+    /// Fills the gaps with older figures. Otherwise a missing answer could let a move by count undo one by disk.
+    pub fn or_older(mut self, older: Sizes, image: &ClusterImage) -> Sizes {
+        for (broker, capacity) in older.capacities {
+            if image.registration(broker).is_some() {
+                self.capacities.entry(broker).or_insert(capacity);
+            }
+        }
+        for (id, sizes) in older.partitions {
+            let Some(topic) = image.topic_by_id(id) else {
+                continue;
+            };
+            for (index, size) in (0..).zip(sizes) {
+                if let Some(slot) = self.slot(topic, index) {
+                    *slot = slot.or(size);
+                }
+            }
+        }
+        self
+    }
+}
+
+/// The next moves. This looks at all partitions.
+pub fn plan(image: &ClusterImage, sizes: &Sizes, wishes: Wishes) -> Plan {
+    let topics = image.topics().map(|topic| {
+        let known = sizes.partitions.get(&topic.id);
+        let partitions = topic.partitions.iter().enumerate();
+        let partitions = partitions.map(|(index, info)| balance::Partition {
+            replicas: &info.replicas,
+            in_sync: if info.leader.get() < 0 {
+                &[]
+            } else {
+                &info.isr
+            },
+            is_moving: is_moving(info),
+            bytes: known.and_then(|it| *it.get(index)?),
+        });
+        balance::Topic {
+            name: &topic.name,
+            min_insync_replicas: topic.config.min_insync_replicas as usize,
+            is_fixed: topic.is_tiered(),
+            partitions: partitions.collect(),
+        }
+    });
+    balance::plan(&brokers(image, sizes), &Vec::from_iter(topics), wishes)
+}
+
+/// The registered brokers, as the planner sees them.
+pub fn brokers(image: &ClusterImage, sizes: &Sizes) -> Vec<balance::Broker> {
+    let broker = |it: &RegisterBrokerRecord| balance::Broker {
+        id: NodeId(it.broker_id),
+        rack: it.rack.clone(),
+        is_running: !it.fenced && !it.in_controlled_shutdown,
+        is_cordoned: is_cordoned(image, it),
+        capacity_bytes: sizes.capacities.get(&NodeId(it.broker_id)).copied(),
+    };
+    image.registrations().map(broker).collect()
+}
+
+/// Only a broker that runs reports its cordons, so the stored setting counts, too.
+fn is_cordoned(image: &ClusterImage, broker: &RegisterBrokerRecord) -> bool {
+    let own = image.broker_configs(Some(NodeId(broker.broker_id)));
+    let stored = own.and_then(|it| it.get("cordoned.log.dirs"));
+    let reported = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
+    stored.is_some_and(|it| it.trim() == "*")
+        || !reported.is_empty() && broker.log_dirs.iter().all(|it| reported.contains(it))
+}
+
+fn is_moving(info: &PartitionInfo) -> bool {
+    let mut standing = info.standing.iter();
+    standing.any(|it| !it.adding.is_empty() || !it.removing.is_empty())
+}
+
+/// True if both images have the same topics. This looks only at the parts that they do not share.
+pub fn has_same_topics(image: &ClusterImage, other: &ClusterImage) -> bool {
+    image.topics().len() == other.topics().len()
+        && image.topics.different_from(&other.topics).is_empty()
+}
+
+/// True if moves that were planned on an earlier image are still right, given that the brokers are the same.
+pub fn still_hold(moves: &[Move], planned: &ClusterImage, image: &ClusterImage) -> bool {
+    let is_same = |it: &Move| {
+        let [before, now] = [planned, image].map(|image| {
+            let topic = image.topic(&it.place.topic)?;
+            let epoch = topic.partition(it.place.partition)?.partition_epoch;
+            Some((topic.id, topic.config.min_insync_replicas, epoch))
+        });
+        before == now
+    };
+    let is_copied = |it: &PartitionInfo| is_moving(it) && it.leader.get() >= 0;
+    let changed = image.topics.different_from(&planned.topics);
+    moves.iter().all(is_same) && !changed.iter().flat_map(|it| &it.partitions).any(is_copied)
+}
+
+/// The records that begin these moves. Their throttles come first.
+pub fn begin(decider: Decider<'_>, moves: &[Move]) -> Result<Vec<Record>, ApiError> {
+    let image = decider.image;
+    let mut by_topic: BTreeMap<&str, Vec<(PartitionIndex, &[NodeId])>> = BTreeMap::new();
+    let mut changes = Vec::new();
+    for Move {
+        place, replicas, ..
+    } in moves
+    {
+        changes.extend(decider.reassign(Reassignment {
+            topic: &place.topic,
+            partition: place.partition.get(),
+            replicas: Some(&ids(replicas)),
+            may_change_factor: true,
+        })?);
+        let of_topic = by_topic.entry(&place.topic).or_default();
+        of_topic.push((place.partition, replicas));
+    }
+    let mut records = Vec::new();
+    if moves.iter().any(|it| it.goal != balance::Goal::Leaders) {
+        records = throttle_brokers(image, Some(image.settings().reassign_bytes_per_second()));
+    }
+    for (name, moves) in by_topic {
+        let topic = image.topic(name).into_iter();
+        records.extend(topic.flat_map(|it| throttle_replicas(it, &moves)));
+    }
+    records.extend(changes);
+    Ok(records)
+}
+
+/// The record that cancels a move. `None` if that would need an unclean election.
+pub fn cancel(image: &ClusterImage, topic: &Topic, index: PartitionIndex) -> Option<Record> {
+    let decider = Decider {
+        image,
+        may_be_unclean: false,
+    };
+    let cancelled = decider.reassign(Reassignment {
+        topic: &topic.name,
+        partition: index.get(),
+        replicas: None,
+        may_change_factor: true,
+    });
+    cancelled.ok().flatten()
+}
+
+/// True if a partition refuses `acks=all` only because of its reassignment.
+pub fn is_paused(topic: &Topic, info: &PartitionInfo) -> bool {
+    let (needed, added) = (topic.config.min_insync_replicas, adding(info).len());
+    let before = info.replicas.len().saturating_sub(added);
+    pauses_writes(needed as usize, info.isr.len(), before, added)
+}
+
+/// A single node creates the topics of its coordinators with `min.insync.replicas=1`. Once they have their replicas, they get the
+/// value that the settings name, as far as one broker may still fail. Returns each such topic with its value and its records.
+pub fn harden(
+    image: &ClusterImage,
+    replicas_min: usize,
+) -> Vec<(&'static str, usize, Vec<Record>)> {
+    let settings = image.settings();
+    let raise = |(name, given): (&'static str, i32)| {
+        let topic = image.topic(name)?;
+        let wanted = usize::try_from(given)
+            .ok()?
+            .min(replicas_min.saturating_sub(1));
+        let is_ready = topic
+            .partitions
+            .iter()
+            .all(|it| it.isr.len() >= replicas_min);
+        (is_ready && wanted > 1 && topic.overrides.get(MIN_INSYNC)? == "1").then(|| {
+            let mut records = vec![topic_config(name, MIN_INSYNC, Some(&wanted.to_string()))];
+            records.extend(super::cleared_eligible(image, &records));
+            (name, wanted, records)
+        })
+    };
+    let topics = [
+        (TRANSACTION_STATE, settings.transaction_state_log_min_isr),
+        (
+            SHARE_GROUP_STATE,
+            settings.share_state().min_insync_replicas,
+        ),
+    ];
+    topics.into_iter().filter_map(raise).collect()
+}
+
+/// The `min.insync.replicas` of the cluster and that of this node's file, if the first one overrides a higher value. A node stores it
+/// at its first start.
+pub fn overridden_min_insync(image: &ClusterImage) -> Option<(i64, i64)> {
+    let stored = image.settings().number(MIN_INSYNC)?;
+    let given = image.static_settings().number(MIN_INSYNC)?;
+    (stored < given).then_some((stored, given))
+}
