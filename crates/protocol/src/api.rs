@@ -119,6 +119,8 @@ api_table! {
     ShareGroupDescribe = 77: 1-1, flexible Some(0);
     ShareFetch = 78: 1-2, flexible Some(0);
     ShareAcknowledge = 79: 1-2, flexible Some(0);
+    AddRaftVoter = 80: 0-1, flexible Some(0);
+    RemoveRaftVoter = 81: 0-0, flexible Some(0);
     InitializeShareGroupState = 83: 0-0, flexible Some(0);
     ReadShareGroupState = 84: 0-0, flexible Some(0);
     WriteShareGroupState = 85: 0-1, flexible Some(0);
@@ -130,6 +132,7 @@ api_table! {
     AlterShareGroupOffsets = 91: 0-0, flexible Some(0);
     DeleteShareGroupOffsets = 92: 0-0, flexible Some(0);
     StreamsGroupTopologyDescriptionUpdate = 93: 0-0, flexible Some(0);
+    UnregisterController = 94: 0-0, flexible Some(0);
 }
 
 /// The lowest advertised version. Versions 0 to 2 of Produce are advertised but refused. Without them, librdkafka

@@ -104,7 +104,7 @@ fn served(image: &ClusterImage, version: i16) -> ApiVersionsResponse<'_> {
     ApiVersionsResponse {
         api_keys: ApiKey::ALL
             .iter()
-            .map(|api| usable(range(*api, with_unstable), image))
+            .filter_map(|api| usable(range(*api, with_unstable), image))
             .collect(),
         supported_features: supported_features()
             // Old clients refuse a response with a lowest level of 0.
@@ -140,14 +140,14 @@ fn range(api: ApiKey, with_unstable: bool) -> ApiVersion {
     }
 }
 
-/// Leaves out the versions that the cluster's controller could not read.
-fn usable(mut range: ApiVersion, image: &ClusterImage) -> ApiVersion {
-    if let Some((_, highest)) = image.controller_versions().get(&range.api_key)
-        && FORWARDED.iter().any(|api| api.code() == range.api_key)
-    {
+/// Leaves out the APIs and the versions that the cluster's controller could not read.
+fn usable(mut range: ApiVersion, image: &ClusterImage) -> Option<ApiVersion> {
+    let theirs = image.controller_versions();
+    if !theirs.is_empty() && FORWARDED.iter().any(|api| api.code() == range.api_key) {
+        let (_, highest) = theirs.get(&range.api_key)?;
         range.max_version = (*highest).clamp(range.min_version, range.max_version);
     }
-    range
+    Some(range)
 }
 
 /// The response to a request with an unsupported version.

@@ -3,6 +3,7 @@
 
 pub(crate) mod add_offsets_to_txn;
 pub(crate) mod add_partitions_to_txn;
+mod add_raft_voter;
 pub(crate) mod alter_partition_reassignments;
 pub(crate) mod alter_replica_log_dirs;
 pub(crate) mod alter_share_group_offsets;
@@ -62,6 +63,7 @@ mod quotas;
 pub(crate) mod read_share_group_state;
 pub(crate) mod read_share_group_state_summary;
 pub(crate) mod readable;
+mod remove_raft_voter;
 pub(crate) mod renew_delegation_token;
 mod renewals;
 pub mod request;
@@ -83,6 +85,7 @@ pub mod sync_group;
 pub mod to_control;
 pub(crate) mod txn_offset_commit;
 pub mod unregister_broker;
+mod unregister_controller;
 pub(crate) mod write_share_group_state;
 pub(crate) mod write_txn_markers;
 
@@ -107,6 +110,9 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         | ApiKey::ListPartitionReassignments
         | ApiKey::DescribeQuorum
         | ApiKey::UnregisterBroker
+        | ApiKey::AddRaftVoter
+        | ApiKey::RemoveRaftVoter
+        | ApiKey::UnregisterController
             if !shard.image().is_alone() =>
         {
             Box::pin(to_control::handle(shard, request))
@@ -185,6 +191,9 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         ApiKey::DescribeQuorum => boxed(describe_quorum::handle(shard, request)),
         ApiKey::DescribeProducers => boxed(describe_producers::handle(shard, request)),
         ApiKey::UnregisterBroker => Box::pin(unregister_broker::handle(shard, request)),
+        ApiKey::AddRaftVoter => boxed(add_raft_voter::handle(shard, request)),
+        ApiKey::RemoveRaftVoter => boxed(remove_raft_voter::handle(shard, request)),
+        ApiKey::UnregisterController => boxed(unregister_controller::handle(shard, request)),
         ApiKey::DescribeTransactions => boxed(describe_transactions::handle(shard, request)),
         ApiKey::ListTransactions => boxed(list_transactions::handle(shard, request)),
         ApiKey::GetTelemetrySubscriptions => {

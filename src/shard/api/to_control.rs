@@ -27,6 +27,7 @@ macro_rules! forwarded {
 }
 
 forwarded! {
+    AddRaftVoter: AddRaftVoterRequest,
     AlterClientQuotas: AlterClientQuotasRequest,
     AlterConfigs: AlterConfigsRequest,
     AlterPartitionReassignments: AlterPartitionReassignmentsRequest,
@@ -42,8 +43,10 @@ forwarded! {
     ExpireDelegationToken: ExpireDelegationTokenRequest,
     IncrementalAlterConfigs: IncrementalAlterConfigsRequest,
     ListPartitionReassignments: ListPartitionReassignmentsRequest,
+    RemoveRaftVoter: RemoveRaftVoterRequest,
     RenewDelegationToken: RenewDelegationTokenRequest,
     UnregisterBroker: UnregisterBrokerRequest,
+    UnregisterController: UnregisterControllerRequest,
     UpdateFeatures: UpdateFeaturesRequest,
 }
 

@@ -17,16 +17,6 @@ pub struct Named {
 /// All intended differences. The first one that covers a difference explains it.
 pub const NAMED: &[Named] = &[
     Named {
-        name: "APIs not served",
-        reason: "Ringlog advertises only the APIs that it serves; docs/compatibility.md lists the others.",
-        covers: |d| {
-            let key = element(d, "api_keys[").and_then(|key| key.parse().ok());
-            d.is(ApiKey::ApiVersions)
-                && d.only_kafka()
-                && key.is_some_and(|key| ApiKey::from_code(key).is_none())
-        },
-    },
-    Named {
         name: "telemetry is always served",
         reason: "Kafka needs a plugin that receives the metrics of clients; Ringlog shows them itself.",
         covers: |d| {

@@ -5,6 +5,7 @@
 
 mod codes;
 mod markers;
+mod nodes;
 mod tokens;
 
 use serde_json::{Map, Value, json};
@@ -52,7 +53,10 @@ fn describer(api: ApiKey) -> Option<Describe> {
         ApiKey::AlterReplicaLogDirs => move_replicas,
         ApiKey::ElectLeaders => elect_leaders,
         ApiKey::UpdateFeatures => update_features,
-        ApiKey::UnregisterBroker => unregister_broker,
+        ApiKey::UnregisterBroker => nodes::unregister_broker,
+        ApiKey::UnregisterController => nodes::unregister_controller,
+        ApiKey::AddRaftVoter => nodes::add_voter,
+        ApiKey::RemoveRaftVoter => nodes::remove_voter,
         ApiKey::WriteTxnMarkers => markers::write,
         _ => return None,
     })
@@ -581,13 +585,5 @@ fn update_features(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()>
         let details = || json!({"level": it.max_version_level});
         changes.add(("Feature", it.feature), code.or(exchange.code(0)), details);
     }
-    Some(())
-}
-
-fn unregister_broker(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
-    let (asked, told): (m::UnregisterBrokerRequest, m::UnregisterBrokerResponse<'_>) =
-        exchange.read()?;
-    let (name, code) = (asked.broker_id.to_string(), exchange.code(told.error_code));
-    changes.add(("Broker", &name), code, || Value::Null);
     Some(())
 }

@@ -1,5 +1,6 @@
 //! Requests of administration tools: replicas, the quorum, features, quotas, users and transactions.
 
+use ringlog::base::TopicId;
 use ringlog::kraft::METADATA_VERSIONS;
 use ringlog::protocol::ApiKey;
 use ringlog::protocol::messages::alter_partition_reassignments::{
@@ -14,10 +15,11 @@ use ringlog::protocol::messages::elect_leaders::TopicPartitions;
 use ringlog::protocol::messages::list_partition_reassignments::ListPartitionReassignmentsTopics;
 use ringlog::protocol::messages::update_features::FeatureUpdateKey;
 use ringlog::protocol::messages::{
-    AlterPartitionReassignmentsRequest, CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest,
-    DescribeClientQuotasRequest, DescribeQuorumRequest, DescribeTransactionsRequest,
-    DescribeUserScramCredentialsRequest, ElectLeadersRequest, ListConfigResourcesRequest,
-    ListPartitionReassignmentsRequest, ListTransactionsRequest, UnregisterBrokerRequest,
+    AddRaftVoterRequest, AlterPartitionReassignmentsRequest, CreateAclsRequest, DeleteAclsRequest,
+    DescribeAclsRequest, DescribeClientQuotasRequest, DescribeQuorumRequest,
+    DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, ElectLeadersRequest,
+    ListConfigResourcesRequest, ListPartitionReassignmentsRequest, ListTransactionsRequest,
+    RemoveRaftVoterRequest, UnregisterBrokerRequest, UnregisterControllerRequest,
     UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
@@ -40,6 +42,29 @@ pub fn run(pair: &mut Pair) {
     for broker_id in [9, -1] {
         let asked = UnregisterBrokerRequest { broker_id };
         pair.ask("an unknown broker", |_| request(0, &asked));
+    }
+    voters(pair);
+}
+
+fn voters(pair: &mut Pair) {
+    for controller_id in [1, 9] {
+        let asked = UnregisterControllerRequest { controller_id };
+        pair.ask("a controller that cannot leave", |_| request(0, &asked));
+    }
+    for (voter_id, voter_directory_id) in [(9, TopicId::ZERO), (-1, TopicId([7; 16]))] {
+        let added = AddRaftVoterRequest {
+            cluster_id: None,
+            voter_id,
+            voter_directory_id,
+            ..Default::default()
+        };
+        let removed = RemoveRaftVoterRequest {
+            cluster_id: None,
+            voter_id,
+            voter_directory_id,
+        };
+        pair.ask("no valid voter", |_| request(1, &added));
+        pair.ask("no valid voter", |_| request(0, &removed));
     }
 }
 

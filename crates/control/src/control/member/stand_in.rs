@@ -140,7 +140,10 @@ fn needs(request: &ForwardedRequest, image: &ClusterImage) -> Result<Vec<Need>, 
         | ApiKey::CreateAcls
         | ApiKey::DeleteAcls
         | ApiKey::ElectLeaders
+        | ApiKey::AddRaftVoter
+        | ApiKey::RemoveRaftVoter
         | ApiKey::UnregisterBroker
+        | ApiKey::UnregisterController
         | ApiKey::UpdateFeatures => cluster(O::Alter),
         // Other requests act for the user in person, who stays their principal.
         _ => Vec::new(),

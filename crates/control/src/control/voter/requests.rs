@@ -14,10 +14,8 @@ use crate::control::draft::Draft;
 use crate::control::handlers::{self, error_fields};
 use crate::kraft::Record;
 use crate::metadata::ClusterImage;
-use crate::metadata::controller::cluster::{
-    allocate_block, register_controller, unregister_controller,
-};
-use crate::metadata::controller::{ApiError, Mutations};
+use crate::metadata::controller::cluster::{allocate_block, register_controller};
+use crate::metadata::controller::{ApiError, Mutations, unregister_other_controller};
 use crate::node::calls::control::{ForwardError, ForwardedRequest};
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::*;
@@ -87,6 +85,9 @@ impl Machine {
     /// Tells a client that this controller is not the active one.
     pub(super) fn refuse(&mut self, call: Call) {
         let frame = match (Api::of(call.asked.key), apis::of_clients(call.asked.key)) {
+            (Some(api @ (Api::AddVoter | Api::RemoveVoter)), _) => {
+                api.bare(&call.asked, ErrorCode::NotLeaderOrFollower)
+            }
             (Some(api), _) => api.bare(&call.asked, ErrorCode::NotController),
             (_, api) => {
                 let refusal = ApiError::new(
@@ -191,7 +192,7 @@ impl Machine {
                 )
             }
             (Api::UnregisterController, _) => {
-                let decided = unregister_controller(
+                let decided = unregister_other_controller(
                     &office.head,
                     asked.decode::<UnregisterControllerRequest>()?.controller_id,
                 );

@@ -12,8 +12,8 @@ use super::shared::{Asked, Frame, endpoint};
 use crate::base::{LeaderEpoch, NodeId, TopicId};
 use crate::kraft::Quorum;
 use crate::metadata::config::Listener;
-use crate::metadata::controller::ApiError;
 use crate::metadata::controller::cluster::register_controller;
+use crate::metadata::controller::{ApiError, VoterChange};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::quorum_records::{KRaftVersionFeature, QuorumVoter, VoterEndpoint};
 use crate::protocol::messages::update_raft_voter::{
@@ -237,16 +237,6 @@ impl Machine {
         written.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))
     }
 
-    fn check_cluster(&self, id: Option<&str>) -> Result<(), ApiError> {
-        match self.is_other_cluster(id) {
-            true => Err(ApiError::new(
-                ErrorCode::InconsistentClusterId,
-                format!("This is cluster {}.", self.home.cluster_id),
-            )),
-            false => Ok(()),
-        }
-    }
-
     /// True if a process of Ringlog follows this leader, and has all committed records.
     fn has_caught_up(&self, peer: Peer) -> bool {
         self.replica
@@ -260,7 +250,7 @@ impl Machine {
         office: &mut Office,
         request: &AddRaftVoterRequest<'_>,
     ) -> Result<(), ApiError> {
-        self.check_cluster(request.cluster_id)?;
+        VoterChange::addition(request).check(&office.head)?;
         let (mut voters, node) = (self.changeable(office)?, NodeId(request.voter_id));
         let endpoints = Vec::from_iter(
             request
@@ -301,7 +291,7 @@ impl Machine {
         office: &mut Office,
         request: &RemoveRaftVoterRequest<'_>,
     ) -> Result<(), ApiError> {
-        self.check_cluster(request.cluster_id)?;
+        VoterChange::removal(request).check(&office.head)?;
         let mut voters = self.changeable(office)?;
         let is_meant = |it: &QuorumVoter| {
             (it.voter_id, it.voter_directory_id) == (request.voter_id, request.voter_directory_id)
@@ -336,8 +326,10 @@ impl Machine {
             request.voter_directory_id,
             &endpoints,
         );
-        let mut result = self.check_cluster(request.cluster_id).map_err(|it| it.code);
-        result = result.and_then(|()| self.check_leads(LeaderEpoch(request.current_leader_epoch)));
+        let mut result = match self.is_other_cluster(request.cluster_id) {
+            true => Err(ErrorCode::InconsistentClusterId),
+            false => self.check_leads(LeaderEpoch(request.current_leader_epoch)),
+        };
         let has_address = endpoints
             .iter()
             .any(|it| it.name == self.shared.endpoints[0].name);

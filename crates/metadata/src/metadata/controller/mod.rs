@@ -25,6 +25,7 @@ mod placement;
 mod replicas;
 mod start;
 mod update_features;
+mod voters;
 
 #[cfg(test)]
 mod tests;
@@ -52,6 +53,8 @@ pub use mutations::Mutations;
 pub use replicas::{check_election_type, elect_leader, reassign_partition};
 pub use start::{first_settings, start};
 pub use update_features::{FeatureUpdate, update_features, upgrade_type};
+#[doc(hidden)]
+pub use voters::{VoterChange, unregister_other_controller};
 
 use super::resource;
 use crate::kraft::Record;

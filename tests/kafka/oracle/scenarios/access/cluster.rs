@@ -79,6 +79,19 @@ fn administration(pair: &mut Pair) {
     pair.ask("unregister", |_| {
         request(0, &UnregisterBrokerRequest { broker_id: 9 })
     });
+    pair.ask("unregister a controller", |_| {
+        request(0, &UnregisterControllerRequest { controller_id: 9 })
+    });
+    let added = AddRaftVoterRequest {
+        cluster_id: None,
+        ..Default::default()
+    };
+    pair.ask("add a voter", |_| request(1, &added));
+    let removed = RemoveRaftVoterRequest {
+        cluster_id: None,
+        ..Default::default()
+    };
+    pair.ask("remove a voter", |_| request(0, &removed));
 }
 
 fn replicas(pair: &mut Pair) {

@@ -310,7 +310,7 @@ pub fn unregister_controller(
         .registered_controllers()
         .all(|it| it.controller_id != controller_id)
     {
-        let why = format!("Controller ID {controller_id} is not currently registered");
+        let why = format!("Controller ID {controller_id} is not currently registered.");
         return Err(ApiError::new(ErrorCode::ControllerIdNotRegistered, why));
     }
     Ok(vec![Record::UnregisterController(

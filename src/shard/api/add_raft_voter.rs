@@ -1,0 +1,27 @@
+//! AddRaftVoter (key 80), versions 0 and 1 (KIP-853).
+//!
+//! - In a cluster, the active controller decides.
+//! - A single node gets no second voter: INVALID_REQUEST, or DUPLICATE_VOTER for its own id.
+
+use std::rc::Rc;
+
+use crate::access::{Operation, ResourceType};
+use crate::metadata::controller::{ApiError, VoterChange};
+use crate::protocol::messages::{AddRaftVoterRequest, AddRaftVoterResponse};
+use crate::shard::Shard;
+use crate::shard::api::request::Request;
+use crate::shard::api::response::{Handled, Response};
+
+pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
+    let asked: AddRaftVoterRequest<'_> = request.decode()?;
+    let refusal = match request.access.cluster(Operation::Alter) {
+        Ok(()) => VoterChange::addition(&asked).refusal_of_single_node(&shard.image()),
+        Err(code) => ApiError::new(code, ResourceType::Cluster.refusal_text()),
+    };
+    let response = AddRaftVoterResponse {
+        error_code: refusal.code.code(),
+        error_message: refusal.message.as_deref(),
+        ..Default::default()
+    };
+    Ok(Response::encode(&request.header, &response))
+}
