@@ -37,10 +37,6 @@ pub const NAMED_BYTES_MAX: usize = 32 << 20;
 
 const _: () = assert!(NAMED_BYTES_MAX >= 100_000 * (TOPIC_NAME_CHARS_MAX + 64));
 
-/// Settings of groups, brokers and client metrics in one response: those of 5,000 groups, or of every core of a large
-/// host. Each needs about 100 bytes.
-pub const DESCRIBED_SETTINGS_MAX: usize = 100_000;
-
 const _: () = assert!(SHARD_ARRIVING_BYTES_MAX >= REQUEST_BYTES_MAX_DEFAULT);
 
 /// A coordinator's active segment is closed at this size, so that compaction can remove old records. At a start, the

@@ -20,6 +20,10 @@ pub const AUDIT_RETRY_MS: u64 = 1000;
 pub const AUDIT_PRODUCE_MS_MAX: u16 = 10_000;
 pub const AUDIT_STOP_MS_MAX: u64 = 2000;
 
+/// Settings of groups, brokers and client metrics in one response: those of 5,000 groups, or of every core of a large
+/// host. Each needs about 100 bytes.
+pub const DESCRIBED_SETTINGS_MAX: usize = 100_000;
+
 /// The time in which a new client must log in. Clients with slow cores need a second for a SCRAM password. Without this
 /// limit, strangers could hold connections until they count as idle.
 pub const LOGIN_MS_MAX: u64 = 20_000;

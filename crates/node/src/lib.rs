@@ -5,9 +5,11 @@
 //! | what crosses between threads | [`calls`], [`mailbox`] |
 //! | the data directories | [`log_dirs`], [`checkpoints`], [`journal_folder`], [`turns`] |
 //! | the counters of the shards | [`metrics`] |
+//! | answers of shards and of controllers | [`answers`] |
 //! | the audit log | [`audit`] |
 #![forbid(unsafe_code)]
 
+pub mod answers;
 pub mod audit;
 pub mod calls;
 pub mod checkpoints;

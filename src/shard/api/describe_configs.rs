@@ -9,177 +9,36 @@
 //!   INVALID_REQUEST.
 //! - Synonyms are returned on request, and documentation on request from version 3.
 
-use std::collections::HashSet;
 use std::rc::Rc;
 
-use crate::access::{Access, Operation, ResourceType};
 use crate::io::executor::yield_to_io;
-use crate::io::loggers;
 use crate::limits::DESCRIBED_SETTINGS_MAX;
-use crate::metadata::ClusterImage;
-use crate::metadata::config::{ConfigEntry, ConfigSource, ConfigType};
-use crate::metadata::controller::{self, ApiError};
-use crate::protocol::ErrorCode;
-use crate::protocol::messages::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
-    DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
-};
+use crate::node::answers::configs;
+use crate::protocol::messages::DescribeConfigsRequest;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Handled, Response};
-use crate::shard::api::sizes::Tally;
 
-/// The resource type of topics.
-const TOPIC: i8 = 2;
-/// The resource type of a broker's loggers.
-const BROKER_LOGGER: i8 = 8;
 /// The number of resources to describe before other tasks of the core get their turn.
 const RESOURCES_PER_TURN: usize = 64;
 
 pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let asked: DescribeConfigsRequest<'_> = request.decode()?;
     let image = shard.image();
-    let resources = once_each(&asked.resources);
+    let resources = configs::once_each(&asked.resources);
     let mut described = Vec::with_capacity(resources.len());
     let mut tally = request.tally(DESCRIBED_SETTINGS_MAX);
     for (at, resource) in resources.iter().enumerate() {
         if at % RESOURCES_PER_TURN == RESOURCES_PER_TURN - 1 {
             yield_to_io().await;
         }
-        let access = configures(
+        described.push(configs::describe(
+            &image,
             &request.access,
-            resource.resource_type,
-            resource.resource_name,
-        );
-        described.push(access.and_then(|()| describe(&image, &shard, resource, &mut tally)));
+            resource,
+            |more| tally.add(more),
+        ));
     }
-    let shown = Shown {
-        synonyms: asked.include_synonyms,
-        documentation: asked.include_documentation,
-    };
-    let results = resources
-        .iter()
-        .zip(&described)
-        .map(|(resource, described)| shown.result(resource, described))
-        .collect();
-    let response = DescribeConfigsResponse {
-        results,
-        ..Default::default()
-    };
+    let response = configs::response(&asked, &resources, &described);
     Ok(Response::encode(&request.header, &response))
-}
-
-/// The resources without duplicates. A resource needs a hundred times more bytes in the response than in the request.
-fn once_each<'r, 'a>(
-    resources: &'r [DescribeConfigsResource<'a>],
-) -> Vec<&'r DescribeConfigsResource<'a>> {
-    let mut seen = HashSet::with_capacity(resources.len());
-    let is_first = |asked: &&DescribeConfigsResource<'a>| {
-        let name = asked.resource_name;
-        seen.insert((asked.resource_type, name))
-    };
-    resources.iter().filter(is_first).collect()
-}
-
-/// Checks that the client may see the settings of a resource.
-fn configures(access: &Access, kind: i8, name: &str) -> Result<(), ApiError> {
-    let resource = ResourceType::with_configs(kind);
-    let allowed = access.check(Operation::DescribeConfigs, resource, resource.name(name));
-    allowed.map_err(|code| ApiError::new(code, resource.refusal_text()))
-}
-
-type Described = Result<Vec<ConfigEntry>, ApiError>;
-
-/// The settings of a resource. Except for topics, they count in the tally. Otherwise a client could ask for any number of
-/// invented groups.
-fn describe(
-    image: &ClusterImage,
-    shard: &Shard,
-    asked: &DescribeConfigsResource<'_>,
-    tally: &mut Tally<'_>,
-) -> Described {
-    let (kind, name) = (asked.resource_type, asked.resource_name);
-    if kind != TOPIC && !tally.fits() {
-        let message = "Too many resources in one request: describe the rest in another request";
-        return Err(ApiError::new(ErrorCode::InvalidRequest, message));
-    }
-    let only = asked.configuration_keys.as_deref();
-    let node = shard.config().node_id;
-    let mut entries = controller::describe_configs(image, node, kind, name, only)?;
-    if kind == BROKER_LOGGER {
-        let is_asked = |name| only.is_none_or(|only| only.is_empty() || only.contains(&name));
-        let asked = loggers::all()
-            .into_iter()
-            .filter(|(name, _)| is_asked(*name));
-        entries.extend(asked.map(|(name, level)| logger(name, level)));
-    }
-    if kind != TOPIC {
-        tally.add(entries.len());
-    }
-    Ok(entries)
-}
-
-/// The level of a logger as a setting.
-fn logger(name: &'static str, level: &str) -> ConfigEntry {
-    ConfigEntry {
-        name: name.into(),
-        value: Some(level.to_owned()),
-        source: ConfigSource::BrokerLogger,
-        is_read_only: false,
-        is_sensitive: false,
-        synonyms: Vec::new(),
-        kind: ConfigType::Unknown,
-        documentation: String::new(),
-    }
-}
-
-/// The optional parts of a setting that the request asks for.
-struct Shown {
-    synonyms: bool,
-    documentation: bool,
-}
-
-impl Shown {
-    fn result<'a>(
-        &self,
-        asked: &DescribeConfigsResource<'a>,
-        described: &'a Described,
-    ) -> DescribeConfigsResult<'a> {
-        let mut result = DescribeConfigsResult {
-            resource_type: asked.resource_type,
-            resource_name: asked.resource_name,
-            error_message: Some(""),
-            ..Default::default()
-        };
-        match described {
-            Ok(entries) => result.configs = entries.iter().map(|entry| self.entry(entry)).collect(),
-            Err(error) => {
-                result.error_code = error.code.code();
-                result.error_message = Some(error.message.as_deref().unwrap_or_default());
-            }
-        }
-        result
-    }
-
-    fn entry<'a>(&self, entry: &'a ConfigEntry) -> DescribeConfigsResourceResult<'a> {
-        let synonym =
-            |synonym: &'a crate::metadata::config::ConfigSynonym| DescribeConfigsSynonym {
-                name: &synonym.name,
-                value: synonym.value.as_deref(),
-                source: synonym.source.code(),
-            };
-        DescribeConfigsResourceResult {
-            name: &entry.name,
-            value: entry.value.as_deref(),
-            read_only: entry.is_read_only,
-            config_source: entry.source.code(),
-            is_sensitive: entry.is_sensitive,
-            synonyms: match self.synonyms {
-                true => entry.synonyms.iter().map(synonym).collect(),
-                false => Vec::new(),
-            },
-            config_type: entry.kind.code(),
-            documentation: self.documentation.then_some(&*entry.documentation),
-        }
-    }
 }

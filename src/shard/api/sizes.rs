@@ -31,10 +31,6 @@ impl Tally<'_> {
         self.fits = self.fits && self.request.may_have(self.count, self.default_max);
         self.fits
     }
-
-    pub(crate) fn fits(&self) -> bool {
-        self.fits
-    }
 }
 
 impl Request {
