@@ -30,8 +30,10 @@ const OF_CLIENTS: [ApiKey; 13] = [
 ];
 
 /// The requests that the listener answers.
-const OF_CONNECTIONS: [ApiKey; 3] = [
+const OF_CONNECTIONS: [ApiKey; 5] = [
     ApiKey::ApiVersions,
+    ApiKey::DescribeAcls,
+    ApiKey::DescribeConfigs,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
 ];

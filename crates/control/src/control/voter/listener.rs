@@ -10,12 +10,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Mutex;
 use tokio::task::{LocalSet, spawn_blocking, spawn_local};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::TlsAcceptor;
 
 use super::apis::{self, Api};
 use super::founding::answer_hello;
+use super::inquiries;
 use super::limits::{
     CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, STRANGER_REQUEST_BYTES_MAX,
 };
@@ -46,6 +48,8 @@ struct Gate {
     open: Cell<usize>,
     accepted: Cell<u64>,
     refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
+    /// Held during an inquiry, so that they need one thread, and the memory of one.
+    inquiring: Mutex<()>,
 }
 
 pub(super) fn start(
@@ -68,6 +72,7 @@ pub(super) fn start(
             open: Cell::new(0),
             accepted: Cell::new(0),
             refusals: RefCell::default(),
+            inquiring: Mutex::default(),
         });
         let tasks = LocalSet::new();
         for (name, socket) in sockets {
@@ -111,6 +116,17 @@ async fn accept(gate: Rc<Gate>, listener: Arc<str>, socket: TcpListener) {
 impl Gate {
     fn image(&self) -> Arc<ClusterImage> {
         self.shared.image.borrow().clone()
+    }
+
+    /// The nodes of a new cluster begin a moment apart. `None` if this one takes longer.
+    async fn await_beginning(&self) -> Option<()> {
+        let has_begun = || self.shared.cluster_id.get().is_some();
+        for _ in (0..FOUNDING_UNTOLD_MS.unsigned_abs() / FOUNDING_PAUSE_MS / 2)
+            .take_while(|_| !has_begun())
+        {
+            sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
+        }
+        has_begun().then_some(())
     }
 
     async fn renew_certificates(&self) {
@@ -270,17 +286,19 @@ impl Connection {
             ApiKey::SaslAuthenticate => self.log_in(&asked).await,
             _ if Api::of(asked.key) == Some(Api::Hello) => answer_hello(&self.gate.shared, &asked),
             _ => {
-                // The nodes of a new cluster begin a moment apart.
-                let has_begun = || self.gate.shared.cluster_id.get().is_some();
-                for _ in (0..FOUNDING_UNTOLD_MS.unsigned_abs() / FOUNDING_PAUSE_MS / 2)
-                    .take_while(|_| !has_begun())
-                {
-                    sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
-                }
-                has_begun().then_some(())?;
-                self.gate.shared.call(asked, self.number).await?
+                self.gate.await_beginning().await?;
+                self.pass_on(asked).await?
             }
         })
+    }
+
+    async fn pass_on(&self, asked: Asked) -> Option<Frame> {
+        // A large inquiry must not delay the messages of Raft.
+        if let Some(inquiry) = inquiries::of(&asked) {
+            let (_turn, image) = (self.gate.inquiring.lock().await, self.gate.image());
+            return spawn_blocking(move || inquiry(&image, &asked)).await.ok();
+        }
+        self.gate.shared.call(asked, self.number).await
     }
 
     fn begin_login(&mut self, asked: &Asked) -> Frame {

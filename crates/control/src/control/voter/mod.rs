@@ -4,7 +4,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | the loop, and what each event does | [`machine`], [`turn`] |
-//! | the requests, and who may send them | [`apis`], [`listener`], [`requests`] |
+//! | the requests, and who may send them | [`apis`], [`listener`], [`inquiries`], [`requests`] |
 //! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
 //! | the reassignments that it makes by itself | [`balance`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
@@ -21,6 +21,7 @@ mod describe;
 mod fetch;
 mod foreign;
 mod founding;
+mod inquiries;
 mod inquiry;
 mod limits;
 mod links;

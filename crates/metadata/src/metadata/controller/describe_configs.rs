@@ -66,7 +66,10 @@ fn describe_topic(
 /// Checks that `name` is the id of this node or of one of its cores. `or` names other values that the error message
 /// allows.
 fn check_node(image: &ClusterImage, node: NodeId, name: &str, or: &str) -> Result<(), ApiError> {
-    let is_ours = |id| image.place_of(id).is_some_and(|place| place.broker == node);
+    let is_ours = |id| match image.is_of_controller {
+        true => id == node,
+        false => image.place_of(id).is_some_and(|place| place.broker == node),
+    };
     match name.parse::<i32>() {
         Err(_) => invalid(format!("Broker id must be an integer, but it is: {name}")),
         Ok(id) if is_ours(NodeId(id)) => Ok(()),
