@@ -15,12 +15,10 @@ use crate::base::MonoMs;
 use crate::io::clock::mono_us;
 use crate::limits::REFUSED_CONNECTION_MS_MAX;
 use crate::metadata::controller::Mutations;
-use crate::protocol::ApiKey;
 use crate::quota::{BucketKey, Limits, Quota};
 use crate::shard::Shard;
 use crate::shard::api::request::Header;
 use crate::shard::api::response::Response;
-use crate::shard::hub::buckets::rate;
 use crate::shard::peers::allowance::{ClientBuckets, Mute};
 use crate::shard::peers::peer::Peer;
 
@@ -97,16 +95,10 @@ impl Shard {
 
     /// The remaining quota of a request for creating and deleting partitions.
     pub fn mutations(&self, peer: &Peer, header: &Header) -> Mutations {
-        let strict_from = match header.api {
-            ApiKey::CreateTopics => 6,
-            ApiKey::DeleteTopics => 5,
-            ApiKey::CreatePartitions => 3,
-            _ => return Mutations::unlimited(),
-        };
         let buckets = self.clients.quotas.of(peer);
         let bucket = buckets.as_ref().and_then(|it| it.mutations.as_ref());
         bucket.map_or_else(Mutations::unlimited, |bucket| {
-            Mutations::of(bucket.tokens(mono_us()), header.api_version >= strict_from)
+            Mutations::of_request(bucket.tokens(mono_us()), header.api, header.api_version)
         })
     }
 
@@ -181,7 +173,7 @@ impl Shard {
         }
         let (key, limit) = self.image().quotas().of_address(address)?;
         let now = mono_us();
-        let rate = rate(Quota::Connections, limit, &self.config());
+        let rate = self.config().quota_rate(Quota::Connections, limit);
         let wait_ms = quotas
             .buckets
             .get(key, rate, now)
@@ -202,7 +194,7 @@ impl Shard {
             }
             // With a rate of 0, Kafka accepts one connection in each window.
             let limit = limits.new_per_second.max(1) as f64;
-            let (rate, now) = (rate(Quota::Connections, limit, &config), mono_us());
+            let (rate, now) = (config.quota_rate(Quota::Connections, limit), mono_us());
             let bucket = self.clients.quotas.buckets.get(key, rate, now);
             bucket.take(1.0, now);
             bucket.wait_ms(now)

@@ -14,6 +14,7 @@ use crate::kraft::{Batch, ChangeError, Quorum, Record, Stamp};
 use crate::metadata::ClusterImage;
 use crate::metadata::controller::cluster::Decider;
 use crate::quorum::log::Stored;
+use crate::quota::Buckets;
 
 pub(super) struct Office {
     pub epoch: LeaderEpoch,
@@ -26,6 +27,8 @@ pub(super) struct Office {
     pub voters_end: Offset,
     /// The time of the last change.
     pub changed: MonoMs,
+    /// The clients' use of `controller_mutation_rate`. As in Kafka, the next controller counts anew.
+    pub buckets: Buckets,
     unproposed: Vec<Stored>,
     /// The states at the ends of the proposals.
     proposed: VecDeque<Arc<ClusterImage>>,
@@ -41,6 +44,7 @@ impl Office {
             doubt_ends: now.mono,
             voters_end: Offset::ZERO,
             changed: now.mono,
+            buckets: Buckets::default(),
             unproposed: Vec::new(),
             proposed: VecDeque::new(),
             waiting: VecDeque::new(),

@@ -16,10 +16,11 @@ use crate::kraft::Record;
 use crate::metadata::ClusterImage;
 use crate::metadata::controller::cluster::{allocate_block, register_controller};
 use crate::metadata::controller::{ApiError, Mutations, unregister_other_controller};
-use crate::node::calls::control::{ForwardError, ForwardedRequest};
+use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::*;
 use crate::protocol::{ApiKey, ErrorCode, Message};
+use crate::quota::Quota;
 
 /// Answers with the result of a change, in a response that has a code and a message.
 macro_rules! conclude {
@@ -121,7 +122,7 @@ impl Machine {
                     let empty = Arc::new(ClusterImage::empty(self.shared.config.clone()));
                     handle(&mut Draft::denying(empty, refusal), api, asked)
                 }
-                None => office.decide(|draft| handle(draft, api, asked)),
+                None => decide_within_quota(office, api, asked),
             };
         }
         let api = Api::of(asked.key).ok_or_else(unserved)?;
@@ -300,8 +301,51 @@ fn refusal(api: ApiKey, asked: &Asked, office: &Office, is_forwarded: bool) -> O
     }
 }
 
+/// Decides the request of a client, and counts the partitions that it creates and deletes (KIP-599).
+fn decide_within_quota(office: &mut Office, api: ApiKey, asked: &Asked) -> Frame {
+    let (image, now_us) = (office.head.clone(), office.now.mono.0 * 1000);
+    let (user, client_id) = (
+        &asked.caller.principal.name,
+        asked.client_id.as_deref().unwrap_or_default(),
+    );
+    let Some((key, limit)) = image.quotas().of_client(Quota::Mutations, user, client_id) else {
+        return office.decide(|draft| handle(draft, api, asked));
+    };
+    let bucket = office.buckets.get(
+        key,
+        image.settings().quota_rate(Quota::Mutations, limit),
+        now_us,
+    );
+    let left = Mutations::of_request(bucket.tokens(now_us), api, asked.version);
+    let ForwardedResponse {
+        mut frame,
+        mutations,
+    } = office.decide(|draft| handle_within(draft, api, asked, left))?;
+    bucket.take(mutations.taken() as f64, now_us);
+    let at = frame.throttle_time_at;
+    if let Some(field) = frame
+        .buf
+        .get_mut(at..at + 4)
+        .filter(|_| at > 0 && mutations.throttles())
+    {
+        field.copy_from_slice(&bucket.wait_ms(now_us).to_be_bytes());
+    }
+    Ok(frame.buf)
+}
+
 /// Lets the handler of a single node decide.
 fn handle(draft: &mut Draft, api: ApiKey, asked: &Asked) -> Frame {
+    Ok(handle_within(draft, api, asked, Mutations::unlimited())?
+        .frame
+        .buf)
+}
+
+fn handle_within(
+    draft: &mut Draft,
+    api: ApiKey,
+    asked: &Asked,
+    mutations: Mutations,
+) -> Result<ForwardedResponse, String> {
     let request = ForwardedRequest {
         api,
         version: asked.version,
@@ -311,11 +355,10 @@ fn handle(draft: &mut Draft, api: ApiKey, asked: &Asked) -> Frame {
         principal: asked.caller.principal.clone(),
         host: asked.caller.host,
         access: asked.caller.access(draft.image(), api),
-        mutations: Mutations::unlimited(),
+        mutations,
     };
-    match handlers::handle(draft, &request) {
-        Ok(response) => Ok(response.frame.buf),
-        Err(ForwardError::Malformed(why)) => Err(format!("a malformed request: {why}")),
-        Err(ForwardError::Failed(code)) => Err(code.name().to_owned()),
-    }
+    handlers::handle(draft, &request).map_err(|error| match error {
+        ForwardError::Malformed(why) => format!("a malformed request: {why}"),
+        ForwardError::Failed(code) => code.name().to_owned(),
+    })
 }

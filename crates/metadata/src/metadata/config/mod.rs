@@ -42,6 +42,7 @@ mod peers;
 pub mod properties;
 pub mod provider;
 mod quorum;
+mod quotas;
 mod reassign;
 #[doc(hidden)]
 pub mod references;

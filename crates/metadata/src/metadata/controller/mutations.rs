@@ -1,7 +1,7 @@
 //! The quota `controller_mutation_rate`: how many partitions a client may create and delete (KIP-599).
 
 use super::ApiError;
-use crate::protocol::ErrorCode;
+use crate::protocol::{ApiKey, ErrorCode};
 
 /// The remaining quota of a request for creating and deleting partitions.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -32,6 +32,18 @@ impl Mutations {
             is_strict,
             ..Mutations::unlimited()
         }
+    }
+
+    /// The same for a request in this version. Only three APIs count.
+    #[doc(hidden)]
+    pub fn of_request(tokens: f64, api: ApiKey, version: i16) -> Mutations {
+        let strict_from = match api {
+            ApiKey::CreateTopics => 6,
+            ApiKey::DeleteTopics => 5,
+            ApiKey::CreatePartitions => 3,
+            _ => return Mutations::unlimited(),
+        };
+        Mutations::of(tokens, version >= strict_from)
     }
 
     /// Counts partitions to create or delete. The last ones may exceed the quota, whatever their number.
