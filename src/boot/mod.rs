@@ -202,7 +202,14 @@ pub(crate) fn run_placed(
     for listener in &listeners {
         quorum::warn_if_open(&config.broker, listener.name(), listener.address);
     }
-    let mut voter = quorum::listen(&mut config.broker, &addresses, &certificates, duties)?;
+    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
+    let mut voter = quorum::listen(
+        &mut config.broker,
+        &addresses,
+        &certificates,
+        duties,
+        audit.clone(),
+    )?;
     let (admin, exposed) = addresses.bind_admin()?;
     let mut ready_line = ready_line(&listeners, exposed, shards);
     ready_line.extend(voter.as_ref().map(|it| format!(" controller={}", it.1)));
@@ -210,7 +217,6 @@ pub(crate) fn run_placed(
     ready_line.extend(remark.map(|it| format!("\n{it}")));
     let broker = address::advertised(&config.broker, &listeners)?;
 
-    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
     let loaded = match config.broker.is_alone() {
         true => load(config.broker, broker, shards)?,
         false => join::join(

@@ -1,6 +1,7 @@
 //! Starts the controller of a node that is one of a quorum.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use super::address::Addresses;
 use super::data_dir::partition_in;
@@ -14,7 +15,7 @@ use crate::io::checks;
 use crate::io::worker::block_on;
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
 use crate::net::listeners::Certificates;
-use crate::node::audit;
+use crate::node::audit::{self, Audit};
 use crate::node::ids::fresh_id;
 
 /// Opens the listeners of the controller, if the node has one. Also returns their addresses.
@@ -23,6 +24,7 @@ pub(super) fn listen(
     addresses: &Addresses,
     certificates: &Certificates,
     duties: &Duties,
+    audit: Option<Arc<Audit>>,
 ) -> Result<Option<(Voter, String)>, BootError> {
     let sockets = addresses.bind_controller(config)?;
     let Some(first) = sockets.first() else {
@@ -43,7 +45,13 @@ pub(super) fn listen(
         .for_each(|(name, address)| warn_if_open(config, name, *address));
     let told = Vec::from_iter(bound.iter().map(|it| it.1.to_string())).join(",");
     Ok(Some((
-        Voter::listen(config, sockets, certificates.clone(), duties.first_users())?,
+        Voter::listen(
+            config,
+            sockets,
+            certificates.clone(),
+            duties.first_users(),
+            audit,
+        )?,
         told,
     )))
 }
@@ -86,12 +94,18 @@ pub(super) fn run_alone(
     duties: &Duties,
 ) -> Result<(), BootError> {
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
-    let (mut voter, told) = listen(&mut config.broker, &addresses, certificates, duties)?
-        .expect("the role has a listener");
+    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
+    let (mut voter, told) = listen(
+        &mut config.broker,
+        &addresses,
+        certificates,
+        duties,
+        audit.clone(),
+    )?
+    .expect("the role has a listener");
     let (admin, exposed) = addresses.bind_admin()?;
     let (paths, node) = (DataPaths::of(&config.broker), config.broker.node_id);
     let data_dirs = DataDirs::open_in(&paths, node, || block_on(voter.find_cluster()), fresh_id)?;
-    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
     voter.begin(settle_in(&data_dirs)?, None)?;
     let launch = Launch {
         warnings: config.warnings,

@@ -12,14 +12,14 @@ use std::time::{Duration, Instant};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
-use crate::access::{Line, Operation, ResourceType, Witness, names};
+use crate::access::{Line, Operation, ResourceType, Witness};
 use crate::base::NodeId;
 use crate::io::clock;
 use crate::io::files::close_to_others;
 use crate::limits::{AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_STOP_MS_MAX};
 use crate::metadata::config::{AuditKind, AuditSettings, BrokerConfig};
 use ringlog_metadata::audit::changes::Changes;
-use ringlog_metadata::audit::{Actor, Backlog, Event, OK, Recent, dropped_line, text};
+use ringlog_metadata::audit::{Actor, Backlog, Event, Recent, dropped_line};
 
 /// The settings of the audit log, and the lines that are not written yet.
 pub struct Audit {
@@ -37,9 +37,18 @@ pub struct Outlet {
 
 /// Checks the settings, and starts the thread that writes the file. `None` if the broker has no audit log.
 pub fn start(config: &BrokerConfig) -> Result<Option<Arc<Audit>>, String> {
-    let Some(settings) = config.audit()? else {
+    let Some(mut settings) = config.audit()? else {
         return Ok(None);
     };
+    // Only a shard can write the topic.
+    let is_only_controller = config.voter().is_some_and(|it| !it.is_broker);
+    if settings.topic.take_if(|_| is_only_controller).is_some() && settings.file.is_none() {
+        tracing::warn!(
+            target: "ringlog::control::audit",
+            "a node that is only a controller does not write ringlog.audit.topic: set ringlog.audit.file to keep its events"
+        );
+        return Ok(None);
+    }
     let node = config.node_id;
     let outlet = |_: &String| Outlet {
         node,
@@ -223,18 +232,14 @@ pub struct Decisions {
 }
 
 impl Decisions {
-    fn record(&self, kind: AuditKind, result: &'static str, line: &Line<'_>) {
-        let fields = vec![
-            ("request", line.api.spec().name.into()),
-            ("operation", names::operation(line.operation as i8).into()),
-            ("resource", names::resource(line.resource as i8).into()),
-            ("name", text(line.name)),
-        ];
-        let event = Event {
+    fn record(&self, kind: AuditKind, line: &Line<'_>) {
+        let event = Event::decision(
             kind,
-            result,
-            fields,
-        };
+            line.api.spec().name,
+            line.operation,
+            line.resource,
+            line.name,
+        );
         self.audit.record(&self.actor, &event);
     }
 }
@@ -252,13 +257,13 @@ impl Witness for Decisions {
             recent.is_new(line.api, line.name, clock::now().mono)
         };
         if self.audit.wants(kind) && is_new() {
-            self.record(kind, OK, line);
+            self.record(kind, line);
         }
     }
 
     fn refused(&self, line: Option<&Line<'_>>) {
         match line {
-            Some(line) => self.record(AuditKind::Denial, line.resource.refusal().name(), line),
+            Some(line) => self.record(AuditKind::Denial, line),
             None => self.audit.count_dropped(AuditKind::Denial, 1),
         }
     }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::access::Principal;
+use crate::access::{Operation, Principal, ResourceType, names};
 use crate::base::NodeId;
 use crate::base::text::escaped_json;
 use crate::limits::AUDIT_TEXT_CHARS_MAX;
@@ -55,6 +55,32 @@ impl Event {
         Event {
             kind: AuditKind::Login,
             result: failure.map_or(OK, |_| "AUTHENTICATION_FAILED"),
+            fields,
+        }
+    }
+
+    /// A decision of the ACLs about one resource of a request.
+    #[doc(hidden)]
+    pub fn decision(
+        kind: AuditKind,
+        request: &'static str,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> Event {
+        let result = match kind {
+            AuditKind::Denial => resource.refusal().name(),
+            _ => OK,
+        };
+        let fields = vec![
+            ("request", request.into()),
+            ("operation", names::operation(operation as i8).into()),
+            ("resource", names::resource(resource as i8).into()),
+            ("name", text(name)),
+        ];
+        Event {
+            kind,
+            result,
             fields,
         }
     }

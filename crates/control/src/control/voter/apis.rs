@@ -62,6 +62,14 @@ macro_rules! apis {
                 first.is_some_and(|first| version >= first)
             }
 
+            /// Its name in Kafka.
+            pub(super) fn name(self) -> &'static str {
+                let request = match self {
+                    $(Api::$name => $Request::NAME,)*
+                };
+                request.trim_end_matches("Request")
+            }
+
             pub(super) fn needs(self) -> Operation {
                 match self {
                     $(Api::$name => Operation::$operation,)*

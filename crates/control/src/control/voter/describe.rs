@@ -54,7 +54,6 @@ impl Machine {
         };
         if request.include_cluster_authorized_operations {
             response.cluster_authorized_operations = asked
-                .caller
                 .access(&image, ApiKey::DescribeCluster)
                 .cluster_operations();
         }

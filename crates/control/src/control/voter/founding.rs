@@ -212,6 +212,7 @@ pub(super) fn answer_hello(shared: &Shared, asked: &Asked) -> Frame {
     let authorizer = shared.config.authorizer.as_ref();
     let is_open = image.features().is_empty() && authorizer.is_some_and(|it| it.opens_unprotected);
     if !is_open && !asked.caller.may(&image, Api::Hello.needs()) {
+        asked.audit_denial(Api::Hello);
         return Api::Hello.bare(asked, ErrorCode::ClusterAuthorizationFailed);
     }
     asked.frame(&RinglogHelloResponse {

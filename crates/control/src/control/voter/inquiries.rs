@@ -23,13 +23,13 @@ pub(super) fn of(asked: &Asked) -> Option<Inquiry> {
 }
 
 fn describe_acls(image: &ClusterImage, asked: &Asked) -> Frame {
-    let access = asked.caller.access(image, ApiKey::DescribeAcls);
+    let access = asked.access(image, ApiKey::DescribeAcls);
     asked.frame(&acls::describe(image, &access, &asked.decode()?)?)
 }
 
 fn describe_configs(image: &ClusterImage, asked: &Asked) -> Frame {
     let request: DescribeConfigsRequest<'_> = asked.decode()?;
-    let access = asked.caller.access(image, ApiKey::DescribeConfigs);
+    let access = asked.access(image, ApiKey::DescribeConfigs);
     let (resources, mut count) = (configs::once_each(&request.resources), 0);
     let mut tally = |more| {
         count += more;
@@ -45,7 +45,7 @@ fn describe_configs(image: &ClusterImage, asked: &Asked) -> Frame {
 /// Kafka's controllers ask for another right than its brokers.
 fn change_loggers(image: &ClusterImage, asked: &Asked) -> Frame {
     let request: IncrementalAlterConfigsRequest<'_> = asked.decode()?;
-    let access = asked.caller.access(image, ApiKey::IncrementalAlterConfigs);
+    let access = asked.access(image, ApiKey::IncrementalAlterConfigs);
     let node = image.settings().node_id;
     let results = loggers::change(node, &access, Operation::ClusterAction, &request);
     asked.frame(&loggers::response(&request, &results))

@@ -21,7 +21,7 @@ use super::inquiries;
 use super::limits::{
     CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, STRANGER_REQUEST_BYTES_MAX,
 };
-use super::shared::{Asked, Caller, Event, Frame, Shared};
+use super::shared::{Asked, Audited, Caller, Event, Frame, Shared};
 use crate::access::{Operation, Principal};
 use crate::admin::web::{EXHAUSTED_PAUSE, runtime};
 use crate::base::LogLimit;
@@ -36,6 +36,7 @@ use crate::limits::{
 use crate::metadata::ClusterImage;
 use crate::net::listeners::{Certificates, reload};
 use crate::net::logins::{Form, Session};
+use crate::node::audit::Audit;
 use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
@@ -45,6 +46,7 @@ use crate::protocol::{ApiKey, ErrorCode};
 struct Gate {
     shared: Arc<Shared>,
     certificates: RefCell<Certificates>,
+    audit: Option<Arc<Audit>>,
     open: Cell<usize>,
     accepted: Cell<u64>,
     refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
@@ -56,6 +58,7 @@ pub(super) fn start(
     shared: &Arc<Shared>,
     sockets: Vec<(Arc<str>, std::net::TcpListener)>,
     mut certificates: Certificates,
+    audit: Option<Arc<Audit>>,
 ) -> io::Result<()> {
     certificates.retain(|name, _| sockets.iter().any(|it| *it.0 == **name));
     let (runtime, shared) = (runtime()?, shared.clone());
@@ -69,6 +72,7 @@ pub(super) fn start(
         let gate = Rc::new(Gate {
             shared,
             certificates: RefCell::new(certificates),
+            audit,
             open: Cell::new(0),
             accepted: Cell::new(0),
             refusals: RefCell::default(),
@@ -105,6 +109,10 @@ async fn accept(gate: Rc<Gate>, listener: Arc<str>, socket: TcpListener) {
                 listener: listener.clone(),
                 principal: Arc::new(Principal::anonymous()),
                 host: address.ip().to_canonical(),
+                audited: gate.audit.clone().map(|audit| Audited {
+                    audit,
+                    port: address.port(),
+                }),
             },
             login_ends: Instant::now() + Duration::from_millis(LOGIN_MS_MAX),
             last_words: None,
@@ -189,7 +197,9 @@ impl Connection {
         {
             Ok(Ok(stream)) => stream,
             Ok(Err(why)) if why.kind() == io::ErrorKind::InvalidData => {
-                return Err(explained(why).to_string());
+                let why = explained(why).to_string();
+                self.caller.audit_login("TLS", Some(&why));
+                return Err(why);
             }
             // A probe of the port leaves at once.
             _ => return Ok(()),
@@ -200,8 +210,10 @@ impl Connection {
             let user = tls.rules.user(&subject);
             let user = user.ok_or_else(|| {
                 format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}")
-            })?;
+            });
+            let user = user.inspect_err(|why| self.caller.audit_login("TLS", Some(why)))?;
             self.caller.principal = Arc::new(Principal::user(&user));
+            self.caller.audit_login("TLS", None);
         }
         self.serve(stream).await
     }
@@ -287,7 +299,12 @@ impl Connection {
             _ if Api::of(asked.key) == Some(Api::Hello) => answer_hello(&self.gate.shared, &asked),
             _ => {
                 self.gate.await_beginning().await?;
-                self.pass_on(asked).await?
+                let record = asked.audit_changes();
+                let answer = self.pass_on(asked).await;
+                record
+                    .into_iter()
+                    .for_each(|record| record(answer.as_ref()));
+                answer?
             }
         })
     }
@@ -313,9 +330,9 @@ impl Connection {
                 ErrorCode::None
             }
             Some(_) => {
-                self.last_words = Some(
-                    "it asked for a SASL mechanism that its listener does not offer".to_owned(),
-                );
+                let why = "it asked for a SASL mechanism that its listener does not offer";
+                self.caller.audit_login(request.mechanism, Some(why));
+                self.last_words = Some(why.to_owned());
                 ErrorCode::UnsupportedSaslMechanism
             }
         };
@@ -336,15 +353,28 @@ impl Connection {
             });
         }
         self.session.await_key(request.auth_bytes).await;
-        match self
+        let (mechanism, is_audited) = (
+            self.session.mechanism(),
+            self.session.pending_refusal().is_some(),
+        );
+        let progress = self
             .session
             .log_in(request.auth_bytes, self.gate.image(), clock::now())
-            .await
-        {
+            .await;
+        // A refused token is audited at once, because its client may leave without another message.
+        let failure = match &progress {
+            Ok(_) => self.session.pending_refusal(),
+            Err(refused) => Some(refused.reason.clone()),
+        };
+        if let Some(reason) = failure.filter(|_| !is_audited) {
+            self.caller.audit_login(mechanism, Some(&reason));
+        }
+        match progress {
             Ok(progress) => {
                 if let Some(user) = &progress.user {
                     self.caller.principal =
                         Arc::new(Principal::user(user).in_groups(progress.groups));
+                    self.caller.audit_login(mechanism, None);
                 }
                 asked.frame(&SaslAuthenticateResponse {
                     auth_bytes: &progress.message,

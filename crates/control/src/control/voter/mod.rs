@@ -4,7 +4,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | the loop, and what each event does | [`machine`], [`turn`] |
-//! | the requests, and who may send them | [`apis`], [`listener`], [`inquiries`], [`requests`] |
+//! | the requests, and who may send them | [`apis`], [`listener`], [`inquiries`], [`requests`], [`audited`] |
 //! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
 //! | the reassignments that it makes by itself | [`balance`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
@@ -15,6 +15,7 @@
 
 mod admin;
 mod apis;
+mod audited;
 mod balance;
 mod chores;
 mod describe;
@@ -85,13 +86,14 @@ impl Voter {
         sockets: Vec<VoterSocket>,
         certificates: Certificates,
         first_users: Vec<Record>,
+        audit: Option<Arc<Audit>>,
     ) -> Result<Voter, VoterError> {
         let endpoints = sockets.iter().map(|it| it.advertised.clone()).collect();
         let voter = Voter::new(config, endpoints, first_users);
         let sockets = sockets
             .into_iter()
             .map(|it| (it.advertised.name.into(), it.socket));
-        listener::start(&voter.shared, sockets.collect(), certificates)
+        listener::start(&voter.shared, sockets.collect(), certificates, audit)
             .map_err(VoterError::Threads)?;
         Ok(voter)
     }

@@ -7,7 +7,7 @@ use super::admin;
 use super::apis::{self, Api};
 use super::machine::{Active, Machine};
 use super::office::Office;
-use super::shared::{Asked, Call, Caller, Frame};
+use super::shared::{Asked, Audited, Call, Caller, Frame};
 use crate::access::{Operation, Principal, ResourceType};
 use crate::base::NodeId;
 use crate::control::draft::Draft;
@@ -73,6 +73,9 @@ impl Machine {
             principal, host, ..
         } = &asked.caller;
         let is_allowed = asked.caller.may(&self.shared.image.borrow(), api.needs());
+        if !is_allowed {
+            asked.audit_denial(api);
+        }
         if !is_allowed && let Some(suppressed) = self.refusals.admit(self.now.mono) {
             tracing::warn!(
                 target: "ringlog::control::voter",
@@ -274,13 +277,14 @@ fn client_of(envelope: &EnvelopeRequest<'_>, broker: &Caller) -> Option<Caller> 
         host: host
             .or_else(|_| <[u8; 16]>::try_from(address).map(IpAddr::from))
             .ok()?,
+        audited: broker.audited.clone().map(|it| Audited { port: 0, ..it }),
     })
 }
 
 /// The checks that the shards of a single node make before they pass a request on.
 fn refusal(api: ApiKey, asked: &Asked, office: &Office, is_forwarded: bool) -> Option<ApiError> {
     use ApiKey::*;
-    let access = asked.caller.access(&office.head, api);
+    let access = asked.access(&office.head, api);
     match api {
         CreateAcls | DeleteAcls => match access.cluster(Operation::Alter) {
             Err(code) => Some(ApiError::new(code, ResourceType::Cluster.refusal_text())),
@@ -354,7 +358,7 @@ fn handle_within(
         body: asked.body.clone(),
         principal: asked.caller.principal.clone(),
         host: asked.caller.host,
-        access: asked.caller.access(draft.image(), api),
+        access: asked.access(draft.image(), api),
         mutations,
     };
     handlers::handle(draft, &request).map_err(|error| match error {

@@ -13,6 +13,7 @@ use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
 use crate::kraft::{Record, SnapshotName, supported_features};
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{ClusterImage, PLAINTEXT};
+use crate::node::audit::Audit;
 use crate::node::ids::fresh_id;
 use crate::protocol::messages::controller_registration::{
     ControllerLevels, ControllerListener, ControllerRegistrationRequest,
@@ -125,6 +126,15 @@ pub(super) struct Caller {
     pub listener: Arc<str>,
     pub principal: Arc<Principal>,
     pub host: IpAddr,
+    pub audited: Option<Audited>,
+}
+
+/// The audit log, and what only it knows of a caller.
+#[derive(Clone)]
+pub(super) struct Audited {
+    pub audit: Arc<Audit>,
+    /// The port of the caller's end. It is 0 for the client of a broker.
+    pub port: u16,
 }
 
 impl Asked {
@@ -142,27 +152,31 @@ impl Asked {
 }
 
 impl Caller {
-    pub(super) fn access(&self, image: &ClusterImage, api: ApiKey) -> Access {
+    /// `None` without an authorizer.
+    pub(super) fn rights(&self, image: &ClusterImage) -> Option<Client> {
         let client = |authorizer: &Arc<Authorizer>| {
             // Without a log, the node cannot know that a resource has no ACLs.
             let closed = image.features().is_empty().then(|| Authorizer {
                 opens_unprotected: false,
                 ..Authorizer::clone(authorizer)
             });
-            Arc::new(Client::new(
+            Client::new(
                 closed.as_ref().unwrap_or(authorizer),
                 image.acls(),
                 self.principal.clone(),
                 self.host,
-            ))
+            )
         };
-        Access::new(image.settings().authorizer.as_ref().map(client), api)
+        image.settings().authorizer.as_ref().map(client)
     }
 
     /// True if the caller may do this with the cluster.
     pub(super) fn may(&self, image: &ClusterImage, operation: Operation) -> bool {
-        self.access(image, ApiKey::DescribeCluster)
-            .shows(operation, ResourceType::Cluster, CLUSTER)
+        Access::new(self.rights(image).map(Arc::new), ApiKey::DescribeCluster).shows(
+            operation,
+            ResourceType::Cluster,
+            CLUSTER,
+        )
     }
 }
 

@@ -79,6 +79,7 @@ async fn serve(shared: &Shared, mut socket: Socket, number: u64) -> Option<()> {
         listener: shared.endpoints[0].name.as_str().into(),
         principal: Arc::new(Principal::anonymous()),
         host: IpAddr::from([10, 0, 0, 1]),
+        audited: None,
     };
     loop {
         let frame = received.next_frame(|bytes| frame_len(splitter, bytes));
