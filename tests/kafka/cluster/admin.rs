@@ -69,12 +69,9 @@ fn replicas_of_a_tiered_topic_stay_offline() {
     if deps::skips_without_kafka("replicas_of_a_tiered_topic_stay_offline") {
         return;
     }
-    let mut cluster = Cluster::stopped("remote.log.storage.system.enable=true\n");
-    let without = (
-        "RINGLOG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE",
-        "false".to_owned(),
-    );
-    cluster.environment.push(without);
+    let cluster = Cluster::stopped("remote.log.storage.system.enable=true\n");
+    cluster.script(&["up", "0"]);
+    std::fs::write(cluster.home.path().join("settings"), "").expect("writable");
     cluster.script(&["up", "2"]);
     let both =
         [("t", 2), ("alone", 1)].map(|(name, replicas)| topics::creatable(name, 1, replicas));

@@ -14,6 +14,7 @@ use super::near_misses;
 use super::peers::{self, Peers};
 use super::security::OF_LISTENER;
 use super::security::{self, ListenerSecurity};
+use super::topic::tiered::SYSTEM_ENABLE;
 use super::topic_table::{TOPIC_CONFIGS, Unit};
 use super::unknown::{self, setting_def};
 use super::values::{Values, all_defs};
@@ -244,10 +245,10 @@ impl BrokerConfig {
         }));
         config.check_together().map_err(problem)?;
         if !config.is_alone() {
-            // In a cluster, topics have their replicas.
+            // In a cluster, topics have their replicas, and Kafka's brokers may have tiered storage.
             let is_met = |warning: &ConfigWarning| {
                 let name = pairs[warning.pair].0;
-                REPLICAS.iter().any(|(known, _)| *known == name)
+                REPLICAS.iter().any(|(known, _)| *known == name) || name == SYSTEM_ENABLE
             };
             given.warnings.retain(|warning| !is_met(warning));
         }
@@ -509,7 +510,9 @@ impl Given {
                 (None, None) if has_effect(name) => {}
                 (None, None) => given.warn(pair, None),
             }
-            if let Some(why) = guards::refusal(name, text) {
+            let is_for_others = *name == SYSTEM_ENABLE
+                && value("process.roles").map(str::trim) == Some("controller");
+            if let Some(why) = guards::refusal(name, text).filter(|_| !is_for_others) {
                 let message = format!("{why}. Remove the setting, or keep Kafka on this node");
                 given.problems.push(ConfigProblem::at(pair, message));
             }

@@ -93,6 +93,7 @@ pub use share_settings::{
 };
 pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 pub use tokens::TokenSettings;
+pub(in crate::metadata) use topic::tiered::check_still_tiered;
 pub use topic::{ThrottledReplicas, TopicConfig};
 pub use topic_table::{TOPIC_CONFIGS, topic_config_def};
 pub use unknown::unknown_setting;

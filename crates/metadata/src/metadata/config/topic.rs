@@ -1,5 +1,7 @@
 //! The typed settings of a topic, for its log and for produce.
 
+pub(super) mod tiered;
+
 use std::collections::BTreeMap;
 
 use super::broker::BrokerConfig;
@@ -110,7 +112,8 @@ impl TopicConfig {
         check_names(overrides)?;
         let values = Values::of(overrides, broker, ConfigDef::parse)?;
         let config = values.typed();
-        check_together(&config, &values)?;
+        check_together(&config)?;
+        tiered::check(&values, broker)?;
         Ok(config)
     }
 
@@ -142,19 +145,12 @@ fn check_names(overrides: &BTreeMap<String, String>) -> Result<(), InvalidValue>
 }
 
 /// Checks the rules for several settings together (`LogConfig.validateTopicLogConfigValues`).
-fn check_together(config: &TopicConfig, values: &Values) -> Result<(), InvalidValue> {
+fn check_together(config: &TopicConfig) -> Result<(), InvalidValue> {
     let (min, max) = (config.min_compaction_lag_ms, config.max_compaction_lag_ms);
     if min > max {
         return Err(InvalidValue(format!(
             "conflict topic config setting min.compaction.lag.ms ({min}) > max.compaction.lag.ms ({max})"
         )));
-    }
-    if values.flag("remote.storage.enable") {
-        return Err(InvalidValue(
-            "Tiered Storage functionality is disabled in the broker. \
-             Topic cannot be configured with remote log storage."
-                .to_owned(),
-        ));
     }
     Ok(())
 }

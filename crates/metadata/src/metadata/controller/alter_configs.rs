@@ -14,8 +14,8 @@ use crate::kraft::Record;
 use crate::limits::STRING_BYTES_MAX;
 use crate::metadata::config::{
     BrokerConfig, ConfigDef, ConfigType, DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, DynamicConfigs,
-    InvalidValue, READ_AT_START, TopicConfig, broker_config_def, guards, is_of_store,
-    listener_limit_def, run_time_config_def, store_def, topic_config_def,
+    InvalidValue, READ_AT_START, TopicConfig, broker_config_def, check_still_tiered, guards,
+    is_of_store, listener_limit_def, run_time_config_def, store_def, topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
@@ -241,6 +241,9 @@ fn alter_topic(
         let message = format!("The topic '{}' does not exist.", resource.name);
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
     };
+    if topic.is_tiered() {
+        check_still_tiered(&after).map_err(invalid)?;
+    }
     let record = |(name, value): (String, Option<String>)| {
         topic_config(&topic.name, &name, value.as_deref())
     };
