@@ -12,9 +12,8 @@ use super::Hub;
 use crate::base::{MonoMs, NodeId, ShardId};
 use crate::io::{clock, timer::sleep};
 use crate::limits::{ELECTION_LOOK_MS, ELECTION_PATIENCE_MS};
+use crate::metadata::is_ringlog;
 use crate::node::calls::Message;
-use crate::protocol::Message as _;
-use crate::protocol::messages::RinglogQuorumRequest;
 
 /// Each broker with the end of the wait for it.
 #[derive(Default)]
@@ -31,9 +30,7 @@ impl Hub {
     /// Tells all shards that a connection to a leader has broken. Kafka's controllers would take too long to wait for.
     pub(crate) fn suspect(self: &Rc<Self>, broker: NodeId) {
         let image = self.image();
-        if RinglogQuorumRequest::API_KEY
-            .is_some_and(|it| image.controller_versions().contains_key(&it))
-        {
+        if is_ringlog(image.controller_versions()) {
             self.suspects.add(broker);
             let all = (0..image.shard_count()).map(ShardId);
             all.filter(|it| *it != self.id)

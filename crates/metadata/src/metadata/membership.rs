@@ -1,6 +1,6 @@
 //! The image of a node in a cluster. A quorum of controllers writes the metadata log, and other brokers have replicas.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use super::directories::{INCOMPLETE, LOST, Places, is_named};
@@ -9,6 +9,8 @@ use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
 use crate::base::{NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::Record;
+use crate::protocol::Message;
+use crate::protocol::messages::RinglogQuorumRequest;
 use crate::protocol::messages::metadata_records::{RegisterBrokerRecord, RegisterControllerRecord};
 
 /// The start of each incarnation id of Ringlog. Kafka's are UUIDs of version 4, whose seventh byte is never a `g`.
@@ -34,6 +36,11 @@ pub fn quick_incarnation(mut random: TopicId) -> TopicId {
 
 pub fn is_quick(incarnation: TopicId) -> bool {
     incarnation.0.starts_with(QUICK_INCARNATIONS)
+}
+
+/// True if a controller with these versions of APIs is Ringlog.
+pub fn is_ringlog(versions: &BTreeMap<i16, (i16, i16)>) -> bool {
+    RinglogQuorumRequest::API_KEY.is_some_and(|key| versions.contains_key(&key))
 }
 
 impl ClusterImage {

@@ -5,15 +5,14 @@ mod real;
 #[cfg(feature = "sim")]
 mod simulated;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
+pub(crate) use crate::metadata::is_ringlog;
 use crate::net::client::blocking::Patience;
 pub(crate) use crate::net::client::session::Answer;
 use crate::protocol::Message;
-use crate::protocol::messages::RinglogQuorumRequest;
 #[cfg(not(feature = "sim"))]
 pub(crate) use real::Connection;
 #[cfg(feature = "sim")]
@@ -22,11 +21,6 @@ pub(crate) use simulated::Connection;
 /// The patience for whatever takes the controller no work.
 pub(super) const SOON: Patience<'static> =
     Patience::of(Duration::from_millis(CONTROLLER_SILENCE_MS_MAX));
-
-/// True if a controller with these versions is Ringlog.
-pub(crate) fn is_ringlog(versions: &BTreeMap<i16, (i16, i16)>) -> bool {
-    RinglogQuorumRequest::API_KEY.is_some_and(|key| versions.contains_key(&key))
-}
 
 impl Connection {
     /// Sends a request that takes the controller no work, and waits for its response.
