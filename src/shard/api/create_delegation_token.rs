@@ -9,7 +9,8 @@
 use std::rc::Rc;
 
 use crate::access::{Operation, ResourceType};
-use crate::limits::{STRING_BYTES_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX};
+use crate::limits::REQUEST_DECODED_BYTES_MAX;
+use crate::metadata::controller::token_weight_bytes;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use crate::quota::limit::Limit;
@@ -50,23 +51,11 @@ fn refusal(
         if !are_users || owner.0.is_empty() {
             return Err(ErrorCode::InvalidPrincipalType);
         }
-        let renewers = (asked.renewers.iter()).map(|it| (it.principal_type, it.principal_name));
-        let names = renewers.chain([owner, own]);
-        let bytes = names.map(|(kind, name)| kind.len() + ":".len() + name.len());
-        if shard.image().is_alone()
-            && !(bytes.clone().all(|it| it <= STRING_BYTES_MAX)
-                && request.may_have(asked.renewers.len(), TOKEN_RENEWERS_MAX)
-                && request.may_have(bytes.sum(), TOKEN_NAMES_BYTES_MAX))
-        {
-            return Err(ErrorCode::PolicyViolation);
-        }
         Ok(())
     };
     let Err(error) = check() else {
-        // The controller refuses it, but only shards have metrics.
-        let (image, owner) = (shard.image(), format!("{}:{}", owner.0, owner.1));
-        if image.is_alone() && !image.has_room_for_token(&owner, &requester.to_string()) {
-            shard.refusals.count(Limit::DelegationTokens, owner);
+        if shard.image().is_alone() {
+            count_limits(shard, request, asked, format!("{}:{}", owner.0, owner.1));
         }
         return None;
     };
@@ -82,4 +71,24 @@ fn refusal(
         ..Default::default()
     };
     Some(Response::encode(&request.header, &response))
+}
+
+/// The control thread applies the limits, but only shards have metrics.
+fn count_limits(
+    shard: &Shard,
+    request: &Request,
+    asked: &CreateDelegationTokenRequest<'_>,
+    owner: String,
+) {
+    let (requester, renewers) = (request.peer.principal().to_string(), asked.renewers.iter());
+    let names = renewers.map(|it| it.principal_type.len() + ":".len() + it.principal_name.len());
+    let weight = token_weight_bytes(
+        asked.renewers.len(),
+        names.sum::<usize>() + owner.len() + requester.len(),
+    );
+    if request.may_have(weight, REQUEST_DECODED_BYTES_MAX)
+        && !shard.image().has_room_for_token(&owner, &requester)
+    {
+        shard.refusals.count(Limit::DelegationTokens, owner);
+    }
 }

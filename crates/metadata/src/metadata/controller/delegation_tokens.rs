@@ -4,7 +4,7 @@ use super::{ApiError, Outcome};
 use crate::base::TimestampMs;
 use crate::kraft::Record;
 use crate::limits::{
-    REQUEST_DECODED_BYTES_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX,
+    REQUEST_DECODED_BYTES_MAX, STRING_BYTES_MAX, TOKEN_NAMES_BYTES_MAX, TOKEN_RENEWERS_MAX,
     TOKENS_REMOVED_TOGETHER_MAX,
 };
 use crate::metadata::config::TokenSettings;
@@ -112,16 +112,26 @@ fn create(image: &ClusterImage, new: NewToken, now: TimestampMs) -> Decided<Toke
     Ok((token, Record::DelegationToken(record)))
 }
 
-/// The shards of a single node check the same, and count it. In a cluster, any broker may have passed the request on.
 fn is_too_large(image: &ClusterImage, new: &NewToken) -> bool {
-    let scaled = |max: usize| {
-        max.saturating_mul(image.settings().limit(Limit::Request)) / REQUEST_DECODED_BYTES_MAX
+    let names = new
+        .renewers
+        .iter()
+        .chain([&new.owner, &new.requester])
+        .map(String::len);
+    names.clone().any(|it| it > STRING_BYTES_MAX)
+        || token_weight_bytes(new.renewers.len(), names.sum())
+            > image.settings().limit(Limit::Request)
+}
+
+/// The `ringlog.request.decoded.max.bytes` that a token needs. `names_bytes` counts its owner, its requester and its renewers.
+#[doc(hidden)]
+pub fn token_weight_bytes(renewers: usize, names_bytes: usize) -> usize {
+    let scaled = |count: usize, max| {
+        count
+            .saturating_mul(REQUEST_DECODED_BYTES_MAX)
+            .div_ceil(max)
     };
-    let names = new.renewers.iter().chain([&new.owner, &new.requester]);
-    let bytes: usize = names.map(String::len).sum();
-    !image.is_alone()
-        && (new.renewers.len() > scaled(TOKEN_RENEWERS_MAX)
-            || bytes > scaled(TOKEN_NAMES_BYTES_MAX))
+    scaled(renewers, TOKEN_RENEWERS_MAX).max(scaled(names_bytes, TOKEN_NAMES_BYTES_MAX))
 }
 
 impl ClusterImage {

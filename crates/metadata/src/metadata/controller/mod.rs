@@ -39,6 +39,8 @@ pub use alter_configs::{
 pub use alter_scram_credentials::{AlterCredential, NewCredential, alter_scram_credentials};
 pub use create_partitions::{CreatePartitions, create_partitions};
 pub use create_topics::{CreateTopic, CreatedTopic, ReplicaAssignment, create_topics};
+#[doc(hidden)]
+pub use delegation_tokens::token_weight_bytes;
 pub use delegation_tokens::{
     NewToken, TokenChange, create_token, expire_token, remove_expired_tokens, renew_token,
 };
