@@ -452,9 +452,7 @@ impl Control {
     fn take_news(&mut self, news: News) -> Result<(), ControlError> {
         let mut effects = Vec::new();
         if let Source::Cluster(member) = &self.source {
-            let versions = member.controller_versions();
-            self.controller
-                .amend(|image| image.with_controller_versions(versions));
+            self.controller.amend(|image| member.note_controller(image));
         }
         let earlier = self.controller.image().clone();
         match news {

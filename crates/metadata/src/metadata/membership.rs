@@ -1,10 +1,11 @@
 //! The image of a node in a cluster. A quorum of controllers writes the metadata log, and other brokers have replicas.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use super::directories::{INCOMPLETE, LOST, Places, is_named};
 use super::image::{ApiRanges, Broker, ClusterImage, Endpoint};
+use super::resource;
 use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
 use crate::base::{NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
@@ -189,6 +190,19 @@ impl ClusterImage {
 
     pub fn controller_versions(&self) -> &ApiRanges {
         &self.controller_versions
+    }
+
+    /// The topics and the groups that have one of Ringlog's own settings.
+    #[doc(hidden)]
+    pub fn with_own_settings(&self) -> BTreeSet<&str> {
+        let is_own = |name: &String| name.starts_with("ringlog.");
+        let topics = self.topics().filter(|it| it.overrides.keys().any(is_own));
+        let groups = self.carried.configs(resource::GROUP, None);
+        let groups = groups.filter(|it| is_own(&it.name) && it.value.is_some());
+        topics
+            .map(|it| &*it.name)
+            .chain(groups.map(|it| &*it.resource_name))
+            .collect()
     }
 
     /// The image of this node before any record.

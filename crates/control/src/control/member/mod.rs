@@ -27,7 +27,7 @@ use crate::io::worker::spawn;
 use crate::kraft::{ObserveError, Record};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::{internal_topic, missing_topics};
-use crate::metadata::{ApiRanges, ApplyError, ClusterImage};
+use crate::metadata::{ApiRanges, ApplyError, ClusterImage, is_ringlog};
 use crate::node::calls::control::{
     ControlCall, ControlReply, ControlRequest, CoordinatorTopic, MissingTopics,
 };
@@ -186,6 +186,24 @@ impl Member {
 
     pub fn controller_versions(&self) -> ApiRanges {
         self.cluster.versions().clone()
+    }
+
+    /// The same state with the versions of the active controller. `None` if it has them.
+    pub(super) fn note_controller(&self, image: &ClusterImage) -> Option<ClusterImage> {
+        let (before, now) = (image.controller_versions(), self.controller_versions());
+        let is_kafka = |versions: &ApiRanges| !versions.is_empty() && !is_ringlog(versions);
+        if is_kafka(&now) && !is_kafka(before) {
+            let all = image.with_own_settings();
+            if let Some(such_as) = all.first() {
+                tracing::warn!(
+                    target: "ringlog::control::member",
+                    count = all.len(), such_as,
+                    "Kafka's controllers lead, and will drop the settings of topics and groups that begin with ringlog.: \
+                     give them to the brokers instead, those of groups in ringlog.group.overrides"
+                );
+            }
+        }
+        image.with_controller_versions(now)
     }
 
     /// Sends the registration again, because the cluster now keeps more of it. The broker's epoch stays.
