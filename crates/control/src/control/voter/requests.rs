@@ -12,7 +12,7 @@ use crate::access::{Operation, Principal, ResourceType};
 use crate::base::NodeId;
 use crate::control::draft::Draft;
 use crate::control::handlers::{self, error_fields};
-use crate::kraft::Record;
+use crate::kraft::{KRAFT_VERSION, Quorum, Record};
 use crate::metadata::ClusterImage;
 use crate::metadata::controller::cluster::{allocate_block, register_controller};
 use crate::metadata::controller::{ApiError, Mutations, unregister_other_controller};
@@ -125,6 +125,9 @@ impl Machine {
                     let empty = Arc::new(ClusterImage::empty(self.shared.config.clone()));
                     handle(&mut Draft::denying(empty, refusal), api, asked)
                 }
+                None if names_voters(api, asked, &office.head) => {
+                    self.upgrade_quorum(office, asked)
+                }
                 None => decide_within_quota(office, api, asked),
             };
         }
@@ -227,6 +230,24 @@ impl Machine {
         }
     }
 
+    /// Decides an UpdateFeatures that raises `kraft.version` (KIP-853). The voters stay the same nodes, so any majority of them
+    /// is one before and after.
+    fn upgrade_quorum(&self, office: &mut Office, asked: &Asked) -> Frame {
+        let api = ApiKey::UpdateFeatures;
+        let voters = match self.settled_voters() {
+            Ok(voters) => voters,
+            Err(why) => return handle(&mut Draft::refusing(office.head.clone(), why), api, asked),
+        };
+        let decided =
+            office.decide(|draft| handle_within(draft, api, asked, Mutations::unlimited()))?;
+        let is_wanted = !asked.decode::<UpdateFeaturesRequest<'_>>()?.validate_only;
+        if is_wanted && decided.frame.errors.is_empty() {
+            tracing::info!(target: "ringlog::control::voter", "raising kraft.version: the metadata log names the voters from now on");
+            office.name_voters(&Quorum::of(voters), true)?;
+        }
+        Ok(decided.frame.buf)
+    }
+
     /// Decides the request of a broker's client, with that client's rights.
     fn open_envelope(&mut self, active: &mut Active, envelope: &Asked) -> Frame {
         let request: EnvelopeRequest<'_> = envelope.decode()?;
@@ -255,6 +276,17 @@ impl Machine {
 
 fn unserved() -> String {
     "the controller does not serve this request here".to_owned()
+}
+
+/// True if a request asks for `kraft.version` 1, which the cluster does not have.
+fn names_voters(api: ApiKey, asked: &Asked, image: &ClusterImage) -> bool {
+    let raises = |request: UpdateFeaturesRequest<'_>| {
+        let mut updates = request.feature_updates.iter();
+        updates
+            .rfind(|it| it.feature == KRAFT_VERSION)
+            .is_some_and(|it| it.max_version_level > image.kraft_version())
+    };
+    api == ApiKey::UpdateFeatures && asked.decode().is_ok_and(raises)
 }
 
 fn client_of(envelope: &EnvelopeRequest<'_>, broker: &Caller) -> Option<Caller> {

@@ -14,10 +14,8 @@ use crate::io::files::is_shortage;
 use crate::kraft::{Record, Replay};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
+use crate::metadata::controller::NAMED_VOTERS_SINCE;
 use crate::quorum::log::{Log, Snapshot};
-
-/// The lowest `metadata.version` at which the log may name the voters.
-const NAMED_VOTERS_SINCE: i16 = 21;
 
 /// The place of a controller's data.
 #[derive(Clone, Debug)]

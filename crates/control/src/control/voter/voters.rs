@@ -230,6 +230,29 @@ impl Machine {
         }
     }
 
+    /// The voters of the settings, as the log must name them from `kraft.version` 1 on. Only they know their directories.
+    pub(super) fn settled_voters(&self) -> Result<Vec<QuorumVoter>, ApiError> {
+        let named = |node: &NodeId| match self.contacts.get(node) {
+            _ if *node == self.shared.node() => Ok(self.as_voter()),
+            Some(it) if self.is_usable(it) && self.now.mono < it.heard.plus_ms(REPLACEMENT_MS) => {
+                Ok(voter(*node, it.directory, &it.endpoints))
+            }
+            _ => Err(ApiError::new(
+                ErrorCode::InvalidUpdateVersion,
+                format!(
+                    "The upgrade of kraft.version needs all voters, but node {node} does not answer, or runs Kafka."
+                ),
+            )),
+        };
+        self.settled.iter().map(named).collect()
+    }
+
+    /// True if a controller can be a voter beside this one.
+    fn is_usable(&self, contact: &Contact) -> bool {
+        let listener = &self.shared.endpoints[0].name;
+        contact.is_ringlog && contact.endpoints.iter().any(|it| it.name == *listener)
+    }
+
     fn write_voters(office: &mut Office, voters: Vec<QuorumVoter>) -> Result<(), ApiError> {
         let nodes = Vec::from_iter(voters.iter().map(|it| it.voter_id));
         tracing::info!(target: "ringlog::control::voter", ?nodes, "changing the voters, or their addresses");
@@ -386,14 +409,7 @@ impl Machine {
     }
 
     fn next_voters(&self, mut voters: Vec<QuorumVoter>) -> Option<Vec<QuorumVoter>> {
-        let is_usable = |it: &Contact| {
-            it.is_ringlog
-                && it
-                    .endpoints
-                    .iter()
-                    .any(|it| it.name == self.shared.endpoints[0].name)
-        };
-        let contacts = || self.contacts.iter().filter(|it| is_usable(it.1));
+        let contacts = || self.contacts.iter().filter(|it| self.is_usable(it.1));
         let mut heard = contacts()
             .map(|(node, it)| voter(*node, it.directory, &it.endpoints))
             .chain([self.as_voter()]);

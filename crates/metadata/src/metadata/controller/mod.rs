@@ -54,6 +54,8 @@ pub use loggers::check_loggers;
 pub use mutations::Mutations;
 pub use replicas::{check_election_type, elect_leader, reassign_partition};
 pub use start::{first_settings, start};
+#[doc(hidden)]
+pub use update_features::NAMED_VOTERS_SINCE;
 pub use update_features::{FeatureUpdate, update_features, upgrade_type};
 #[doc(hidden)]
 pub use voters::{VoterChange, unregister_other_controller};

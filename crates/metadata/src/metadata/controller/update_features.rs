@@ -1,7 +1,8 @@
 //! UpdateFeatures: moves the cluster to other levels of features, such as another `metadata.version`.
 //!
-//! The checks are those of Kafka's `FeatureControlManager`. Ringlog never changes a level by itself. The only change that it
-//! cannot make is the upgrade of `kraft.version`, which moves the voters from the settings to the metadata log.
+//! The checks are those of Kafka's `FeatureControlManager`. Ringlog never changes a level by itself. The upgrade of
+//! `kraft.version` moves the voters from the settings to the metadata log. Only a cluster's controller can do that, and it writes
+//! those records by itself.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,11 @@ use crate::protocol::ErrorCode;
 /// The lowest `metadata.version` with eligible leaders.
 const ELIGIBLE_LEADERS_SINCE: i16 = 23;
 
-const KRAFT_UPGRADE: &str = "Ringlog cannot upgrade kraft.version. Start Kafka on the data directory, and upgrade it there.";
+/// The lowest `metadata.version` whose log can name the voters.
+#[doc(hidden)]
+pub const NAMED_VOTERS_SINCE: i16 = 21;
+
+const KRAFT_UPGRADE: &str = "Ringlog cannot upgrade kraft.version on a single node. Restart it with ringlog.quorum.enable=true, and upgrade it then.";
 
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
@@ -62,7 +67,8 @@ pub fn update_features(
             return refuse(&why);
         }
     }
-    if !validate_only && after.get(KRAFT_VERSION) != before.get(KRAFT_VERSION) {
+    let names_voters = after.remove(KRAFT_VERSION) != before.remove(KRAFT_VERSION);
+    if names_voters && !validate_only && !image.is_of_controller {
         return refuse(KRAFT_UPGRADE);
     }
     let changed = after
@@ -116,10 +122,15 @@ fn check(
         ));
     }
     let metadata_version = after.get(METADATA_VERSION).copied().unwrap_or(0);
-    if *feature == ELIGIBLE_LEADERS && *level > 0 && metadata_version < ELIGIBLE_LEADERS_SINCE {
+    let since = match *feature {
+        ELIGIBLE_LEADERS => ELIGIBLE_LEADERS_SINCE,
+        KRAFT_VERSION => NAMED_VOTERS_SINCE,
+        _ => 0,
+    };
+    if *level > 0 && metadata_version < since {
         return Err(format!(
             "Invalid update version {level} for feature {feature}. {feature} could not be set to {level} because it \
-             depends on {METADATA_VERSION} level {ELIGIBLE_LEADERS_SINCE}"
+             depends on {METADATA_VERSION} level {since}"
         ));
     }
     Ok(())

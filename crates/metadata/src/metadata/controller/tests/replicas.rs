@@ -107,7 +107,7 @@ fn features_have_the_levels_of_kafka() {
             Some("not supported in this version."),
         ),
         ("kraft.version", 0, UPGRADE, None),
-        ("kraft.version", 1, UPGRADE, Some("and upgrade it there.")),
+        ("kraft.version", 1, UPGRADE, Some("and upgrade it then.")),
         (
             "kraft.version",
             1,
