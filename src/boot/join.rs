@@ -32,11 +32,13 @@ pub(crate) fn join(
     shards: usize,
     voter: Option<&mut Voter>,
 ) -> Result<Loaded, BootError> {
-    supervisor::status("waiting for the controllers");
+    supervisor::status(quorum::WAITING);
     let config = Arc::new(config);
     let cluster = || block_on(cluster_of(&config, voter.as_deref()));
     let joining = Joining::begin(&config, broker, shards, cluster)?;
-    block_on(joining.enter(&config, voter))
+    let loaded = block_on(joining.enter(&config, voter))?;
+    supervisor::status("waiting for the controllers to unfence the broker");
+    Ok(loaded)
 }
 
 /// Waits for the id of the cluster, for a node with empty directories.
@@ -102,6 +104,7 @@ impl Joining {
         }
         let image = member.catch_up(&self.empty).await?;
         let (places, registration) = self.take_stock(&image)?;
+        supervisor::status("waiting for the controllers to register the broker");
         member.register(registration)?;
         let image = member.settle(&self.empty, image).await?;
         self.load(member, image, &places)

@@ -217,6 +217,7 @@ pub(crate) fn run_placed(
     ready_line.extend(remark.map(|it| format!("\n{it}")));
     let broker = address::advertised(&config.broker, &listeners)?;
 
+    let probes = quorum::answer_probes(&admin, &config.broker, &audit)?;
     let loaded = match config.broker.is_alone() {
         true => load(config.broker, broker, shards)?,
         false => join::join(
@@ -288,6 +289,7 @@ pub(crate) fn run_placed(
         audit: audit.clone(),
         ready_line,
     };
+    drop(probes);
     let ended = crate::control::run::run(start);
     voter.iter().for_each(|it| block_on(it.0.stop()));
     audit.iter().for_each(|audit| audit.finish());

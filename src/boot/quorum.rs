@@ -1,6 +1,6 @@
 //! Starts the controller of a node that is one of a quorum.
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use super::address::Addresses;
@@ -9,14 +9,18 @@ use super::data_dirs::{DataDirs, DataPaths};
 use super::images::Duties;
 use super::recover::METADATA_DIRECTORY;
 use super::{BootConfig, BootError};
-use crate::admin::web::Launch;
+use crate::admin::web::{self, Launch};
+use crate::control::run::ControlError;
 use crate::control::voter::{Home, Voter};
-use crate::io::checks;
 use crate::io::worker::block_on;
+use crate::io::{checks, supervisor};
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
 use crate::net::listeners::Certificates;
 use crate::node::audit::{self, Audit};
 use crate::node::ids::fresh_id;
+
+/// The reason why a node is not ready before it knows a leader.
+pub(super) const WAITING: &str = "waiting for the controllers to have a leader";
 
 /// Opens the listeners of the controller, if the node has one. Also returns their addresses.
 pub(super) fn listen(
@@ -54,6 +58,16 @@ pub(super) fn listen(
         )?,
         told,
     )))
+}
+
+/// Lets the admin port answer while the node of a cluster starts, until the result is dropped.
+pub(super) fn answer_probes(
+    admin: &TcpListener,
+    config: &BrokerConfig,
+    audit: &Option<Arc<Audit>>,
+) -> Result<impl Sized + use<>, BootError> {
+    let probes = (!config.is_alone()).then(|| web::answer_probes(admin, config, audit.clone()));
+    Ok(probes.transpose().map_err(ControlError::from)?)
 }
 
 /// Warns of a listener at which everyone on the network may do everything.
@@ -104,6 +118,8 @@ pub(super) fn run_alone(
     )?
     .expect("the role has a listener");
     let (admin, exposed) = addresses.bind_admin()?;
+    supervisor::status(WAITING);
+    let probes = answer_probes(&admin, &config.broker, &audit)?;
     let (paths, node) = (DataPaths::of(&config.broker), config.broker.node_id);
     let data_dirs = DataDirs::open_in(&paths, node, || block_on(voter.find_cluster()), fresh_id)?;
     voter.begin(settle_in(&data_dirs)?, None)?;
@@ -113,6 +129,7 @@ pub(super) fn run_alone(
         nofile: checks::nofile(1).unwrap_or_default(),
         ..Launch::default()
     };
+    drop(probes);
     let ended = voter.run_alone(
         admin,
         launch,

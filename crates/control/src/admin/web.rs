@@ -33,15 +33,19 @@ use tokio_rustls::TlsAcceptor;
 use super::exposition::{self, Format};
 use super::gate::{self, Gate, Origin};
 use super::surveyor::Surveyor;
+use crate::io::supervisor;
 use crate::io::tls::faults::explained;
 use crate::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
 use crate::metadata::ClusterImage;
+use crate::metadata::config::BrokerConfig;
 use crate::node::audit::Audit;
 use crate::node::metrics::ShardMetrics;
 use crate::telemetry::Telemetry;
 
 /// The pause between attempts to accept while the process has no free descriptor.
 pub(crate) const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
+
+const LIVE: &str = "live\n";
 
 /// The first byte of every TLS connection.
 const TLS_HANDSHAKE: u8 = 22;
@@ -107,7 +111,7 @@ pub fn spawn(
     let serve = async move {
         let console = console(pages.clone(), image);
         let served = match TcpListener::from_std(listener) {
-            Ok(listener) => serve(listener, pages, console, gate).await,
+            Ok(listener) => serve(listener, routes(pages).merge(console), gate).await,
             Err(error) => Err(error),
         };
         if let Err(error) = served {
@@ -123,6 +127,40 @@ pub fn spawn(
     Ok(())
 }
 
+/// Answers the health probes of a node that has no pages yet, until the result is dropped. The node of a cluster may wait for
+/// the others for any time, and must not be killed for that.
+#[doc(hidden)]
+pub fn answer_probes(
+    listener: &std::net::TcpListener,
+    config: &BrokerConfig,
+    audit: Option<Arc<Audit>>,
+) -> io::Result<oneshot::Sender<()>> {
+    let image = watch::channel(Arc::new(ClusterImage::empty(Arc::new(config.clone())))).1;
+    let gate = Arc::new(Gate::new(image, audit).map_err(io::Error::other)?);
+    let (listener, runtime, (needed, is_needless)) =
+        (listener.try_clone()?, runtime()?, oneshot::channel());
+    listener.set_nonblocking(true)?;
+    // The next request must reach the server with the pages.
+    let last = [(header::CONNECTION, "close")];
+    let (live, other) = ((last.clone(), LIVE), move || async { (last, not_ready()) });
+    let router = Router::new()
+        .route("/health/live", get(live))
+        .fallback(other);
+    let answer = async move {
+        if let Ok(listener) = TcpListener::from_std(listener) {
+            tokio::select! {
+                _ = serve(listener, router, gate) => {}
+                _ = is_needless => {}
+            }
+        }
+        // The connections that it has accepted end by themselves.
+        sleep(Duration::from_millis(ADMIN_CONNECTION_MS_MAX)).await;
+    };
+    let thread = std::thread::Builder::new().name("admin-start".to_owned());
+    thread.spawn(move || runtime.block_on(answer))?;
+    Ok(needed)
+}
+
 /// A runtime for one thread, with a thread for blocking work.
 pub(crate) fn runtime() -> io::Result<tokio::runtime::Runtime> {
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -133,19 +171,16 @@ pub(crate) fn runtime() -> io::Result<tokio::runtime::Runtime> {
     Ok(runtime)
 }
 
-async fn serve(
-    listener: TcpListener,
-    pages: Pages,
-    console: Router,
-    gate: Arc<Gate>,
-) -> io::Result<()> {
-    let router = Router::new()
+fn routes(pages: Pages) -> Router {
+    Router::new()
         .route("/metrics", get(metrics))
         .route_layer(from_fn(gate::describes_cluster))
-        .route("/health/live", get(|| async { "live\n" }))
+        .route("/health/live", get(|| async { LIVE }))
         .route("/health/ready", get(ready))
         .with_state(pages)
-        .merge(console);
+}
+
+async fn serve(listener: TcpListener, router: Router, gate: Arc<Gate>) -> io::Result<()> {
     let mut listener = BoundedListener {
         listener,
         places: Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX)),
@@ -218,9 +253,18 @@ async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> impl IntoRes
 
 async fn ready(State(pages): State<Pages>) -> impl IntoResponse {
     match pages.ready.load(Ordering::Relaxed) {
-        true => (StatusCode::OK, "ready\n"),
-        false => (StatusCode::SERVICE_UNAVAILABLE, "not ready\n"),
+        true => (StatusCode::OK, "ready\n".to_owned()),
+        false => not_ready(),
     }
+}
+
+/// Everyone may read this, so it names no node and no address.
+fn not_ready() -> (StatusCode, String) {
+    let text = match supervisor::stage() {
+        stage if stage.is_empty() => "not ready\n".to_owned(),
+        stage => format!("not ready: {stage}\n"),
+    };
+    (StatusCode::SERVICE_UNAVAILABLE, text)
 }
 
 /// Accepts every connection, and ends the oldest when too many are open.

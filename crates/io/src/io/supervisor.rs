@@ -5,14 +5,16 @@ use std::io;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use crate::limits::{NOTIFY_MS_MAX, START_EXTENSION_MS};
 
 static SUPERVISOR: OnceLock<Supervisor> = OnceLock::new();
+
+static STAGE: Mutex<String> = Mutex::new(String::new());
 
 struct Supervisor {
     socket: UnixDatagram,
@@ -44,11 +46,18 @@ pub fn starting() -> io::Result<()> {
     builder.spawn(extend).map(drop)
 }
 
-/// Sets the line that `systemctl status` shows.
+/// Sets the line that `systemctl status` shows, and the [`stage`].
 pub fn status(line: &str) {
+    line.clone_into(&mut STAGE.lock().unwrap_or_else(PoisonError::into_inner));
     if let Some(supervisor) = SUPERVISOR.get() {
         supervisor.send(&format!("STATUS={line}"));
     }
+}
+
+/// The reason why the process is not ready, also without systemd. It may be empty.
+#[doc(hidden)]
+pub fn stage() -> String {
+    STAGE.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 pub fn ready(line: &str) {
@@ -60,6 +69,7 @@ pub fn stopping() {
 }
 
 fn end_start(message: &str) {
+    STAGE.lock().unwrap_or_else(PoisonError::into_inner).clear();
     if let Some(supervisor) = SUPERVISOR.get() {
         supervisor.is_starting.store(false, Ordering::Relaxed);
         supervisor.send(message);
