@@ -12,6 +12,8 @@
 //! docs/internals/quorum.md explains the rules that are not Raft's.
 #![forbid(unsafe_code)]
 
+#[cfg(any(test, fuzzing))]
+pub mod fuzz;
 pub mod limits;
 pub mod log;
 pub mod message;

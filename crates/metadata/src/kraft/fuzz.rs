@@ -1,7 +1,7 @@
 //! Fuzz entries of the files of the metadata log.
 
 use super::{
-    Batch, Observer, Quorum, QuorumState, SnapshotName, Stamp, encode_snapshot,
+    Ballot, Batch, Observer, Quorum, QuorumState, SnapshotName, Stamp, encode_snapshot,
     fuzz_metadata_batch, leader_change, new_cluster,
 };
 use crate::base::fuzz::{Parser, texts};
@@ -26,6 +26,11 @@ pub const FILES: &[Parser] = &[Parser {
         texts(&[
             &Quorum::default().state_of_leader(NODE, STAMP.epoch),
             &quorum().state_of_leader(NODE, STAMP.epoch),
+            &Ballot {
+                voted: Some(NODE),
+                ..Ballot::EMPTY
+            }
+            .format(&quorum(), &[]),
             "00000000000000000042-0000000007.checkpoint",
         ])
     },
@@ -62,14 +67,21 @@ fn quorum() -> Quorum {
     Quorum::of_one(NODE, TopicId([1; 16]), "CONTROLLER", "localhost", 9093)
 }
 
-/// A snapshot has only one name, and the epoch in `quorum-state` can be written and read again.
+/// A snapshot has only one name, and `quorum-state` can be written and read again. A leader stands for a vote.
 fn fuzz_text(text: &str) -> bool {
     let name = SnapshotName::parse(text).inspect(|name| assert_eq!(name.to_string(), text));
     let state = QuorumState::parse(text).inspect(|state| {
         let again = QuorumState::parse(&quorum().state_of_leader(NODE, state.epoch));
         assert_eq!(again.map(|it| it.epoch), Some(state.epoch));
     });
-    name.is_some() || state.is_some()
+    let ballot = Ballot::parse(text).inspect(|ballot| {
+        let voted = ballot.voted.filter(|_| ballot.leader.is_none());
+        for quorum in [quorum(), Quorum::default()] {
+            let again = Ballot::parse(&ballot.format(&quorum, &[NODE]));
+            assert_eq!(again, Some(Ballot { voted, ..*ballot }));
+        }
+    });
+    name.is_some() || state.is_some() || ballot.is_some()
 }
 
 #[test]

@@ -137,7 +137,7 @@ fn versions_of<'a, M: Message<'a>>() -> ApiVersion {
     }
 }
 
-fn served() -> impl Iterator<Item = ApiVersion> {
+pub(super) fn served() -> impl Iterator<Item = ApiVersion> {
     let known = OF_CLIENTS
         .iter()
         .chain(&OF_CONNECTIONS)

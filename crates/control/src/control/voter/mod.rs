@@ -22,6 +22,8 @@ mod describe;
 mod fetch;
 mod foreign;
 mod founding;
+#[cfg(any(test, fuzzing))]
+pub mod fuzz;
 mod inquiries;
 mod inquiry;
 mod limits;

@@ -1,0 +1,5 @@
+#![no_main]
+ringlog_fuzz::target!(
+    ringlog_control::control::voter::fuzz::HEADERS,
+    ringlog_quorum::fuzz::MESSAGES
+);
