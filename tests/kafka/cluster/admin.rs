@@ -15,6 +15,7 @@ fn tools_see_and_change_the_cluster() {
     let cluster = Cluster::with_settings("min.insync.replicas=3\n");
     cluster.create_topic();
     wrong_settings_are_refused(&cluster);
+    cluster.check_refused_voters();
     for (cordoned, has_room) in [(Some("*"), false), (None, true)] {
         cluster
             .connect(3)

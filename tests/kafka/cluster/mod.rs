@@ -1,8 +1,10 @@
-//! Brokers of Ringlog in a cluster. Its controller is Apache Kafka's, except in `quorum`.
+//! Brokers of Ringlog in a cluster. Its controller is Apache Kafka's, except in `quorum` and `controllers`, or with
+//! `CONTROLLER_MAKE=ringlog`.
 
 mod admin;
 mod audit;
 mod balance;
+mod controllers;
 mod disks;
 mod followers;
 mod kerberos;
