@@ -9,6 +9,7 @@ use crate::metadata::ClusterImage;
 use crate::protocol::messages::api_versions::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
+use crate::protocol::messages::elect_leaders::{PartitionResult, ReplicaElectionResult};
 use crate::protocol::messages::*;
 use crate::protocol::{ApiKey, ErrorCode, Message, Reader, RequestHeader};
 
@@ -81,6 +82,7 @@ macro_rules! apis {
             pub(super) fn bare(self, asked: &Asked, error: ErrorCode) -> Frame {
                 let error_code = error.code();
                 match self {
+                    _ if self == Api::ElectLeaders => refuse_elections(asked, error_code),
                     $(Api::$name => asked.frame(&$Response { error_code, ..Default::default() }),)*
                 }
             }
@@ -122,6 +124,29 @@ impl Api {
             .copied()
             .find(|it| it.versions().api_key == key)
     }
+}
+
+/// As in Kafka, each partition has the error, too. Version 0 has no other place for it.
+fn refuse_elections(asked: &Asked, error_code: i16) -> Frame {
+    let request: ElectLeadersRequest<'_> = asked.decode().unwrap_or_default();
+    let result = |index: &i32| PartitionResult {
+        partition_id: *index,
+        error_code,
+        error_message: None,
+    };
+    let topics = request
+        .topic_partitions
+        .iter()
+        .flatten()
+        .map(|it| ReplicaElectionResult {
+            topic: it.topic,
+            partition_result: it.partitions.iter().map(result).collect(),
+        });
+    asked.frame(&ElectLeadersResponse {
+        error_code: if asked.version > 0 { error_code } else { 0 },
+        replica_election_results: topics.collect(),
+        ..Default::default()
+    })
 }
 
 /// The API of a request that a single node decides, too.
