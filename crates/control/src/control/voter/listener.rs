@@ -17,10 +17,10 @@ use tokio_rustls::TlsAcceptor;
 
 use super::apis::{self, Api};
 use super::founding::answer_hello;
-use super::inquiries;
 use super::limits::{
     CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, STRANGER_REQUEST_BYTES_MAX,
 };
+use super::local;
 use super::shared::{Asked, Audited, Caller, Event, Frame, Shared};
 use crate::access::{Operation, Principal};
 use crate::admin::web::{EXHAUSTED_PAUSE, runtime};
@@ -50,8 +50,8 @@ struct Gate {
     open: Cell<usize>,
     accepted: Cell<u64>,
     refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
-    /// Held during an inquiry, so that they need one thread, and the memory of one.
-    inquiring: Mutex<()>,
+    /// Held during a local answer, so that all of them need one thread, and the memory of one.
+    answering: Mutex<()>,
 }
 
 pub(super) fn start(
@@ -76,7 +76,7 @@ pub(super) fn start(
             open: Cell::new(0),
             accepted: Cell::new(0),
             refusals: RefCell::default(),
-            inquiring: Mutex::default(),
+            answering: Mutex::default(),
         });
         let tasks = LocalSet::new();
         for (name, socket) in sockets {
@@ -310,10 +310,10 @@ impl Connection {
     }
 
     async fn pass_on(&self, asked: Asked) -> Option<Frame> {
-        // A large inquiry must not delay the messages of Raft.
-        if let Some(inquiry) = inquiries::of(&asked) {
-            let (_turn, image) = (self.gate.inquiring.lock().await, self.gate.image());
-            return spawn_blocking(move || inquiry(&image, &asked)).await.ok();
+        // A large answer must not delay the messages of Raft.
+        if let Some(answer) = local::of(&asked) {
+            let (_turn, image) = (self.gate.answering.lock().await, self.gate.image());
+            return spawn_blocking(move || answer(&image, &asked)).await.ok();
         }
         self.gate.shared.call(asked, self.number).await
     }

@@ -4,7 +4,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | the loop, and what each event does | [`machine`], [`turn`] |
-//! | the requests, and who may send them | [`apis`], [`listener`], [`inquiries`], [`requests`], [`audited`] |
+//! | the requests, and who may send them | [`apis`], [`listener`], [`local`], [`requests`], [`audited`] |
 //! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
 //! | the reassignments that it makes by itself | [`balance`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
@@ -24,11 +24,11 @@ mod foreign;
 mod founding;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
-mod inquiries;
 mod inquiry;
 mod limits;
 mod links;
 mod listener;
+mod local;
 mod machine;
 mod office;
 mod requests;

@@ -8,10 +8,10 @@ use crate::node::answers::{acls, configs, loggers};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 
-type Inquiry = fn(&ClusterImage, &Asked) -> Frame;
+type Answer = fn(&ClusterImage, &Asked) -> Frame;
 
 /// The function that answers a request. `None` for a request to the controller's machine.
-pub(super) fn of(asked: &Asked) -> Option<Inquiry> {
+pub(super) fn of(asked: &Asked) -> Option<Answer> {
     match ApiKey::from_code(asked.key)? {
         ApiKey::DescribeAcls => Some(describe_acls),
         ApiKey::DescribeConfigs => Some(describe_configs),
