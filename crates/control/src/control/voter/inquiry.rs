@@ -6,8 +6,6 @@
 
 use std::io;
 
-use super::links::Errand;
-use super::machine::Machine;
 use super::shared::{Event, Shared, endpoint};
 use crate::base::LeaderEpoch;
 use crate::control::member::connection::Connection;
@@ -17,30 +15,9 @@ use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchRespon
 
 #[derive(Clone, Copy)]
 pub(super) struct Inquiry {
-    epoch: LeaderEpoch,
+    pub epoch: LeaderEpoch,
     /// The end of a batch that may not be committed.
-    doubt: Option<SnapshotName>,
-}
-
-impl Machine {
-    pub(super) fn inquire(&mut self) {
-        let (epoch, doubt) = (self.replica.epoch(), self.replica.doubtful_voters());
-        let is_kafka = |node: &_| self.contacts.get(node).is_some_and(|it| !it.is_ringlog);
-        let addresses = match self.replica.leader() {
-            None => self.addresses_to_ask(),
-            leader => {
-                let leader = leader.filter(is_kafka).filter(|_| doubt.is_some());
-                leader
-                    .and_then(|it| self.address_of(it))
-                    .into_iter()
-                    .collect()
-            }
-        };
-        for address in addresses {
-            self.links
-                .send(address, Errand::Inquire(Inquiry { epoch, doubt }));
-        }
-    }
+    pub doubt: Option<SnapshotName>,
 }
 
 impl Inquiry {

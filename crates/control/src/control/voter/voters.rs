@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use super::apis::Api;
+use super::inquiry::Inquiry;
 use super::limits::{CONTACTS_MAX, REPLACEMENT_MS};
 use super::links::Errand;
 use super::machine::{Contact, Machine};
@@ -188,8 +189,28 @@ impl Machine {
         }
     }
 
+    /// Asks who leads, or whether a leader of Kafka has committed the last voters.
+    pub(super) fn inquire(&mut self) {
+        let (epoch, doubt) = (self.replica.epoch(), self.replica.doubtful_voters());
+        let is_kafka = |node: &_| self.contacts.get(node).is_some_and(|it| !it.is_ringlog);
+        let addresses = match self.replica.leader() {
+            None => self.addresses_to_ask(),
+            leader => {
+                let leader = leader.filter(is_kafka).filter(|_| doubt.is_some());
+                leader
+                    .and_then(|it| self.address_of(it))
+                    .into_iter()
+                    .collect()
+            }
+        };
+        for address in addresses {
+            self.links
+                .send(address, Errand::Inquire(Inquiry { epoch, doubt }));
+        }
+    }
+
     /// All other controllers that may lead, or know who does.
-    pub(super) fn addresses_to_ask(&self) -> BTreeSet<String> {
+    fn addresses_to_ask(&self) -> BTreeSet<String> {
         let voters = self.replica.voters().into_iter();
         let mut addresses = BTreeSet::from_iter(voters.filter_map(|it| self.address_of(it.node)));
         let given = self.shared.config.bootstrap_controllers.iter();
