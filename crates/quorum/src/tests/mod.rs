@@ -1,11 +1,13 @@
 mod simulation;
 
 use crate::base::defects::{Defect, is_found};
-use crate::base::{LeaderEpoch, Offset, TimestampMs};
+use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicId};
 use crate::kraft::{Batch, Quorum, Record, SnapshotName, Stamp};
 use crate::log::{Fit, Log, Snapshot, Stored};
+use crate::message::Peer;
 use crate::protocol::messages::metadata_records::NoOpRecord;
-use simulation::World;
+use crate::replica::{Kept, Replica};
+use simulation::{World, voter};
 
 fn seeds() -> std::ops::Range<u64> {
     0..option_env!("RINGLOG_QUORUM_SEEDS").map_or(150, |it| it.parse().unwrap())
@@ -84,4 +86,55 @@ fn logs_are_compared_as_in_kafka() {
     ] {
         assert_eq!(log.fit(theirs), expected, "{theirs:?}");
     }
+}
+
+#[test]
+fn a_leader_of_kafka_can_confirm_the_last_voters() {
+    let peer = |node: i32| Peer::voter(NodeId(node), TopicId([node as u8; 16]));
+    let (mut log, epoch, time) = (
+        Log::empty(Quorum::default()),
+        LeaderEpoch(1),
+        TimestampMs(0),
+    );
+    for count in 1..=3 {
+        let quorum = Quorum::of((1..=count).map(|it| voter(peer(it))).collect());
+        let stamp = Stamp {
+            base: log.end(),
+            epoch,
+            time,
+        };
+        log.put(Stored::encode(&Batch::Control(quorum.records()), stamp, 0).unwrap());
+    }
+    let last = SnapshotName {
+        end: log.end(),
+        epoch,
+    };
+    let kept = Kept {
+        log,
+        ballot: None,
+        committed: Offset::ZERO,
+        has_guest_mark: false,
+    };
+    let mut replica = Replica::new(
+        Peer {
+            visit: 1,
+            ..peer(3)
+        },
+        Vec::new(),
+        kept,
+        time,
+    );
+    replica.hear_of_commit(SnapshotName {
+        epoch: LeaderEpoch(2),
+        ..last
+    });
+    assert_eq!(
+        (replica.is_voter(), replica.doubtful_voters()),
+        (false, Some(last))
+    );
+    replica.hear_of_commit(last);
+    assert_eq!(
+        (replica.is_voter(), replica.doubtful_voters()),
+        (true, None)
+    );
 }

@@ -64,7 +64,7 @@ fn empty_disk() -> Kept {
     }
 }
 
-fn voter(peer: Peer) -> QuorumVoter {
+pub(super) fn voter(peer: Peer) -> QuorumVoter {
     QuorumVoter {
         voter_id: peer.node.get(),
         voter_directory_id: peer.directory,
