@@ -2,7 +2,7 @@
 # Runs the simulation (docs/internals/simulation.md).
 #
 #   ./scripts/simulate.sh            fixed seeds, and proofs that it finds defects: the same result on every machine
-#   ./scripts/simulate.sh MINUTES    fresh seeds for so long, three quarters of the time in clusters
+#   ./scripts/simulate.sh MINUTES    fresh seeds for so long, half of the time in clusters, and a quarter in storms
 #
 # RINGLOG_SIM names a program that was built with the feature `sim`. Without it, the script builds one.
 set -euo pipefail
@@ -46,6 +46,15 @@ proofs=(
     ReplayLeavesGap:5
     EntriesProveNothing:30
 )
+# The same for the controllers, in a storm.
+storm_proofs=(
+    MetadataIsNotSynced:1
+    AnswersBeforeCommit:1
+    EmptyNodesFoundAlone:1
+    AnyReplicaIsElected:1
+    EveryLeaverIsEligible:1
+    StaleProposalsCount:1
+)
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
     # Without optimization, the seeds take longer than the build saves.
@@ -62,7 +71,8 @@ if [[ $# -gt 0 ]]; then
     [[ $1 =~ ^[1-9][0-9]*$ ]] || { echo "usage: $0 [MINUTES]" >&2; exit 2; }
     seed=$(($(date +%s) * 1000))
     quarters() { echo "$(($1 / 4)).$(($1 % 4 * 25))"; }
-    sim --cluster --seed "$seed" --hours 0.2 --minutes "$(quarters $((3 * $1)))"
+    sim --cluster --seed "$seed" --hours 0.2 --minutes "$(quarters $((2 * $1)))"
+    sim --storm --seed "$seed" --hours 0.02 --minutes "$(quarters "$1")"
     sim --seed "$seed" --hours 0.5 --minutes "$(quarters "$1")"
     exit
 fi
@@ -71,6 +81,10 @@ sim --seeds 15 --hours 0.1
 sim --cluster --seeds 25 --hours 0.1
 for proof in "${proofs[@]}"; do
     sim --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.1
+done
+sim --storm --seeds 40 --hours 0.02
+for proof in "${storm_proofs[@]}"; do
+    sim --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.02
 done
 # Only the consumers of a single node read several partitions in a session.
 for defect in UnsentRecordsRest CommitsAreNoNews; do

@@ -90,7 +90,6 @@ defects! {
     EmptyNodesFoundAlone: "A controller with an empty directory founds a cluster although others have data.";
     AnyReplicaIsElected: "A controller elects replicas that are neither in sync nor eligible.";
     EveryLeaverIsEligible: "A replica that leaves the ISR is eligible even if the high watermark still moves.";
-    StaleMembersJoin: "A controller ignores the broker epochs of the members of a new ISR.";
     StaleProposalsCount: "A controller takes a new ISR whatever its leader and its epochs are.";
 }
 
@@ -113,7 +112,6 @@ impl Defect {
         Defect::EmptyNodesFoundAlone,
         Defect::AnyReplicaIsElected,
         Defect::EveryLeaverIsEligible,
-        Defect::StaleMembersJoin,
         Defect::StaleProposalsCount,
     ];
 

@@ -84,8 +84,13 @@ impl Cluster {
         if segments.is_empty() {
             return;
         }
-        let segment = any(&segments);
-        if is_down && random::one_in(2) {
+        let is_lost = is_down && random::one_in(2);
+        // Only a gap shows at the start, before the replica has heard of its leader.
+        let segment = match &segments[..] {
+            [_, inner @ .., _] if is_lost && !inner.is_empty() && !random::one_in(4) => any(inner),
+            all => any(all),
+        };
+        if is_lost {
             tracing::debug!(host, ?segment, "a segment is lost");
             let lose = || fs::remove_file(segment).and_then(|()| fs::sync(&directory));
             executor::within(process, lose).expect("the simulated disk works");

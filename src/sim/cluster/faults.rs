@@ -1,4 +1,4 @@
-//! The faults of nodes, their hosts and the network. The seed chooses them.
+//! The faults of nodes and their hosts. The seed chooses them.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -9,13 +9,9 @@ use super::run::{BROKERS, Cluster};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE, Process};
 use crate::io::fs::{self, Trouble};
-use crate::io::{clock, random, wire};
+use crate::io::{clock, random};
 use crate::sim::client::pause;
-use crate::sim::history::Place;
 use crate::sim::world::SECOND_US;
-
-/// The longest interruption of the network or of a process. Clients wait longer for an answer.
-const FAULT_US_MAX: u64 = 40 * SECOND_US;
 
 /// The ways in which a process ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -123,8 +119,7 @@ impl Cluster {
         if end == End::PowerCut {
             self.power_cuts.update(|it| it + 1);
             // Nobody hears that the host is down.
-            self.others(process.host)
-                .for_each(|it| cut(process.host, it, down_us));
+            self.cut_off(process.host, down_us);
         }
         executor::within(process, fs::end);
         executor::kill(process);
@@ -136,22 +131,22 @@ impl Cluster {
             fs::restart().expect("the simulated disk works");
         });
         sleep(Duration::from_micros(down_us)).await;
-        self.stay_away(process).await;
+        let was_away = self.stay_away(process).await;
         self.replace_disk(process);
         if process.host <= BROKERS {
             self.leave_orphans(process.host);
-            if !self.witness.borrow().trusts(process.host) && random::one_in(2) {
+            if !self.witness.borrow().trusts(process.host) && (was_away || random::one_in(2)) {
                 self.damage(process.host, true);
             }
         }
         false
     }
 
-    /// Sometimes keeps one node down until the others have deleted or compacted the records after its logs.
-    async fn stay_away(&self, process: Process) {
+    /// Sometimes keeps one node down until the others have deleted or compacted the records after its logs. True if it has.
+    async fn stay_away(&self, process: Process) -> bool {
         let may = self.mix.has(Ingredient::Absences) && self.in_repair.get().is_none();
         if !may || self.is_damaged() || random::one_in(3) || self.is_one_away.replace(true) {
-            return;
+            return false;
         }
         let until_us = clock::mono_us() + self.mix.paced(random::between(20, 120) * SECOND_US);
         tracing::debug!(process.host, until_us, "a node stays away");
@@ -159,6 +154,7 @@ impl Cluster {
             sleep(Duration::from_secs(1)).await;
         }
         self.is_one_away.set(false);
+        true
     }
 
     /// Gives a host an empty disk, if the controllers do not trust its replicas anyway, and keep a majority without it.
@@ -249,124 +245,6 @@ impl Cluster {
             }
         }
     }
-
-    /// Interrupts the network or slows it down, between two hosts or around one.
-    async fn run_network(self: Rc<Self>) {
-        let hosts = self.hosts();
-        loop {
-            // A broker has its problems as often as if all hosts were brokers.
-            pause(self.mix.paced(60_000) * u64::from(BROKERS) / hosts.len() as u64).await;
-            if self.world.is_ending() {
-                return;
-            }
-            let span_us = random::below(self.fault_us_max());
-            let host = hosts[random::below(hosts.len() as u64) as usize];
-            if random::one_in(3) {
-                self.isolate(host, span_us);
-                continue;
-            }
-            let peers: Vec<u32> = self.others(host).collect();
-            let peer = peers[random::below(peers.len() as u64) as usize];
-            let until_us = clock::mono_us() + span_us;
-            let trouble = match random::one_in(3) {
-                true => wire::Trouble {
-                    slow_until_us: until_us,
-                    ..wire::Trouble::default()
-                },
-                false => wire::Trouble {
-                    cut_until_us: until_us,
-                    ..wire::Trouble::default()
-                },
-            };
-            let (there, back) =
-                [(true, true), (true, false), (false, true)][random::below(3) as usize];
-            if there {
-                wire::trouble(host, peer, trouble);
-            }
-            if back {
-                wire::trouble(peer, host, trouble);
-            }
-        }
-    }
-
-    /// Moves the leaders several times, while brokers cannot reach each other. Each leader then keeps records that the others
-    /// lack, so their histories diverge in more than one epoch (KIP-279).
-    async fn run_elections(self: Rc<Self>) {
-        loop {
-            pause(self.mix.paced(150_000)).await;
-            if self.world.is_ending() {
-                return;
-            }
-            let span_us = random::between(SECOND_US, 8 * SECOND_US);
-            for host in 1..=BROKERS {
-                if !random::one_in(4) {
-                    cut(host, next(host), span_us);
-                }
-            }
-            let until_us = clock::mono_us() + span_us;
-            while clock::mono_us() < until_us {
-                pause(2000).await;
-                self.move_leaders().await;
-            }
-        }
-    }
-
-    /// Isolates the leader of a partition and returns its host, unless the cluster has other problems or has just had this one.
-    /// No process ends meanwhile, so that the other two brokers go on without it.
-    pub(super) fn isolate_leader(&self, place: Place) -> Option<u32> {
-        let (witness, now_us) = (self.witness.borrow(), clock::mono_us());
-        let has_rested = now_us > self.spared_until_us.get() + FAULT_US_MAX;
-        if !has_rested || !witness.is_in_sync() || self.world.is_ending() {
-            return None;
-        }
-        let leader = witness.leader_of(place)?;
-        self.isolate(leader, FAULT_US_MAX);
-        self.spared_until_us.set(now_us + FAULT_US_MAX);
-        Some(leader)
-    }
-
-    /// Replaces the disk of a follower, while the network holds back its last fetch. That fetch reaches the leader after the
-    /// restart, and promises records that the broker no longer has (KIP-903).
-    async fn run_repairs(self: Rc<Self>) {
-        loop {
-            pause(self.mix.paced(150_000)).await;
-            while !self.witness.borrow().is_in_sync() && !self.world.is_ending() {
-                pause(2000).await;
-            }
-            if self.world.is_ending() {
-                return;
-            }
-            let Some(leader) = self.any_leader() else {
-                continue;
-            };
-            // Without the other follower, the high watermark stays where that fetch reaches it.
-            let (repaired, other) = (next(leader), next(next(leader)));
-            let span_us = self
-                .mix
-                .paced(random::between(10 * SECOND_US, FAULT_US_MAX / 2));
-            hold_back(repaired, leader, span_us);
-            hold_back(other, leader, span_us + SECOND_US);
-            sleep(Duration::from_secs(1)).await;
-            self.in_repair.set(Some(repaired));
-        }
-    }
-
-    /// The longest interruption of the network or of a process.
-    fn fault_us_max(&self) -> u64 {
-        self.mix.paced(FAULT_US_MAX)
-    }
-
-    /// Cuts a node off from the cluster. Clients still reach it, and it may believe that it leads.
-    fn isolate(&self, host: u32, span_us: u64) {
-        let cluster = self.others(host).filter(|it| *it != OUTSIDE.host);
-        cluster.for_each(|it| cut(host, it, span_us));
-    }
-
-    /// All hosts that a node talks to.
-    fn others(&self, host: u32) -> impl Iterator<Item = u32> + use<> {
-        let nodes = self.hosts().into_iter().filter(move |it| *it != host);
-        nodes.chain([OUTSIDE.host])
-    }
 }
 
 /// Lets a process end between two changes of its disk, if it makes them soon. The files of a segment get their new names one
@@ -381,23 +259,4 @@ async fn end_amid_changes(process: Process) {
     while !executor::within(process, fs::has_ended) && clock::mono_us() < latest_us {
         sleep(Duration::from_millis(20)).await;
     }
-}
-
-/// The next broker in a circle.
-fn next(host: u32) -> u32 {
-    host % BROKERS + 1
-}
-
-/// Interrupts the network in one direction.
-fn hold_back(from: u32, to: u32, span_us: u64) {
-    let trouble = wire::Trouble {
-        cut_until_us: clock::mono_us() + span_us,
-        ..wire::Trouble::default()
-    };
-    wire::trouble(from, to, trouble);
-}
-
-fn cut(one: u32, other: u32, span_us: u64) {
-    hold_back(one, other, span_us);
-    hold_back(other, one, span_us);
 }

@@ -119,18 +119,22 @@ impl Mix {
         first.iter().chain(spare).copied().collect()
     }
 
-    /// False if this mix lacks an ingredient without which the defect does no harm.
+    /// False if the defect does no harm in this mix.
     pub(crate) fn may_show(self, defect: Defect) -> bool {
-        use Ingredient::{Absences, Compaction, Damage, DeleteRecords, Transactions};
+        use Ingredient::*;
         let needed: &[Ingredient] = match defect {
             Defect::StaleAbortsCount => &[Compaction, Transactions, Absences],
             Defect::OrphansCount => &[Compaction, Transactions, Damage],
             Defect::CutKeepsProducers => &[Transactions, DeleteRecords],
             Defect::RepairKeepsPrefix => &[Compaction, Absences, Damage],
             Defect::AbsenceKeepsPrefix => &[Compaction, Absences],
+            Defect::EmptyNodesFoundAlone => &[NewDisks, VoterChanges],
+            Defect::StaleProposalsCount => &[Elections, LongSessions],
             _ => &[],
         };
-        needed.iter().all(|it| self.has(*it))
+        // A broker that cannot reach the controllers in its peers cannot reach those either.
+        let is_hidden = defect == Defect::StaleProposalsCount && self.has(Combined);
+        !is_hidden && needed.iter().all(|it| self.has(*it))
     }
 }
 

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | a simulation from its start to its end | [`run`] |
 //! | which features and faults a seed has | [`mix`] |
-//! | what happens to the nodes, the network and the files | [`faults`], [`damage`] |
+//! | what happens to the nodes, the network and the files | [`faults`], [`network`], [`damage`] |
 //! | how consumers read from followers | [`racks`] |
 //! | how a node is put together | [`node`] |
 //! | what the controllers must agree on | [`witness`] |
@@ -16,6 +16,7 @@ mod damage;
 pub mod epochs;
 pub mod faults;
 pub(crate) mod mix;
+mod network;
 mod node;
 mod operator;
 mod racks;

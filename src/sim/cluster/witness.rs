@@ -22,6 +22,7 @@ use crate::sim::history::Place;
 struct Seen {
     directory: TopicId,
     is_voter: bool,
+    voters: Vec<(u32, TopicId)>,
     /// The end of the committed batches, and of all.
     committed: Offset,
     end: Offset,
@@ -60,14 +61,21 @@ impl Witness {
 
     pub(super) fn see(&mut self, sight: Sight<'_>) {
         let (host, replica, log) = (executor::host(), sight.replica, sight.replica.log());
+        let voters = replica.voters().into_iter();
+        let voters = Vec::from_iter(voters.map(|it| (it.node.get() as u32, it.directory)));
         let seen = Seen {
+            voters: voters.clone(),
             directory: sight.directory,
             is_voter: replica.is_voter(),
             committed: Offset(sight.image.version()),
             end: log.end(),
         };
         let committed = seen.committed;
-        let before = self.seen.insert(host, seen).map(|it| it.committed);
+        let (before, former) = self
+            .seen
+            .insert(host, seen)
+            .map(|it| (it.committed, it.voters))
+            .unzip();
         if replica.leads() {
             let (epoch, newest) = (replica.epoch(), self.batches.last_key_value());
             let first = *self.leaders.entry(epoch).or_insert(host);
@@ -86,8 +94,6 @@ impl Witness {
         if before == Some(committed) {
             return;
         }
-        let voters = replica.voters().into_iter();
-        let voters = Vec::from_iter(voters.map(|it| (it.node.get() as u32, it.directory)));
         let from = before.filter(|it| *it < committed).unwrap_or(Offset::ZERO);
         for batch in log.from(from).take_while(|it| it.end <= committed) {
             let known = self.batches.range(batch.base.next()..).next();
@@ -102,7 +108,7 @@ impl Witness {
                 // The voters may have changed within the turn.
                 let is_durable = |voters| self.is_durable(voters, batch.end, &batch.bytes);
                 assert!(
-                    is_durable(&self.voters) || is_durable(&voters),
+                    former.as_deref().is_some_and(is_durable) || is_durable(&voters),
                     "the batch at offset {} is committed, but most of the voters {voters:?} have not synced it",
                     batch.base
                 );

@@ -81,8 +81,7 @@ impl Decider<'_> {
         }
         let is_current = |(member, epoch): &(i32, i64)| {
             let active = self.image.active_epoch(NodeId(*member));
-            active
-                .is_some_and(|active| [-1, active].contains(epoch) || has(Defect::StaleMembersJoin))
+            active.is_some_and(|active| [-1, active].contains(epoch))
         };
         if !members.iter().all(is_current) {
             return Err(ErrorCode::IneligibleReplica);
