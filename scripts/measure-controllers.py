@@ -18,6 +18,7 @@ librdkafka are idempotent, and each writes to six partitions with min.insync.rep
 A silent node is frozen, and its host sends no packet. That needs network namespaces, usually root. Without them, the host still
 confirms packets. Clients wait for their own timeouts in both cases, Java for 30 s and librdkafka for 60 s. So this part also
 has the time until other leaders serve, and waits for the producers only in the first --silent-repeats.
+--timeout-ms gives the producers a shorter one.
 
 For each replica, Kafka needs an open file and two memory maps: raise `ulimit -n`, vm.max_map_count and --heap for the last part.
 If a part fails for one make, the table says why, the others go on, and the exit code is 1. A run takes about 15 minutes.
@@ -274,7 +275,7 @@ class Bench:
         self.wait("full ISRs and the preferred leaders", self.is_settled, 0.2)
         if not self.producers:
             home = self.nodes[0].log.parent.parent
-            words = ",".join(node.address for node in self.nodes), TOPIC, PARTITIONS, PULSE_MS
+            words = ",".join(node.address for node in self.nodes), TOPIC, PARTITIONS, PULSE_MS, *self.options.timeout_ms
             java = java_command(home, self.options.kafka, *SMALL_JVM, str(SCRIPTS / "Pulse.java"))
             self.producers.append(Pulse("Java", home, [*java, *words]))
             self.producers.append(Pulse("librdkafka", home, [sys.executable, SCRIPTS / "pulse.py", *words]))
@@ -434,6 +435,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--makes", nargs="+", choices=TITLES, default=list(TITLES))
     parser.add_argument("--repeats", type=positive, default=3, help="of each start and each fault [%(default)s]")
     parser.add_argument("--silent-repeats", type=positive, default=1, help="those that wait for the producers [%(default)s]")
+    parser.add_argument("--timeout-ms", type=positive, nargs=1, default=[], help="of the producers, for requests and connections")
     parser.add_argument("--partitions", type=positive, default=100_000, help="for the last part [%(default)s]")
     parser.add_argument("--replicas", type=int, choices=(2, 3), default=3, help="of each of those [%(default)s]")
     parser.add_argument("--limit", type=positive, default=300, help="the seconds for each step of the last part [%(default)s]")

@@ -1,9 +1,10 @@
-"""An idempotent producer of librdkafka with default settings, for measure-controllers.py.
+"""An idempotent producer of librdkafka, for measure-controllers.py.
 
-    pulse.py SERVERS TOPIC PARTITIONS MILLISECONDS
+    pulse.py SERVERS TOPIC PARTITIONS MILLISECONDS [TIMEOUT]
 
 It writes a record to each partition at this interval. For each answer it prints `pulse PARTITION SENT ANSWERED OUTCOME`, with the
 times in nanoseconds. It is a process of its own, so that the measurement's other work does not delay it.
+It has its default settings, except for a TIMEOUT in milliseconds, after which it gives a connection up.
 """
 
 import sys
@@ -17,9 +18,10 @@ def report(partition: int, sent: int, error: KafkaError | None, _message: object
     print("pulse", partition, sent, time.monotonic_ns(), error.name() if error else "ok", flush=True)
 
 
-def main(servers: str, topic: str, partitions: str, milliseconds: str) -> None:
+def main(servers: str, topic: str, partitions: str, milliseconds: str, timeout: str = "") -> None:
+    timeouts = ["socket.timeout.ms", "request.timeout.ms", "socket.connection.setup.timeout.ms"] if timeout else []
     while True:
-        producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True})
+        producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, **dict.fromkeys(timeouts, timeout)})
         try:
             while True:
                 for partition in range(int(partitions)):
