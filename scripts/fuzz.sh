@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../fuzz"
 seconds=${1:?give the seconds for each target}; shift
 targets=("$@")
 [[ $* == all ]] && mapfile -t targets < <(basename --suffix=.rs fuzz_targets/*.rs)
-((${#targets[@]})) || targets=(frame request_frame login visit token_login kerberos_login oauth_login oauth_token
+((${#targets[@]})) || targets=(frame request_frame controller login visit token_login kerberos_login oauth_login oauth_token
     oauth_provider certificate keystore admin_authorization)
 
 coverage=(-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-{level=4,inline-8bit-counters,pc-table,trace-compares})
