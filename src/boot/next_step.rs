@@ -11,11 +11,11 @@ use super::data_dirs::DataPaths;
 use super::recover::METADATA_DIRECTORY;
 use super::{BootConfig, join};
 use crate::base::NodeId;
-use crate::control::member::link::{ask_for_cluster, cluster_id};
+use crate::control::member::link::{ask_for_cluster, votes};
 use crate::control::voter::{has_vote, logged_voters};
 use crate::io::worker::block_on;
-use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
+use crate::metadata::{ClusterImage, PartitionInfo};
 use crate::net::{kerberos, provider};
 
 /// The time limit for a broker to answer on its admin address.
@@ -117,14 +117,16 @@ fn check_vote(config: &BrokerConfig) -> Result<(), String> {
 fn ask_cluster(config: &BrokerConfig) -> Wait {
     let (voters, mut reasons) = (voters(config), Vec::new());
     for address in &voters {
-        if let Err(why) = block_on(cluster_id(address, config)) {
-            reasons.push(format!("the controller {address} does not answer: {why}"));
+        match block_on(votes(address, config)) {
+            Ok(true) => {}
+            Ok(false) => reasons.push(format!("the controller {address} has no vote yet")),
+            Err(why) => reasons.push(format!("the controller {address} does not answer: {why}")),
         }
     }
     // Without a majority there is no leader, and the question for the metadata would only time out.
     let is_futile = !voters.is_empty() && reasons.len() * 2 >= voters.len();
     let lacks_replica = |leader: NodeId, replicas: &[NodeId], isr: &[NodeId]| {
-        isr.len() < replicas.len() || leader.get() < 0
+        replicas.iter().any(|it| !isr.contains(it)) || leader.get() < 0
     };
     if !is_futile {
         reasons.extend(match read_cluster(config) {
@@ -157,6 +159,7 @@ fn voters(config: &BrokerConfig) -> Vec<String> {
 }
 
 /// Describes the partitions that have a problem, if there are any. `has_it` gets the leader, the replicas and the ISR.
+/// A replica that a reassignment still copies does not count: that may take days, and nothing depends on it yet.
 fn count_partitions(
     image: &ClusterImage,
     problem: &str,
@@ -164,7 +167,7 @@ fn count_partitions(
 ) -> Option<String> {
     let mut found = image.topics().flat_map(|topic| {
         let partitions = topic.partitions.iter().enumerate();
-        let found = partitions.filter(|(_, it)| has_it(it.leader, &it.replicas, &it.isr));
+        let found = partitions.filter(|(_, it)| has_it(it.leader, &settled_replicas(it), &it.isr));
         found.map(move |(index, _)| (&topic.name, index))
     });
     let (topic, index) = found.next()?;
@@ -172,6 +175,12 @@ fn count_partitions(
     Some(format!(
         "{problem} (partitions: {count}, such as {topic}-{index})"
     ))
+}
+
+fn settled_replicas(partition: &PartitionInfo) -> Vec<NodeId> {
+    let adding = partition.standing.as_ref().map_or(&[][..], |it| &it.adding);
+    let replicas = partition.replicas.iter().copied();
+    replicas.filter(|it| !adding.contains(&it.get())).collect()
 }
 
 #[cfg(test)]

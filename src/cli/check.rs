@@ -22,9 +22,8 @@ const NOFILE_ENOUGH: u64 = 65_536;
 /// The pause between two questions of `--wait-to-stop`. Each of them reads all metadata.
 const WAIT_PAUSE: Duration = Duration::from_secs(1);
 
-/// How long a cluster that has just healed must stay whole. A node with a new disk may be in its ISRs at once, but gets its vote
-/// only after a few seconds.
-const WAIT_CALM: Duration = Duration::from_secs(5);
+/// How long the node or its quorum must seem down before a wait ends for that reason. One late answer must not end it.
+const WAIT_IN_VAIN: Duration = Duration::from_secs(5);
 
 const MAY_STOP: &str =
     "This node may stop now: the cluster has a leader, and all replicas are in sync.\n";
@@ -61,13 +60,12 @@ pub(super) fn check(args: CheckArgs) -> ExitCode {
 /// Returns the reasons that remain.
 fn wait_to_stop(config: &BootConfig, seconds: u32) -> Vec<String> {
     let deadline = Instant::now() + Duration::from_secs(seconds.into());
-    let mut earliest = Instant::now();
+    let mut futile_since = None;
     loop {
         let (wait, now) = (next_step::before_stop(config), Instant::now());
-        if !wait.reasons.is_empty() {
-            earliest = now + WAIT_CALM;
-        }
-        if now >= earliest.min(deadline) || wait.is_futile {
+        futile_since = wait.is_futile.then(|| futile_since.unwrap_or(now));
+        let is_in_vain = futile_since.is_some_and(|it| now >= it + WAIT_IN_VAIN);
+        if wait.reasons.is_empty() || is_in_vain || now >= deadline {
             return wait.reasons;
         }
         sleep(WAIT_PAUSE);

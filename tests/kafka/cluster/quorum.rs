@@ -118,6 +118,12 @@ fn a_node_has_caught_up_while_another_is_down_but_may_not_stop() {
     assert!(said.contains("does not answer"), "{said}");
 
     std::fs::remove_dir_all(cluster.data_dir(3)).expect("removable");
+    cluster.add_setting(3, "controller.quorum.auto.join.enable=false");
+    cluster.script(&["start", "3"]);
+    let said = cluster.ask(1, "--wait-to-stop=1").unwrap_err();
+    assert!(said.contains("has no vote"), "{said}");
+    cluster.script(&["stop", "3"]);
+    cluster.add_setting(3, "controller.quorum.auto.join.enable=true");
     cluster.script(&["start", "3"]);
     catches_up(3);
     assert_eq!(cluster.ask(1, "--wait-to-stop=60"), Ok(()));

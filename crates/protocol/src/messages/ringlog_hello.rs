@@ -39,6 +39,7 @@ pub struct RinglogHelloResponse<'a> {
     pub cluster_id: Option<&'a str>,
     pub is_fresh: bool,
     pub has_first_voters: bool,
+    pub lacks_vote: bool,
 }
 
 impl<'a> Message<'a> for RinglogHelloResponse<'a> {
@@ -50,15 +51,22 @@ impl<'a> Message<'a> for RinglogHelloResponse<'a> {
 
     #[inline]
     fn read(r: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
-        let it = Self {
+        let mut it = Self {
             error_code: r.i16()?,
             node_id: r.i32()?,
             incarnation_id: r.uuid()?,
             cluster_id: r.nullable_string(true)?,
             is_fresh: r.bool()?,
             has_first_voters: r.bool()?,
+            lacks_vote: false,
         };
-        r.skip_tagged_fields()?;
+        r.tagged_fields(|tag, r| {
+            match tag {
+                0 => it.lacks_vote = r.bool()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(it)
     }
 
@@ -69,7 +77,14 @@ impl<'a> Message<'a> for RinglogHelloResponse<'a> {
         w.nullable_string(true, self.cluster_id)?;
         w.bool(self.is_fresh);
         w.bool(self.has_first_voters);
-        w.uvarint(0);
+        let has_lacks_vote = self.lacks_vote;
+        w.uvarint(u32::from(has_lacks_vote));
+        if has_lacks_vote {
+            w.tagged_field(0, |w| {
+                w.bool(self.lacks_vote);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

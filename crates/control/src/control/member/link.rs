@@ -19,7 +19,9 @@ use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::net::client::blocking::Patience;
 use crate::protocol::Message;
-use crate::protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
+use crate::protocol::messages::{
+    DescribeClusterRequest, DescribeClusterResponse, RinglogHelloRequest, RinglogHelloResponse,
+};
 
 /// The endpoint type of controllers in DescribeCluster.
 pub(in crate::control) const CONTROLLERS: i8 = 2;
@@ -249,9 +251,19 @@ pub async fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberErro
 }
 
 /// Asks one controller.
-#[doc(hidden)]
-pub async fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
+async fn cluster_id(address: &str, config: &BrokerConfig) -> io::Result<String> {
     described_cluster(&mut log_in(address, &client_name(config.node_id), config).await?).await
+}
+
+/// Asks a controller whether it votes. One that runs Kafka does if it answers.
+pub async fn votes(address: &str, config: &BrokerConfig) -> io::Result<bool> {
+    let mut connection = log_in(address, &client_name(config.node_id), config).await?;
+    if !is_ringlog(connection.versions()) {
+        return described_cluster(&mut connection).await.map(|_| true);
+    }
+    let node_id = config.node_id.get();
+    let answer = connection.call(&RinglogHelloRequest { node_id }).await?;
+    Ok(!answer.read::<RinglogHelloResponse<'_>>()?.lacks_vote)
 }
 
 /// Connects to a controller before it is known which reading of the password it takes.

@@ -222,6 +222,7 @@ pub(super) fn answer_hello(shared: &Shared, asked: &Asked) -> Frame {
         cluster_id: shared.cluster_id.get().map(String::as_str),
         is_fresh: shared.is_fresh.load(Ordering::SeqCst),
         has_first_voters: shared.has_first_voters.load(Ordering::SeqCst),
+        lacks_vote: !shared.is_voting.load(Ordering::Relaxed),
     })
 }
 

@@ -79,8 +79,6 @@ pub(super) struct Machine {
     /// Answers that wait for the writes of this turn.
     pub answers: Vec<(Call, Frame)>,
     pub refusals: LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>,
-    /// True if the node was a voter at the end of the last turn.
-    pub is_voting: bool,
     pub files: ReplicatedLog,
     /// The records for the first leader.
     pub first: Vec<Record>,
@@ -144,7 +142,6 @@ impl Machine {
             parked: Vec::new(),
             answers: Vec::new(),
             refusals: LogLimit::default(),
-            is_voting: false,
             files,
             first: found.first,
             broker,

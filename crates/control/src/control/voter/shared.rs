@@ -40,6 +40,8 @@ pub(super) struct Shared {
     /// True once the voters of any cluster have treated this node as one of them.
     pub is_missed: AtomicBool,
     pub wants_to_vote: AtomicBool,
+    /// True if the node was a voter at the end of its last turn.
+    pub is_voting: AtomicBool,
     /// The newest state, for logins and ACLs.
     pub image: watch::Sender<Arc<ClusterImage>>,
     pub status: watch::Sender<Status>,
@@ -199,6 +201,7 @@ impl Shared {
             has_first_voters: AtomicBool::new(false),
             is_missed: AtomicBool::new(false),
             wants_to_vote: AtomicBool::new(false),
+            is_voting: AtomicBool::new(false),
             status: watch::Sender::new(Status::Seeking),
             events,
         }

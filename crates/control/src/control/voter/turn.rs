@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedReceiver;
 
+use super::balance::warn_of_min_insync;
 use super::chores::Chores;
 use super::limits::{CONTACT_MS_MAX, EVENTS_PER_TURN_MAX, HAND_OVER_MS_MAX, SHORTAGE_PAUSE_MS};
 use super::links::Errand;
@@ -38,6 +39,7 @@ impl Machine {
                 ended => return ended,
             };
             tracing::error!(target: "ringlog::control::voter", %failure, "the controller pauses: free some space");
+            self.shared.is_voting.store(false, Ordering::Relaxed);
             let (shared, home, broker) =
                 (self.shared.clone(), self.home.clone(), self.broker.take());
             drop(self);
@@ -398,14 +400,15 @@ impl Machine {
             sessions,
             chores: Chores::new(now.mono),
         });
+        warn_of_min_insync(&image);
         self.fetchers.clear();
         self.announce();
         Ok(())
     }
 
     fn note_leader(&mut self) -> io::Result<()> {
-        let was_voting = std::mem::replace(&mut self.is_voting, self.replica.is_voter());
-        if self.is_voting && !was_voting {
+        let is_voting = self.replica.is_voter();
+        if !self.shared.is_voting.swap(is_voting, Ordering::Relaxed) && is_voting {
             self.shared.wants_to_vote.store(false, Ordering::Relaxed);
             self.files.mark_newcomer(false)?;
             tracing::info!(target: "ringlog::control::voter", "this controller is a voter");

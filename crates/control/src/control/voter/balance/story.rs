@@ -86,15 +86,21 @@ impl Story {
     fn tell_end(&mut self, image: &ClusterImage) {
         let moves = std::mem::take(&mut self.moves);
         tracing::info!(target: "ringlog::control::balance", moves, "all replicas are in their places");
-        if std::mem::take(&mut self.has_grown)
-            && let Some((stored, given)) = overridden_min_insync(image)
-        {
-            tracing::warn!(
-                target: "ringlog::control::balance",
-                "the cluster has stored min.insync.replicas={stored}, which overrides the {given} in this node's settings: now run \
-                 kafka-configs.sh --alter --entity-type brokers --entity-default --add-config min.insync.replicas={given}"
-            );
+        if std::mem::take(&mut self.has_grown) {
+            warn_of_min_insync(image);
         }
+    }
+}
+
+/// A single node that has grown keeps the value of its first start, so one disk still acknowledges alone.
+pub(in crate::control::voter) fn warn_of_min_insync(image: &ClusterImage) {
+    if let Some((stored, given)) = overridden_min_insync(image) {
+        tracing::warn!(
+            target: "ringlog::control::balance",
+            "the cluster has stored min.insync.replicas={stored}, which overrides the {given} in this node's settings: once all \
+             topics have their replicas, run kafka-configs.sh --alter --entity-type brokers --entity-default --add-config \
+             min.insync.replicas={given}"
+        );
     }
 }
 
