@@ -126,11 +126,13 @@ impl Change<'_> {
         let begins_epoch = leader != old_leader
             || !has_all(&self.replicas, &old_replicas)
             || !shrinks_in_epoch && !has_all(&self.isr, &old_isr);
-        let last_known = match &self.standing.last_known_eligible[..] {
-            [] if has_eligible && leader == NO_LEADER && old_leader >= 0 => Some(vec![old_leader]),
-            [_, ..] if has_eligible && begins_epoch && leader >= 0 => Some(Vec::new()),
-            _ => None,
-        };
+        let mut last_known = self.standing.last_known_eligible.clone();
+        last_known.retain(|it| self.keeps_copy(*it));
+        if has_eligible && begins_epoch && leader >= 0 {
+            last_known.clear();
+        } else if has_eligible && leader == NO_LEADER && last_known.is_empty() {
+            last_known.extend(Some(old_leader).filter(|it| self.keeps_copy(*it)));
+        }
         let same = PartitionChangeRecord {
             partition_id: self.index,
             topic_id: self.topic.id,
@@ -143,7 +145,7 @@ impl Change<'_> {
                 true => same.leader_recovery_state,
                 false => self.is_recovering.into(),
             },
-            last_known_elr: last_known,
+            last_known_elr: if_new(last_known, &self.standing.last_known_eligible),
             eligible_leader_replicas: if_new(eligible, &self.standing.eligible),
             isr: if_new(self.isr, &old_isr),
             replicas: if_new(self.replicas, &old_replicas),
@@ -174,7 +176,8 @@ impl Change<'_> {
 
     /// Below `min.insync.replicas`, the high watermark rests. So whoever leaves the ISR then has all committed records.
     fn eligible(&self, old_isr: &[i32]) -> Vec<i32> {
-        let factor = self.topic.partitions[0].replicas.len();
+        // The leader counts the replicas of this partition, with those that a reassignment adds or removes.
+        let factor = self.replicas.len();
         let enough = factor.min(self.topic.config.min_insync_replicas as usize);
         let mut eligible = match self.image.has_eligible_leaders() {
             true if self.isr.len() < enough || has(Defect::EveryLeaverIsEligible) => {
@@ -184,10 +187,15 @@ impl Change<'_> {
             false if old_isr.is_empty() => self.standing.eligible.clone(),
             _ => Vec::new(),
         };
-        eligible.retain(|it| Some(*it) != self.crashed);
+        eligible.retain(|it| Some(*it) != self.crashed && self.keeps_copy(*it));
         eligible.sort_unstable();
         eligible.dedup();
         eligible
+    }
+
+    /// True if a broker has a replica before and after this change. A removed replica is deleted, and an added one begins empty.
+    fn keeps_copy(&self, broker: i32) -> bool {
+        self.replicas.contains(&broker) && self.info.replicas.contains(&NodeId(broker))
     }
 
     /// The next leader, and whether it may lack committed records.
@@ -206,6 +214,7 @@ impl Change<'_> {
         if let [last] = self.standing.last_known_eligible[..]
             && self.image.has_eligible_leaders()
             && complete.is_empty()
+            && self.keeps_copy(last)
             && self.may_lead(last)
         {
             return (last, true);

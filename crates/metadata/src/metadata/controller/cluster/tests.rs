@@ -1,3 +1,5 @@
+mod eligible;
+
 use std::collections::BTreeSet;
 
 use super::*;
