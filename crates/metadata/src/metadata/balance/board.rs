@@ -16,6 +16,7 @@ pub(super) struct Seat {
     /// True if it takes new replicas.
     pub is_open: bool,
     pub is_leaving: bool,
+    is_running: bool,
     capacity_bytes: Option<u64>,
     pub bytes: u64,
     /// The same with the replicas that leave, which need their space until their moves end.
@@ -32,6 +33,7 @@ impl Seat {
             rack,
             is_open: known.is_some_and(|it| it.is_running && !it.is_cordoned),
             is_leaving: drains && known.is_none_or(|it| it.is_cordoned),
+            is_running: known.is_some_and(|it| it.is_running),
             capacity_bytes: known.and_then(|it| it.capacity_bytes),
             bytes: 0,
             peak_bytes: 0,
@@ -95,6 +97,8 @@ pub(super) struct Board<'a> {
     pub racks: usize,
     /// The share of all open disks that is full. `None` unless all their sizes are known.
     pub mean_share: Option<f64>,
+    /// The bytes that the plan copies, if its moves pause writes.
+    pub pausing_bytes: Option<u64>,
     pub plan: Plan,
 }
 
@@ -114,6 +118,7 @@ impl<'a> Board<'a> {
             seated: Vec::new(),
             racks: BTreeSet::from_iter(staying.map(|it| &it.rack)).len(),
             mean_share: None,
+            pausing_bytes: None,
             plan: Plan::default(),
         };
         let mut by_id = BTreeMap::from_iter(brokers.iter().map(|it| it.id).zip(0..));
@@ -169,14 +174,19 @@ impl<'a> Board<'a> {
         Some(bytes as f64 / capacity?.max(1) as f64)
     }
 
-    /// A reassignment without a leader copies nothing and may never end, so nothing waits for it.
+    /// A partition without a leader copies nothing and may stay so. Nothing waits for its reassignment, or for its replicas on
+    /// brokers that run.
     fn find_rest(&self) -> Option<(Rest, Place)> {
         let is_copied = |at: &usize| {
             let partition = self.entries[*at].partition;
             partition.is_moving && !partition.in_sync.is_empty()
         };
         let lacks_replica = |at: &usize| {
-            let is_lacking = |it: &usize| !self.seats[*it].is_leaving && self.lags(*at, *it);
+            let has_leader = !self.entries[*at].partition.in_sync.is_empty();
+            let is_lacking = |it: &usize| {
+                let seat = &self.seats[*it];
+                !seat.is_leaving && self.lags(*at, *it) && (has_leader || !seat.is_running)
+            };
             !self.entries[*at].is_free && self.replicas(*at).iter().any(is_lacking)
         };
         let all = || 0..self.entries.len();

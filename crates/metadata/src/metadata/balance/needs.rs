@@ -34,9 +34,34 @@ fn serve(
             false => continue,
         };
         match target(board, at, goes, replicas_min) {
-            Ok(target) => board.assign(at, &target, goal),
+            Ok(target) => admit(board, at, &target, goal),
             Err(obstacle) => board.give_up(at, obstacle),
         }
+    }
+}
+
+/// Plans a move, or leaves it to a later round. The moves of a round share the throttle, so each makes the others' pauses longer.
+fn admit(board: &mut Board<'_>, at: usize, target: &[usize], goal: Goal) {
+    let before = board.replicas(at);
+    let added = target.iter().filter(|it| !before.contains(it)).count();
+    let budget = board.wishes.pausing_bytes_max;
+    let mut pausing_bytes = None;
+    if board.pauses(at, added) {
+        // The leader sends the partition to each new replica.
+        let size = board.entries[at].partition.bytes;
+        let bytes = size.map(|it| it.saturating_mul(added as u64));
+        let Some(bytes) = bytes.filter(|it| *it <= budget) else {
+            return board.give_up(at, Obstacle::PausesWrites);
+        };
+        pausing_bytes = Some(bytes.saturating_add(board.pausing_bytes.unwrap_or(0)));
+    }
+    let is_alike =
+        board.plan.moves.is_empty() || pausing_bytes.is_some() == board.pausing_bytes.is_some();
+    if is_alike && pausing_bytes.is_none_or(|it| it <= budget) {
+        board.pausing_bytes = pausing_bytes;
+        board.assign(at, target, goal);
+    } else {
+        board.entries[at].is_decided = true;
     }
 }
 
@@ -78,9 +103,5 @@ fn target(
     if added == 0 || board.racks_of(&target) < board.racks_of(before).min(board.racks) {
         return Err(Obstacle::NoRoom);
     }
-    let is_small = |bytes| bytes <= board.wishes.pausing_bytes_max;
-    match board.pauses(at, added) && !entry.partition.bytes.is_some_and(is_small) {
-        true => Err(Obstacle::PausesWrites),
-        false => Ok(target),
-    }
+    Ok(target)
 }

@@ -397,6 +397,37 @@ fn only_a_small_partition_may_pause_its_writes() {
     );
 }
 
+#[test]
+fn moves_that_pause_writes_share_a_budget_in_rounds_of_their_own() {
+    let mut model = Model::of("---")
+        .topic(1, &[1, 2], Some(GIB))
+        .topic(3, &[1], Some(200 << 10))
+        .topic(1, &[1], Some(600 << 10))
+        .topic(1, &[1, 2], Some(GIB));
+    (model.min_insync, model.wishes.replicas_min) = (2, 3);
+    for expected in [&["0-0", "3-0"][..], &["1-0", "1-1"], &["1-2"]] {
+        let moves = model.plan().moves;
+        let places = Vec::from_iter(moves.iter().map(|it| it.place.to_string()));
+        assert_eq!(places, expected);
+        moves.iter().for_each(|it| model.apply(it));
+    }
+    assert_eq!(obstacles(&model.plan()), [(Obstacle::PausesWrites, 1)]);
+}
+
+#[test]
+fn nothing_waits_for_a_running_replica_that_has_no_leader() {
+    for is_moving in [true, false] {
+        // Broker 4 is not registered.
+        let model = Model::of("---").topic(1, &[1, 4], None);
+        let mut model = model.topic(1, &[3], None).cordon(3);
+        model.topics[0].1[0].is_moving = is_moving;
+        model.topics[0].1[0].in_sync.clear();
+        let plan = model.plan();
+        assert_eq!((plan.moves.len(), plan.rest), (1, None));
+        assert!(model.kill(1).plan().rest.is_some());
+    }
+}
+
 /// 100,000 partitions on racks of different sizes, whose counts can never be equal.
 fn large() -> Model {
     let racks = ["a".repeat(20), "b".repeat(30), "c".repeat(50)].concat();

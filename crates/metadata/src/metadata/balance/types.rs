@@ -47,7 +47,7 @@ pub struct Wishes {
     pub replicas_min: usize,
     /// The partitions that are copied at a time.
     pub moves_max: usize,
-    /// The largest partition that may be copied although that [pauses its writes](pauses_writes).
+    /// The most bytes that a round copies if its moves [pause writes](pauses_writes). Such a round has no other moves.
     pub pausing_bytes_max: u64,
 }
 

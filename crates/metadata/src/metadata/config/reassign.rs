@@ -14,7 +14,7 @@ impl BrokerConfig {
             balances: mode.as_deref() == Some("balance"),
             replicas_min: count("ringlog.reassign.min.replicas"),
             moves_max: count("ringlog.reassign.max.partitions"),
-            // The copy of such a partition takes a second, and producers retry for much longer.
+            // Such a round takes a second, and producers retry for much longer.
             pausing_bytes_max: self.reassign_bytes_per_second(),
         };
         (wishes.drains || wishes.replicas_min > 1).then_some(wishes)

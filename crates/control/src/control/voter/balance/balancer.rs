@@ -16,7 +16,7 @@ use crate::control::voter::sessions::Sessions;
 use crate::metadata::ClusterImage;
 use crate::metadata::balance::{Broker, Goal, Wishes};
 use crate::metadata::controller::cluster::steering::{
-    Sizes, brokers, harden, has_same_topics, still_hold,
+    Sizes, brokers, harden, has_same_topics, still_hold, wishes,
 };
 
 type Scout = fn(Survey) -> io::Result<Receiver<Report>>;
@@ -102,7 +102,7 @@ impl Balancer {
             return;
         }
         let before = std::mem::replace(&mut self.brokers.0, brokers(image, &Sizes::default()));
-        let Some(wishes) = image.settings().reassign_wishes() else {
+        let Some(wishes) = wishes(image) else {
             if self.planning.take().is_some() {
                 tracing::info!(target: "ringlog::control::balance", "automatic moves are off: those that run go on to their end");
             }
@@ -169,7 +169,8 @@ impl Planning {
         round: &mut Round,
         office: &mut Office,
     ) -> Result<bool, String> {
-        let (Report { survey, plan }, image, now) = (report, office.head.clone(), office.now.mono);
+        let (Report { survey, mut plan }, image, now) =
+            (report, office.head.clone(), office.now.mono);
         (self.pending, self.measured) = (None, survey.measured);
         self.story.tell_sizes(self.measured.failure.as_ref());
         let [planned, present] = [&survey.image, &image].map(|it| brokers(it, &Sizes::default()));
@@ -182,7 +183,10 @@ impl Planning {
             if !still_hold(&plan.moves, &survey.image, &image) {
                 return Ok(false);
             }
-            round.begin(office, &plan.moves)?;
+            round.begin(office, &mut plan.moves)?;
+            if plan.moves.is_empty() {
+                return Ok(false);
+            }
             self.story.tell(&plan, &image);
             self.earliest = now;
             return Ok(plan.moves.iter().any(|it| it.goal == Goal::Leaders));

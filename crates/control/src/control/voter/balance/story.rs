@@ -108,7 +108,8 @@ fn until(rest: Rest) -> &'static str {
     match rest {
         Rest::Reassigning => "until another reassignment has ended",
         Rest::OutOfSync => {
-            "until all replicas are in sync: if a broker is gone for good, remove it with kafka-cluster.sh unregister"
+            "until all replicas are in sync: if a broker is gone for good, remove it with kafka-cluster.sh unregister. Its replicas are \
+             then replaced if ringlog.reassign.mode is drain or balance"
         }
     }
 }

@@ -1,5 +1,7 @@
 //! The balancer on an office, with surveys on the same thread and without brokers.
 
+mod rounds;
+
 use std::cell::Cell;
 use std::sync::mpsc::channel;
 

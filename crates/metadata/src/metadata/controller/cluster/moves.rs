@@ -66,6 +66,15 @@ impl Decider<'_> {
 
     /// Begins, replaces or cancels the reassignment of a partition.
     pub fn reassign(self, asked: Reassignment<'_>) -> Result<Option<Record>, ApiError> {
+        self.reassign_with(asked, |_| true)
+    }
+
+    /// The same, but a broker of the target need only be registered if `is_checked` selects it.
+    pub(super) fn reassign_with(
+        self,
+        asked: Reassignment<'_>,
+        is_checked: impl Fn(NodeId) -> bool,
+    ) -> Result<Option<Record>, ApiError> {
         let Reassignment {
             topic, partition, ..
         } = asked;
@@ -78,11 +87,11 @@ impl Decider<'_> {
             .ok_or_else(|| unknown(format!("Unable to find partition {topic}:{partition}.")))?;
         match asked.replicas {
             Some(target) => {
-                place_manually(
-                    self.image,
-                    &Vec::from_iter(target.iter().copied().map(NodeId)),
-                    None,
-                )?;
+                let nodes = target.iter().copied().map(NodeId);
+                let checked = Vec::from_iter(nodes.filter(|it| is_checked(*it)));
+                if target.is_empty() || !checked.is_empty() {
+                    place_manually(self.image, &checked, None)?;
+                }
                 aim(&mut change, target, asked.may_change_factor)?;
             }
             None => {

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::Decider;
+use super::change::is_online;
 use super::moves::Reassignment;
-use super::throttles::{adding, throttle_brokers, throttle_replicas};
+use super::throttles::{adding, lowest_rate, throttle_brokers, throttle_replicas};
 use crate::base::{NodeId, PartitionIndex, TopicId};
 use crate::kraft::Record;
 use crate::metadata::balance::{self, Move, Plan, Wishes, pauses_writes};
 use crate::metadata::controller::ApiError;
+use crate::metadata::directories::INCOMPLETE;
 use crate::metadata::image::ClusterImage;
 use crate::metadata::partition_record::ids;
 use crate::metadata::snapshot::topic_config;
@@ -79,6 +81,15 @@ impl Sizes {
         }
         self
     }
+}
+
+/// What the settings ask for, with the throttles of users. `None` while automatic moves are off.
+pub fn wishes(image: &ClusterImage) -> Option<Wishes> {
+    let wishes = image.settings().reassign_wishes()?;
+    Some(Wishes {
+        pausing_bytes_max: lowest_rate(image).unwrap_or(wishes.pausing_bytes_max),
+        ..wishes
+    })
 }
 
 /// The next moves. This looks at all partitions.
@@ -153,23 +164,41 @@ pub fn still_hold(moves: &[Move], planned: &ClusterImage, image: &ClusterImage) 
     moves.iter().all(is_same) && !changed.iter().flat_map(|it| &it.partitions).any(is_copied)
 }
 
-/// The records that begin these moves. Their throttles come first.
-pub fn begin(decider: Decider<'_>, moves: &[Move]) -> Result<Vec<Record>, ApiError> {
+/// The records that begin these moves. Their throttles come first. A move that is refused leaves `moves`, and `refused` gets it.
+pub fn begin(
+    decider: Decider<'_>,
+    moves: &mut Vec<Move>,
+    mut refused: impl FnMut(&Move, ApiError),
+) -> Vec<Record> {
     let image = decider.image;
-    let mut by_topic: BTreeMap<&str, Vec<(PartitionIndex, &[NodeId])>> = BTreeMap::new();
     let mut changes = Vec::new();
-    for Move {
-        place, replicas, ..
-    } in moves
-    {
-        changes.extend(decider.reassign(Reassignment {
-            topic: &place.topic,
-            partition: place.partition.get(),
-            replicas: Some(&ids(replicas)),
+    moves.retain(|it| {
+        let topic = image.topic(&it.place.topic);
+        let info = topic.and_then(|topic| topic.partition(it.place.partition));
+        // An unregistered broker keeps its replica until there is another broker for it.
+        let is_added = |broker: NodeId| info.is_none_or(|info| !info.replicas.contains(&broker));
+        let target = ids(&it.replicas);
+        let asked = Reassignment {
+            topic: &it.place.topic,
+            partition: it.place.partition.get(),
+            replicas: Some(&target),
             may_change_factor: true,
-        })?);
-        let of_topic = by_topic.entry(&place.topic).or_default();
-        of_topic.push((place.partition, replicas));
+        };
+        match decider.reassign_with(asked, is_added) {
+            Ok(record) => {
+                changes.extend(record);
+                true
+            }
+            Err(why) => {
+                refused(it, why);
+                false
+            }
+        }
+    });
+    let mut by_topic: BTreeMap<&str, Vec<(PartitionIndex, &[NodeId])>> = BTreeMap::new();
+    for it in moves.iter() {
+        let of_topic = by_topic.entry(&it.place.topic).or_default();
+        of_topic.push((it.place.partition, &it.replicas));
     }
     let mut records = Vec::new();
     if moves.iter().any(|it| it.goal != balance::Goal::Leaders) {
@@ -180,22 +209,48 @@ pub fn begin(decider: Decider<'_>, moves: &[Move]) -> Result<Vec<Record>, ApiErr
         records.extend(topic.flat_map(|it| throttle_replicas(it, &moves)));
     }
     records.extend(changes);
-    Ok(records)
+    records
 }
 
-/// The record that cancels a move. `None` if that would need an unclean election.
-pub fn cancel(image: &ClusterImage, topic: &Topic, index: PartitionIndex) -> Option<Record> {
+/// The record that takes a new replica that is not in sync out of a move. It cancels the move unless another new replica is in sync:
+/// that one may be the only copy.
+pub fn give_up(
+    image: &ClusterImage,
+    topic: &Topic,
+    index: PartitionIndex,
+    broker: NodeId,
+) -> Option<Record> {
     let decider = Decider {
         image,
         may_be_unclean: false,
     };
-    let cancelled = decider.reassign(Reassignment {
-        topic: &topic.name,
-        partition: index.get(),
-        replicas: None,
-        may_change_factor: true,
-    });
-    cancelled.ok().flatten()
+    let mut change = decider.change(topic, index.get())?;
+    if !change.adding.iter().any(|it| change.isr.contains(it)) {
+        let cancelled = decider.reassign(Reassignment {
+            topic: &topic.name,
+            partition: index.get(),
+            replicas: None,
+            may_change_factor: true,
+        });
+        return cancelled.ok().flatten();
+    }
+    // As a removed replica, it could make the move wait for all others, of which some may be gone for good.
+    change.replicas.retain(|it| *it != broker.get());
+    change.adding.retain(|it| *it != broker.get());
+    if change.adding.len() < change.removing.len() {
+        // One old replica stays, so that the partition has as many as before.
+        let rack = |it: i32| image.registration(NodeId(it)).map(|it| &it.rack);
+        let worth = |it: &i32| (change.isr.contains(it), rack(*it) == rack(broker.get()));
+        let stays = change.removing.iter().copied().max_by_key(worth);
+        change.removing.retain(|it| Some(*it) != stays);
+    }
+    change.record().map(Record::PartitionChange)
+}
+
+/// True if the data directory of a replica has failed. One that has only lost records fills again.
+pub fn has_failed(image: &ClusterImage, info: &PartitionInfo, broker: NodeId) -> bool {
+    let directory = info.reported_directory(broker);
+    directory.is_some_and(|it| it != INCOMPLETE && !is_online(image, broker, it))
 }
 
 /// True if a partition refuses `acks=all` only because of its reassignment.

@@ -49,6 +49,13 @@ pub fn is_throttled(topic: &Topic) -> bool {
             .any(|name| items(topic, name).any(is_own))
 }
 
+/// True if a user throttles all replicas of this topic. The lists then cannot show which moves are automatic.
+pub fn hides_moves(topic: &Topic) -> bool {
+    [LEADERS, FOLLOWERS]
+        .iter()
+        .all(|name| items(topic, name).eq([ALL]))
+}
+
 /// The partitions of a topic whose automatic reassignments run. A user may have replaced one by a move to other brokers.
 pub fn own_moves(topic: &Topic) -> BTreeSet<PartitionIndex> {
     let followers = BTreeSet::from_iter(items(topic, FOLLOWERS));
@@ -92,6 +99,20 @@ pub fn throttle_replicas(topic: &Topic, new: &[(PartitionIndex, &[NodeId])]) -> 
     };
     let lists = [(LEADERS, leaders), (FOLLOWERS, followers)];
     lists.into_iter().filter_map(changed).collect()
+}
+
+/// The lowest rate that a move would get on any broker that is not fenced. A user's rate overrides that of the controller.
+pub(super) fn lowest_rate(image: &ClusterImage) -> Option<u64> {
+    let rate = |broker: NodeId, name: &str| {
+        let value = |of| Some(image.broker_configs(of)?.get(name)?.as_str());
+        let of_user = value(Some(broker)).filter(|it| !is_own(it));
+        let given = of_user.or_else(|| value(None));
+        let given = given.and_then(|it| it.trim().parse::<u64>().ok());
+        given.unwrap_or_else(|| image.settings().reassign_bytes_per_second())
+    };
+    let running = image.registrations().filter(|it| !it.fenced);
+    let rates = running.flat_map(|it| THROTTLED_RATES.map(|name| rate(NodeId(it.broker_id), name)));
+    rates.min()
 }
 
 /// Gives this rate to all brokers for which no user has set one, or removes the controller's rates.
