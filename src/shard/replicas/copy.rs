@@ -95,9 +95,10 @@ impl Hosted {
     fn is_outdated_by(&self, partitions: &Partitions, fetched: &FetchedRecords<'_>) -> bool {
         let state = self.state.borrow();
         let (log, config) = (state.log(), state.log().config());
-        // After a repair that has kept a prefix, this check would find the gap and hide that defect.
+        // Around a repair that keeps a prefix, this check would find the gap and hide that defect.
         let is_off = has(Defect::AbsenceKeepsPrefix)
-            || has(Defect::RepairKeepsPrefix) && self.health.is_refilling.get();
+            || has(Defect::RepairKeepsPrefix)
+                && (self.health.is_refilling.get() || self.damages.first().is_some());
         if !config.cleanup_compact || is_off {
             return false;
         }

@@ -142,14 +142,16 @@ impl Cluster {
         false
     }
 
-    /// Sometimes keeps one node down until the others have deleted or compacted the records after its logs. True if it has.
+    /// Sometimes keeps one broker down until the others have deleted or compacted the records after its logs. True if it has.
     async fn stay_away(&self, process: Process) -> bool {
-        let may = self.mix.has(Ingredient::Absences) && self.in_repair.get().is_none();
+        let may = self.mix.has(Ingredient::Absences)
+            && process.host <= BROKERS
+            && self.in_repair.get().is_none();
         if !may || self.is_damaged() || random::one_in(3) || self.is_one_away.replace(true) {
             return false;
         }
         let until_us = clock::mono_us() + self.mix.paced(random::between(20, 120) * SECOND_US);
-        tracing::debug!(process.host, until_us, "a node stays away");
+        tracing::debug!(process.host, until_us, "a broker stays away");
         while clock::mono_us() < until_us && !self.world.is_ending() {
             sleep(Duration::from_secs(1)).await;
         }

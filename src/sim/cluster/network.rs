@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::operator::any_broker;
 use super::run::{BROKERS, Cluster};
 use crate::io::alarm::sleep;
 use crate::io::executor::OUTSIDE;
@@ -14,7 +15,7 @@ use crate::sim::world::SECOND_US;
 /// The longest interruption of the network or of a process. Clients wait longer for an answer.
 const FAULT_US_MAX: u64 = 40 * SECOND_US;
 /// A silence that a broker with a long session survives.
-const UNNOTICED_US: u64 = 13 * SECOND_US / 2;
+const HELD_US: u64 = 4 * SECOND_US;
 
 impl Cluster {
     /// Interrupts the network or slows it down, between two hosts or around one.
@@ -66,7 +67,7 @@ impl Cluster {
             }
             if let Some(leader) = self.any_leader().filter(|_| random::one_in(2)) {
                 self.hold_proposal(leader).await;
-                self.move_leaders().await;
+                self.move_leaders(|| next(next(leader))).await;
                 continue;
             }
             let span_us = random::between(SECOND_US, 8 * SECOND_US);
@@ -78,7 +79,7 @@ impl Cluster {
             let until_us = clock::mono_us() + span_us;
             while clock::mono_us() < until_us {
                 pause(2000).await;
-                self.move_leaders().await;
+                self.move_leaders(any_broker).await;
             }
         }
     }
@@ -124,7 +125,7 @@ impl Cluster {
     }
 
     /// Lets a follower leave the ISR and catch up again, and holds back the leader's request to take it in. That request arrives
-    /// after the next election.
+    /// after the next election, when the follower lags again.
     async fn hold_proposal(&self, leader: u32) {
         let follower = next(leader);
         let is_in_an_isr = || {
@@ -139,15 +140,17 @@ impl Cluster {
             hold_back(follower, leader, SECOND_US / 10);
             sleep(Duration::from_millis(100)).await;
         }
-        for controller in self
-            .mix
-            .controllers()
-            .into_iter()
-            .filter(|it| *it > BROKERS)
-        {
-            hold_back(leader, controller, UNNOTICED_US);
-        }
-        sleep(Duration::from_millis(300)).await;
+        let hold = |span_us| {
+            let controllers = self.mix.controllers().into_iter();
+            controllers
+                .filter(|it| *it > BROKERS)
+                .for_each(|it| hold_back(leader, it, span_us));
+        };
+        hold(HELD_US);
+        sleep(Duration::from_millis(200)).await;
+        // Only the connections that have sent something meanwhile stay behind.
+        hold(0);
+        hold_back(follower, next(follower), 2 * HELD_US);
     }
 
     /// Cuts a host off from all others.

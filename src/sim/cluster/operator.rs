@@ -99,10 +99,10 @@ impl Cluster {
         }
     }
 
-    /// Has other brokers lead all topics, as far as they are in sync.
-    pub(super) async fn move_leaders(&self) {
+    /// Has the brokers that `pick` names lead the topics, as far as they are in sync.
+    pub(super) async fn move_leaders(&self, pick: impl Fn() -> u32) {
         let image = self.witness.borrow().image.clone();
-        let leaders = Vec::from_iter(image.topics().map(|it| (&*it.name, any_broker())));
+        let leaders = Vec::from_iter(image.topics().map(|it| (&*it.name, pick())));
         self.elect(&leaders, PREFERRED).await;
     }
 
@@ -189,6 +189,6 @@ impl Cluster {
     }
 }
 
-fn any_broker() -> u32 {
+pub(super) fn any_broker() -> u32 {
     random::between(1, BROKERS.into()) as u32
 }
