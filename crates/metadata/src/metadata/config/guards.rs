@@ -29,7 +29,6 @@ const GUARDS: &[Guard] = &[
     guard("client.quota.callback.class", &[], "clients would not get its quotas"),
     guard("confluent.tier.enable", &["false"], TIERED),
     guard("confluent.tier.feature", &["false"], TIERED),
-    guard("controller.quorum.auto.join.enable", &["false"], "the node would be a cluster of its own"),
     guard("create.topic.policy.class.name", &[], "new topics would not be checked"),
     guard(
         "group.share.dlq.manager.class.name",

@@ -2,7 +2,7 @@
 
 use super::broker::BrokerConfig;
 use super::listener::Listener;
-use super::voter::VoterConfig;
+use super::voter::{JOINS, VoterConfig};
 use crate::limits::QUICK_SESSION_MS;
 
 impl BrokerConfig {
@@ -49,8 +49,7 @@ impl BrokerConfig {
     /// Whether a controller asks to become a voter, if the settings say so.
     #[doc(hidden)]
     pub fn joins_quorum(&self) -> Option<bool> {
-        const NAME: &str = "controller.quorum.auto.join.enable";
-        self.is_given(NAME).then(|| self.values.flag(NAME))
+        self.is_given(JOINS).then(|| self.values.flag(JOINS))
     }
 
     /// The bytes of the metadata log between two snapshots, if the settings name them.
@@ -99,7 +98,7 @@ mod tests {
                 ["CONTROLLER://:19093", "CONTROLLER://a:19093"],
             ),
             (
-                &[SERVERS, everywhere, told],
+                &[SERVERS, everywhere, told, (JOINS, "true")],
                 ["CONTROLLER://:9093", "CONTROLLER://me:9093"],
             ),
             (
@@ -122,6 +121,7 @@ mod tests {
         for (pairs, expected) in [
             (&[THREE, ("node.id", "4")][..], "lacks node 4"),
             (&[(VOTERS, "1@a:1,2@a:1")], "twice"),
+            (&[(JOINS, "true")], "a cluster of its own"),
             (&[(VOTERS, "1@a:1,2@b")], "id@host:port"),
             (
                 &[

@@ -6,6 +6,7 @@ use crate::base::NodeId;
 use crate::limits::VOTERS_MAX;
 
 pub(super) const VOTERS: &str = "controller.quorum.voters";
+pub(super) const JOINS: &str = "controller.quorum.auto.join.enable";
 
 /// The port of Kafka's examples.
 const USUAL_PORT: u16 = 9093;
@@ -42,7 +43,13 @@ impl VoterConfig {
             |name| v.items(name).to_vec(),
             v.flag("ringlog.quorum.enable"),
         ) {
-            return Ok(None);
+            return match v.has_role("controller") && v.flag(JOINS) {
+                true => Err(format!(
+                    "{JOINS} is true, but the node would be a cluster of its own: name all controllers in \
+                     controller.quorum.bootstrap.servers, or remove the setting"
+                )),
+                false => Ok(None),
+            };
         }
         let mut names = Vec::from_iter(
             v.items("controller.listener.names")
