@@ -157,6 +157,9 @@ impl Sessions {
         };
         let is_fenced = should_shut_down
             || session.relieved.is_none() && (asked.want_fence || broker.fenced && !is_caught_up);
+        // This comes first, so that a broker that returns is not elected for the replicas that it has lost.
+        let failed = &asked.offline_log_dirs;
+        office.change(office.decider().lose_directories(broker, failed))?;
         let decider = office.decider();
         match (broker.fenced, is_fenced) {
             (false, true) => office.change(decider.fence(broker))?,
@@ -173,11 +176,6 @@ impl Sessions {
         if !should_shut_down {
             self.all.insert(node, session);
         }
-        office.change(
-            office
-                .decider()
-                .lose_directories(broker, &asked.offline_log_dirs),
-        )?;
         if let Some(cordoned) = &asked.cordoned_log_dirs {
             office.change(cordon(&image, broker, cordoned))?;
         }
@@ -374,6 +372,30 @@ mod tests {
         assert_eq!(it.register(1, 9, 5), ErrorCode::DuplicateBrokerRegistration);
         assert_eq!(it.register(1, 9, 1), ErrorCode::None);
         assert!(it.is_fenced());
+    }
+
+    #[test]
+    fn a_broker_that_returns_is_not_elected_in_a_failed_directory() {
+        const FAILED: TopicId = TopicId([1; 16]);
+        let (mut it, topic) = (Controller::new(), TopicId([7; 16]));
+        let mut broker = it.0.head.registration(BROKER).unwrap().clone();
+        broker.log_dirs.push(TopicId([9; 16]));
+        let mut partition = testing::partition(topic, 1, -1);
+        if let Record::Partition(it) = &mut partition {
+            it.directories = vec![FAILED];
+        }
+        it.0.change(vec![broker.into(), partition]).unwrap();
+        it.beat(1, |it| it.want_fence = true);
+        let state = |it: &Controller| {
+            let info = &it.0.head.topic("t").unwrap().partitions[1];
+            (info.leader, info.leader_epoch)
+        };
+        let before = state(&it);
+        assert!(
+            !it.beat(1, |it| it.offline_log_dirs = vec![FAILED])
+                .is_fenced
+        );
+        assert_eq!(state(&it), before);
     }
 
     #[test]
