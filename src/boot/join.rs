@@ -1,6 +1,7 @@
 //! Starts the broker of a cluster, and the controller in its process, if it has one.
 
 use std::collections::BTreeSet;
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use super::{
     BootError, Loaded, check_settings, load_partitions, quorum, replay_journals, warn_of_indirect,
     warn_of_lost,
 };
+use crate::base::NodeId;
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
 use crate::control::run::MetadataLeader;
 use crate::control::voter::Voter;
@@ -152,13 +154,27 @@ impl Joining {
     }
 }
 
+/// The id of the cluster. If a controller is too old to name it, the data directory does, and each fetch checks it.
+pub(super) fn known_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
+    block_on(ask_for_cluster(config)).or_else(|error| match &error {
+        MemberError::Unreachable { why, .. } if why.kind() == ErrorKind::Unsupported => {
+            let known = read_meta(DataPaths::of(config).metadata()).ok().flatten();
+            known.map(|it| it.cluster_id).ok_or(error)
+        }
+        _ => Err(error),
+    })
+}
+
 /// Reads the cluster's state without joining it.
 pub(super) fn read_once(
     config: &BrokerConfig,
     cluster: &str,
     empty: ClusterImage,
 ) -> Result<ClusterImage, MemberError> {
-    let mut member = Member::start(config, cluster)?;
+    // The node may be running. Kafka's leader would count a fetch with its id as that node's, and ends if the id is its own.
+    let mut nameless = config.clone();
+    nameless.node_id = NodeId(-1);
+    let mut member = Member::start(&nameless, cluster)?;
     let patience = Duration::from_millis(CONTROLLER_ANSWER_MS_MAX);
     block_on(within(patience, member.catch_up(&empty))).unwrap_or_else(|| {
         let why = "it sends no metadata: the controllers need a leader, and the broker needs ClusterAction";
@@ -172,7 +188,7 @@ pub(crate) fn preview(
     empty: ClusterImage,
 ) -> Result<ClusterImage, BootError> {
     let refused = |why: String| Err(MemberError::Refused(why).into());
-    let cluster = block_on(ask_for_cluster(config))?;
+    let cluster = known_cluster(config)?;
     let known = read_meta(DataPaths::of(config).metadata())?;
     if let Some(known) = known.map(|it| it.cluster_id).filter(|it| *it != cluster) {
         return refused(format!(

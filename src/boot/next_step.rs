@@ -11,7 +11,7 @@ use super::data_dirs::DataPaths;
 use super::recover::METADATA_DIRECTORY;
 use super::{BootConfig, join};
 use crate::base::NodeId;
-use crate::control::member::link::{ask_for_cluster, votes};
+use crate::control::member::link::votes;
 use crate::control::voter::{has_vote, logged_voters};
 use crate::io::worker::block_on;
 use crate::metadata::config::BrokerConfig;
@@ -120,6 +120,7 @@ fn ask_cluster(config: &BrokerConfig) -> Wait {
         match block_on(votes(address, config)) {
             Ok(true) => {}
             Ok(false) => reasons.push(format!("the controller {address} has no vote yet")),
+            Err(why) if why.kind() == io::ErrorKind::Unsupported => {}
             Err(why) => reasons.push(format!("the controller {address} does not answer: {why}")),
         }
     }
@@ -138,7 +139,7 @@ fn ask_cluster(config: &BrokerConfig) -> Wait {
 }
 
 fn read_cluster(config: &BrokerConfig) -> Result<ClusterImage, String> {
-    let image = block_on(ask_for_cluster(config)).and_then(|cluster| {
+    let image = join::known_cluster(config).and_then(|cluster| {
         let empty = ClusterImage::empty(Arc::new(config.clone())).of_controller(&cluster);
         join::read_once(config, &cluster, empty)
     });

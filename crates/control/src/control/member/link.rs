@@ -18,10 +18,10 @@ use crate::limits::{
 use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::net::client::blocking::Patience;
-use crate::protocol::Message;
 use crate::protocol::messages::{
     DescribeClusterRequest, DescribeClusterResponse, RinglogHelloRequest, RinglogHelloResponse,
 };
+use crate::protocol::{ErrorCode, Message};
 
 /// The endpoint type of controllers in DescribeCluster.
 pub(in crate::control) const CONTROLLERS: i8 = 2;
@@ -286,6 +286,11 @@ pub(in crate::control) async fn described_cluster(
         .await?;
     let response: DescribeClusterResponse<'_> = answer.read()?;
     match response.cluster_id {
+        "" if response.error_code == ErrorCode::UnsupportedVersion.code() => Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            "Kafka's controllers name their cluster only from metadata.version 3.7 on, so an empty directory needs \
+             kafka-storage.sh format",
+        )),
         "" => Err(io::Error::other("the controller does not know its cluster")),
         id => Ok(id.to_owned()),
     }
