@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use super::ApiError;
-use super::cluster::stripes::{Stripes, new_partition};
+use super::cluster::stripes::{Stripes, is_cordoned, new_partition};
 use crate::base::{NodeId, PartitionIndex, ShardId, TopicId};
 use crate::kraft::Record;
 use crate::metadata::directories::Directories;
@@ -112,6 +112,16 @@ pub(super) fn place_manually(
     nodes: &[NodeId],
     factor: Option<usize>,
 ) -> Result<Placement, ApiError> {
+    place_anew(image, nodes, factor, &[])
+}
+
+/// The same for a partition that has replicas. They may stay on cordoned brokers, so that those can be emptied one by one.
+pub(super) fn place_anew(
+    image: &ClusterImage,
+    nodes: &[NodeId],
+    factor: Option<usize>,
+    present: &[i32],
+) -> Result<Placement, ApiError> {
     let refuse = |why: String| {
         let message = format!("The manual partition assignment includes {why}");
         Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message))
@@ -131,6 +141,12 @@ pub(super) fn place_manually(
         let Some(place) = place_of(node) else {
             return refuse(format!("broker {node}, but no such broker is registered."));
         };
+        let is_new = !image.is_alone() && !present.contains(&node.get());
+        if is_new && image.registration(node).is_some_and(is_cordoned) {
+            return refuse(format!(
+                "broker {node}, but all its log directories are cordoned."
+            ));
+        }
         if seen.contains(&place.broker) {
             return refuse(format!("the broker {} more than once.", place.broker));
         }

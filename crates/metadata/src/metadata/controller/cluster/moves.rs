@@ -4,7 +4,7 @@ use super::Decider;
 use super::change::{Change, Choice, without};
 use crate::base::{NodeId, PartitionIndex};
 use crate::kraft::Record;
-use crate::metadata::controller::placement::place_manually;
+use crate::metadata::controller::placement::place_anew;
 use crate::metadata::controller::{ApiError, elect_leader};
 use crate::metadata::partition_record::ids;
 use crate::metadata::topic::PartitionInfo;
@@ -90,7 +90,7 @@ impl Decider<'_> {
                 let nodes = target.iter().copied().map(NodeId);
                 let checked = Vec::from_iter(nodes.filter(|it| is_checked(*it)));
                 if target.is_empty() || !checked.is_empty() {
-                    place_manually(self.image, &checked, None)?;
+                    place_anew(self.image, &checked, None, &change.replicas)?;
                 }
                 aim(&mut change, target, asked.may_change_factor)?;
             }

@@ -20,13 +20,16 @@ pub(in crate::metadata::controller) struct Stripes<'a> {
     pub running: usize,
 }
 
+/// True if no data directory of a broker takes new replicas.
+pub(in crate::metadata::controller) fn is_cordoned(broker: &RegisterBrokerRecord) -> bool {
+    let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
+    !broker.log_dirs.is_empty() && broker.log_dirs.iter().all(|it| cordoned.contains(it))
+}
+
 impl<'a> Stripes<'a> {
     pub(in crate::metadata::controller) fn of(image: &'a ClusterImage) -> Stripes<'a> {
         let is_open = |broker: &&RegisterBrokerRecord| {
-            let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
-            let has_room =
-                cordoned.is_empty() || broker.log_dirs.iter().any(|it| !cordoned.contains(it));
-            has_room && (broker.fenced || !broker.in_controlled_shutdown)
+            !is_cordoned(broker) && (broker.fenced || !broker.in_controlled_shutdown)
         };
         let mut of_racks: BTreeMap<(bool, &Option<String>), usize> = BTreeMap::new();
         let ranked = image.registrations().filter(is_open).map(|broker| {

@@ -547,3 +547,15 @@ fn fenced_brokers_never_lead_and_cordoned_ones_get_nothing() {
         assert!(!info.replicas.contains(&NodeId(2)));
     }
 }
+
+#[test]
+fn an_assignment_may_keep_a_replica_on_a_cordoned_broker_but_add_none() {
+    let mut cluster = Cluster::with_partition(&[]);
+    for broker in [3, 4] {
+        let closed = cluster.broker(broker);
+        cluster.decide(|it| cordon(it.image, &closed, &[directory(broker)]));
+    }
+    let refused = Err(ErrorCode::InvalidReplicaAssignment);
+    assert_eq!(cluster.reassign(Some(&[1, 2, 4])), refused);
+    assert_eq!(cluster.reassign(Some(&[1, 3])), Ok(()));
+}
