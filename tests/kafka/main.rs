@@ -8,6 +8,7 @@ mod common;
 mod certificates;
 mod cluster;
 mod damaged;
+mod decisions;
 mod java_tools;
 mod kafka_directory;
 mod kafka_directory_partitions;
