@@ -111,7 +111,9 @@ class Member(Process):
             self.kind = "ringlog"
         self.inside = cluster.network.add(number)
         self.jars = cluster.jars[0 if is_controller else number % len(cluster.jars)]
-        jvm = SMALL_JVM if is_controller else cluster.jvm
+        jvm: Sequence[str] = SMALL_JVM if is_controller else cluster.jvm
+        # With TLS, Kafka looks up the names of its peers. In a namespace, each question to DNS would stall it for seconds.
+        jvm = [*jvm, "-Djdk.net.hosts.file=/etc/hosts"]
         self.kafka = java_command(cluster.home, self.jars, *jvm, "kafka.Kafka", str(self.config))
         self.ringlog = serve_command(cluster.ringlog, "--config", self.config, "--cores", cluster.cores)
         if self.kind != "ringlog":

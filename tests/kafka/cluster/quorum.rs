@@ -303,3 +303,19 @@ fn a_quorum_moves_from_kafka_to_ringlog_and_back() {
     inject_faults(test, &moved);
     inject_faults(test, &[&moved[..], &["--static-voters"]].concat());
 }
+
+#[test]
+fn separate_controllers_move_from_kafka_to_ringlog_and_back() {
+    let test = "separate_controllers_move_from_kafka_to_ringlog_and_back";
+    if !deps::skips_long(test) {
+        super::run_trial(test, "swap-controllers.py", &["--separate"]);
+    }
+}
+
+#[test]
+fn an_empty_broker_of_kafka_starts_from_a_snapshot() {
+    let test = "an_empty_broker_of_kafka_starts_from_a_snapshot";
+    if !deps::skips_long(test) {
+        super::run_trial(test, "late-broker.py", &[]);
+    }
+}
