@@ -12,7 +12,7 @@ cd "$(dirname "$0")/.."
 proofs=(
     StaleAbortsCount:31
     OrphansCount:15
-    RepairKeepsPrefix:2221
+    RepairKeepsPrefix:1
     AbsenceKeepsPrefix:5
     CutKeepsProducers:35
     TruncationKeepsEntries:2
