@@ -85,6 +85,7 @@ impl<'a> Message<'a> for RinglogHelloResponse<'a> {
                 Ok(())
             })?;
         }
+
         Ok(())
     }
 }
