@@ -24,6 +24,9 @@ pub mod replicas;
 pub mod run;
 mod witness;
 
+/// The number of brokers.
+pub const BROKERS: u32 = 3;
+
 /// The port on which the broker of a host listens.
 pub fn port_of(host: u32) -> u16 {
     9092 + host as u16

@@ -11,8 +11,7 @@ use futures_lite::future::or;
 use tokio::sync::mpsc::unbounded_channel;
 
 use super::mix::{Ingredient, Mix};
-use super::run::BROKERS;
-use super::{controller_port_of, host_name, port_of, rack_of};
+use super::{BROKERS, controller_port_of, host_name, port_of, rack_of};
 use crate::boot::data_dir::read_meta;
 use crate::boot::data_dirs::{DataDirs, DataPaths};
 use crate::boot::join::{Joining, cluster_of};

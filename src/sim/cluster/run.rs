@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+pub use super::BROKERS;
 use super::mix::{Ingredient, Mix};
 use super::node::DATA_DIRS;
 use super::witness::{Witness, trusted};
@@ -24,8 +25,6 @@ use crate::sim::tables::Table;
 use crate::sim::transactions::{self, COMPACTED, OUTPUTS, Topics};
 use crate::sim::world::{SECOND_US, World};
 
-/// The number of brokers.
-pub const BROKERS: u32 = 3;
 /// The time after the last fault within which everything must be well again.
 const CALM_US: u64 = 900 * SECOND_US;
 /// The topics. Each has one partition.
