@@ -14,8 +14,8 @@ use crate::base::NodeId;
 use crate::control::member::link::votes;
 use crate::control::voter::{has_vote, logged_voters};
 use crate::io::worker::block_on;
+use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
-use crate::metadata::{ClusterImage, PartitionInfo};
 use crate::net::{kerberos, provider};
 
 /// The time limit for a broker to answer on its admin address.
@@ -126,6 +126,13 @@ fn ask_cluster(config: &BrokerConfig) -> Wait {
     }
     // Without a majority there is no leader, and the question for the metadata would only time out.
     let is_futile = !voters.is_empty() && reasons.len() * 2 >= voters.len();
+    // A node with a new disk is no voter at all until it has caught up.
+    if (1..config.bootstrap_controllers.len().min(3)).contains(&voters.len()) {
+        let count = voters.len();
+        reasons.push(format!(
+            "only {count} of the controllers in controller.quorum.bootstrap.servers are voters"
+        ));
+    }
     let lacks_replica = |leader: NodeId, replicas: &[NodeId], isr: &[NodeId]| {
         replicas.iter().any(|it| !isr.contains(it)) || leader.get() < 0
     };
@@ -160,7 +167,6 @@ fn voters(config: &BrokerConfig) -> Vec<String> {
 }
 
 /// Describes the partitions that have a problem, if there are any. `has_it` gets the leader, the replicas and the ISR.
-/// A replica that a reassignment still copies does not count: that may take days, and nothing depends on it yet.
 fn count_partitions(
     image: &ClusterImage,
     problem: &str,
@@ -168,7 +174,15 @@ fn count_partitions(
 ) -> Option<String> {
     let mut found = image.topics().flat_map(|topic| {
         let partitions = topic.partitions.iter().enumerate();
-        let found = partitions.filter(|(_, it)| has_it(it.leader, &settled_replicas(it), &it.isr));
+        let found = partitions.filter(|(_, it)| {
+            let adding = it.standing.as_ref().map_or(&[][..], |it| &it.adding);
+            let needed = needed_replicas(
+                &it.replicas,
+                adding,
+                topic.config.min_insync_replicas as usize,
+            );
+            has_it(it.leader, &needed, &it.isr)
+        });
         found.map(move |(index, _)| (&topic.name, index))
     });
     let (topic, index) = found.next()?;
@@ -178,15 +192,24 @@ fn count_partitions(
     ))
 }
 
-fn settled_replicas(partition: &PartitionInfo) -> Vec<NodeId> {
-    let adding = partition.standing.as_ref().map_or(&[][..], |it| &it.adding);
-    let replicas = partition.replicas.iter().copied();
-    replicas.filter(|it| !adding.contains(&it.get())).collect()
+/// The copy of a replica that a reassignment adds may take days. So it counts only if writes can depend on it.
+fn needed_replicas(replicas: &[NodeId], adding: &[i32], min_in_sync: usize) -> Vec<NodeId> {
+    let are_spare = min_in_sync <= 1 || replicas.len() > adding.len() + min_in_sync;
+    let is_needed = |it: &NodeId| !are_spare || !adding.contains(&it.get());
+    replicas.iter().copied().filter(is_needed).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_added_replica_counts_only_if_writes_can_depend_on_it() {
+        let all = [1, 2, 3, 4].map(NodeId);
+        assert_eq!(needed_replicas(&all, &[4], 2), all[..3]);
+        assert_eq!(needed_replicas(&all, &[3, 4], 2), all);
+        assert_eq!(needed_replicas(&all, &[2, 3, 4], 1), all[..1]);
+    }
 
     #[test]
     fn a_node_is_behind_only_where_it_can_catch_up() {

@@ -238,10 +238,15 @@ pub async fn find_cluster(config: &BrokerConfig) -> String {
 
 /// Asks each controller once.
 pub async fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
-    let mut last = None;
+    let mut last: Option<(_, io::Error)> = None;
     for address in &config.bootstrap_controllers {
         match cluster_id(address, config).await {
             Ok(id) => return Ok(id),
+            // A controller that is too old to say has still answered.
+            Err(_)
+                if last
+                    .as_ref()
+                    .is_some_and(|it| it.1.kind() == io::ErrorKind::Unsupported) => {}
             Err(why) => last = Some((address, why)),
         }
     }
@@ -263,7 +268,11 @@ pub async fn votes(address: &str, config: &BrokerConfig) -> io::Result<bool> {
     }
     let node_id = config.node_id.get();
     let answer = connection.call(&RinglogHelloRequest { node_id }).await?;
-    Ok(!answer.read::<RinglogHelloResponse<'_>>()?.lacks_vote)
+    let hello: RinglogHelloResponse<'_> = answer.read()?;
+    match ErrorCode::from_code(hello.error_code).unwrap_or(ErrorCode::UnknownServerError) {
+        ErrorCode::None => Ok(!hello.lacks_vote),
+        refusal => Err(io::Error::other(refusal.name())),
+    }
 }
 
 /// Connects to a controller before it is known which reading of the password it takes.

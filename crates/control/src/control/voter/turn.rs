@@ -409,7 +409,8 @@ impl Machine {
     fn note_leader(&mut self) -> io::Result<()> {
         let is_voting = self.replica.is_voter();
         if !self.shared.is_voting.swap(is_voting, Ordering::Relaxed) && is_voting {
-            self.shared.wants_to_vote.store(false, Ordering::Relaxed);
+            let rejoins = self.shared.config.joins_quorum() == Some(true);
+            self.shared.wants_to_vote.store(rejoins, Ordering::Relaxed);
             self.files.mark_newcomer(false)?;
             tracing::info!(target: "ringlog::control::voter", "this controller is a voter");
         }
