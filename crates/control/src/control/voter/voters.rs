@@ -1,6 +1,7 @@
 //! The other controllers: where they are, what they send, and how they become voters (KIP-853).
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
 use super::apis::Api;
@@ -47,6 +48,21 @@ fn voter(node: NodeId, directory: TopicId, endpoints: &[Listener]) -> QuorumVote
 fn have_same_endpoints(one: &QuorumVoter, other: &QuorumVoter) -> bool {
     one.endpoints.len() == other.endpoints.len()
         && one.endpoints.iter().all(|it| other.endpoints.contains(it))
+}
+
+/// A voter whose own entry in its settings is not the address that the others dial. `given` has the settings of the leader,
+/// whose own entry nobody can confirm: it is suspect if it is the only one on the loopback interface.
+fn misnamed(voters: &[QuorumVoter], given: &[(NodeId, Listener)]) -> Option<(NodeId, String)> {
+    let is_local = |it: &Listener| {
+        it.host == "localhost" || it.host.parse().is_ok_and(|it: IpAddr| it.is_loopback())
+    };
+    let are_all_local = given.iter().all(|it| is_local(&it.1));
+    voters.iter().find_map(|voter| {
+        let (node, dialled) = given.iter().find(|it| it.0.get() == voter.voter_id)?;
+        let own = voter.endpoints.iter().find(|it| it.name == dialled.name)?;
+        let own = endpoint(&own.name, &own.host, own.port);
+        (own != *dialled || is_local(&own) && !are_all_local).then(|| (*node, own.address()))
+    })
 }
 
 impl Machine {
@@ -265,7 +281,18 @@ impl Machine {
                 ),
             )),
         };
-        self.settled.iter().map(named).collect()
+        let voters: Vec<_> = self.settled.iter().map(named).collect::<Result<_, _>>()?;
+        let given = self.shared.config.voter().map_or(&[][..], |it| &it.voters);
+        match misnamed(&voters, given) {
+            None => Ok(voters),
+            Some((node, address)) => Err(ApiError::new(
+                ErrorCode::InvalidUpdateVersion,
+                format!(
+                    "The log would name node {node} as {address}, which the others may not reach: give all voters the same \
+                     controller.quorum.voters first."
+                ),
+            )),
+        }
     }
 
     /// True if a controller can be a voter beside this one.
@@ -470,4 +497,27 @@ fn moved(voters: &[QuorumVoter], now: &QuorumVoter) -> Option<Vec<QuorumVoter>> 
     let mut voters = voters.to_vec();
     voters[place] = now.clone();
     Some(voters)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_names_only_addresses_that_the_others_dial() {
+        let wrong = |own: [&str; 2], dialled: [&str; 2]| {
+            let at = |hosts: [&str; 2]| {
+                [0, 1].map(|it| (NodeId(it as i32), endpoint("C", hosts[it], 1)))
+            };
+            let voters = at(own).map(|(node, it)| voter(node, TopicId::ZERO, &[it]));
+            misnamed(&voters, &at(dialled)).map(|it| it.1)
+        };
+        assert_eq!(wrong(["a", "b"], ["a", "b"]), None);
+        assert_eq!(wrong(["localhost", "::1"], ["localhost", "::1"]), None);
+        assert_eq!(wrong(["a", "c"], ["a", "b"]).as_deref(), Some("c:1"));
+        assert_eq!(
+            wrong(["localhost", "b"], ["localhost", "b"]).as_deref(),
+            Some("localhost:1")
+        );
+    }
 }
