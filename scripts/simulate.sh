@@ -11,11 +11,11 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:31
-    OrphansCount:15
-    RepairKeepsPrefix:1
+    OrphansCount:44
+    RepairKeepsPrefix:22
     AbsenceKeepsPrefix:5
     CutKeepsProducers:35
-    TruncationKeepsEntries:2
+    TruncationKeepsEntries:5
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:4
     JournalLeavesGap:2
@@ -49,11 +49,11 @@ proofs=(
 # The same for the controllers, in a storm.
 storm_proofs=(
     MetadataIsNotSynced:1
-    AnswersBeforeCommit:1
-    EmptyNodesFoundAlone:1
+    AnswersBeforeCommit:2
+    EmptyNodesFoundAlone:281
     AnyReplicaIsElected:1
-    EveryLeaverIsEligible:1
-    StaleProposalsCount:1
+    EveryLeaverIsEligible:2
+    StaleProposalsCount:114
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
