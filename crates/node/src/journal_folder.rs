@@ -148,8 +148,12 @@ pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
     if !needed(data_dir)?.is_empty() {
         return Ok(false);
     }
+    let meta = data_dir.join(META_PROPERTIES);
     if is_marked(data_dir) {
-        unmark(&data_dir.join(META_PROPERTIES))?;
+        unmark(&meta)?;
+    } else if folder.exists() && meta.exists() {
+        // A process may have ended before it synced the removal of the mark, which must not outlive the folder.
+        WriteFile::open(&meta)?.sync_all()?;
     }
     remove_directory(&folder).map(|()| true)
 }
