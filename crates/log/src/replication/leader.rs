@@ -137,7 +137,13 @@ impl Leader {
                 last_fetch: None,
                 has_fetched: false,
             });
-            follower.replica = *replica;
+            let was_in_sync = std::mem::replace(&mut follower.replica, *replica).in_sync;
+            if replica.in_sync {
+                follower.caught_up.get_or_insert(now);
+            } else if was_in_sync || !follower.is_eligible() {
+                // It may return far behind, and producers would wait for its whole copy.
+                (follower.caught_up, follower.last_fetch) = (None, None);
+            }
             if !self.is_proposing {
                 follower.is_proposed = replica.in_sync;
             }

@@ -185,6 +185,25 @@ fn nobody_waits_for_a_new_replica_that_is_far_behind() {
 }
 
 #[test]
+fn nobody_waits_for_a_replica_that_returns_until_it_is_near() {
+    // With its records, and with a new disk.
+    for first in [20, 0] {
+        let (mut leader, end) = (leader([true, true], 1), Offset(90));
+        leader.fetched(MonoMs(1), &fetched(2, 20, 20), Offset(20));
+        leader.update(MonoMs(2), &replicas(1, [true, false]));
+        leader.fetched(MonoMs(3), &fetched(1, 90, 90), end);
+        for offset in [first, 50] {
+            leader.fetched(MonoMs(4), &fetched(2, offset, offset), end);
+            assert_eq!(leader.committed(end), Some(end));
+        }
+        let later = Offset(95);
+        leader.fetched(MonoMs(5), &fetched(1, 95, 95), later);
+        leader.fetched(MonoMs(5), &fetched(2, 90, 90), later);
+        assert_eq!(leader.committed(later), Some(end));
+    }
+}
+
+#[test]
 fn a_refused_proposal_is_forgotten() {
     let mut leader = leader([true, false], 1);
     leader.fetched(MonoMs(1), &fetched(1, 20, 20), Offset(20));
