@@ -213,6 +213,12 @@ fn a_single_node_grows_into_a_cluster() {
             controllers.join(",")
         ),
     );
+    cluster.script(&["start", "1"]);
+    assert_eq!(cluster.read().len(), 100);
+    // Like a crash just after the log has named the node as its voter.
+    cluster.script(&["kill", "1"]);
+    std::fs::remove_file(data.join("__cluster_metadata-0/recovery-point"))
+        .expect("a recovery point");
     cluster.script(&["up", "3"]);
     (1..=3).for_each(|broker| cluster.wait_for_vote(broker));
     cluster.reassign(&[1, 2, 3]);

@@ -162,7 +162,7 @@ impl Opening {
         state.advance(log, found.kept.committed.max(log.assured()), path)?;
         let mut whole = state.clone();
         whole.advance(log, log.end(), path)?;
-        let settled = settled(config, &found, &whole.image)?;
+        let settled = settled(config, &found, state.end(), &whole.image)?;
         Ok(Opening {
             found,
             settled,
@@ -175,12 +175,19 @@ impl Opening {
 fn settled(
     config: &BrokerConfig,
     found: &Found,
+    committed: Offset,
     image: &ClusterImage,
 ) -> Result<Vec<NodeId>, VoterError> {
     let [mut given, mut stored] = [config.controllers.clone(), found.settled.clone()];
     given.sort_unstable();
     stored.sort_unstable();
-    if !found.kept.log.quorum().voters().is_empty() || stored.is_empty() || stored == given {
+    let log = &found.kept.log;
+    let named = log.quorum().voters();
+    if given.is_empty() && !named.is_empty() && log.quorum_at(committed).voters().is_empty() {
+        // The first voters of a log are those that the settings had. They must still commit that record.
+        return Ok(named.iter().map(|it| NodeId(it.voter_id)).collect());
+    }
+    if !named.is_empty() || stored.is_empty() || stored == given {
         return Ok(given);
     }
     if given.is_empty() && stored == [config.node_id] {
