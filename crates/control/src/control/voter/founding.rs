@@ -18,6 +18,7 @@ use crate::control::member::connection::{Connection, is_ringlog};
 use crate::control::member::link::described_cluster;
 use crate::io::clock;
 use crate::io::worker::sleep;
+use crate::metadata::config::Listener;
 use crate::node::ids::fresh_id;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
@@ -50,7 +51,12 @@ pub(super) async fn find_cluster(shared: &Shared) -> String {
         let known = round
             .iter()
             .find_map(|it| it.1.as_ref().ok()?.cluster_id.clone());
-        known.map_or_else(|| check_first(round).map(|()| fresh_id().to_string()), Ok)
+        if let Some(known) = known {
+            return Ok(known);
+        }
+        check_first(round)?;
+        check_sole(&addresses, &shared.endpoints[0])?;
+        Ok(fresh_id().to_string())
     })
     .await
 }
@@ -73,6 +79,9 @@ pub(super) async fn found(shared: &Shared, voters: Option<Vec<String>>) {
                 return Err("the voters of a cluster call this node: name them in controller.quorum.bootstrap.servers, and start it with empty directories".to_owned());
             }
             check_fresh(round, shared.cluster_id.get(), voters.as_deref())?;
+            if is_lonely {
+                check_sole(&addresses, &shared.endpoints[0])?;
+            }
             shared.tell(Event::Found);
         }
         Ok(())
@@ -108,6 +117,18 @@ fn check_fresh(
         return Err(format!("{address}: {why}"));
     }
     voters.map_or_else(|| check_first(round), |_| Ok(()))
+}
+
+/// One address may stand for several nodes, each of which may reach itself there. Only its own cannot.
+fn check_sole(addresses: &[String], own: &Listener) -> Result<(), String> {
+    match addresses {
+        [sole] if *sole != own.address() && !Listener::names_loopback(sole) => Err(format!(
+            "{sole} may stand for several controllers: name each of them in controller.quorum.bootstrap.servers. If this \
+             node is the only one, put {}://{sole} into advertised.listeners",
+            own.name
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// Checks that all have answered, and that this node is the one of them with the lowest id.
@@ -229,6 +250,19 @@ pub(super) fn answer_hello(shared: &Shared, asked: &Asked) -> Frame {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::control::voter::shared::endpoint;
+
+    #[test]
+    fn a_name_of_several_nodes_founds_no_cluster() {
+        let check = |addresses: &[&str]| {
+            let addresses = Vec::from_iter(addresses.iter().map(|it| (*it).to_owned()));
+            check_sole(&addresses, &endpoint("C", "pod-1", 9093))
+        };
+        assert!(check(&["service:9093"]).is_err_and(|it| it.contains("C://service:9093")));
+        for fine in [&["pod-1:9093"][..], &["[::1]:1"], &["a:1", "b:1"], &[]] {
+            assert_eq!(check(fine), Ok(()));
+        }
+    }
 
     #[test]
     fn only_nodes_that_are_all_fresh_found_a_cluster() {

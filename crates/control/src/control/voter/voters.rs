@@ -1,7 +1,6 @@
 //! The other controllers: where they are, what they send, and how they become voters (KIP-853).
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
 use super::apis::Api;
@@ -53,15 +52,12 @@ fn have_same_endpoints(one: &QuorumVoter, other: &QuorumVoter) -> bool {
 /// A voter whose own entry in its settings is not the address that the others dial. `given` has the settings of the leader,
 /// whose own entry nobody can confirm: it is suspect if it is the only one on the loopback interface.
 fn misnamed(voters: &[QuorumVoter], given: &[(NodeId, Listener)]) -> Option<(NodeId, String)> {
-    let is_local = |it: &Listener| {
-        it.host == "localhost" || it.host.parse().is_ok_and(|it: IpAddr| it.is_loopback())
-    };
-    let are_all_local = given.iter().all(|it| is_local(&it.1));
+    let are_all_local = given.iter().all(|it| it.1.is_loopback());
     voters.iter().find_map(|voter| {
         let (node, dialled) = given.iter().find(|it| it.0.get() == voter.voter_id)?;
         let own = voter.endpoints.iter().find(|it| it.name == dialled.name)?;
         let own = endpoint(&own.name, &own.host, own.port);
-        (own != *dialled || is_local(&own) && !are_all_local).then(|| (*node, own.address()))
+        (own != *dialled || own.is_loopback() && !are_all_local).then(|| (*node, own.address()))
     })
 }
 

@@ -1,6 +1,6 @@
 //! Parses the addresses in `listeners` and `advertised.listeners`: `NAME://host:port`.
 
-use core::net::Ipv6Addr;
+use core::net::{IpAddr, Ipv6Addr};
 use std::fmt;
 
 use crate::base::NodeId;
@@ -25,6 +25,18 @@ impl Listener {
             true => format!("[{}]:{}", self.host, self.port),
             false => format!("{}:{}", self.host, self.port),
         }
+    }
+
+    /// True if only this machine reaches the address.
+    #[doc(hidden)]
+    pub fn is_loopback(&self) -> bool {
+        self.host == "localhost" || self.host.parse().is_ok_and(|it: IpAddr| it.is_loopback())
+    }
+
+    /// The same for `host:port`.
+    #[doc(hidden)]
+    pub fn names_loopback(address: &str) -> bool {
+        Listener::parse(&format!("ANY://{address}")).is_ok_and(|it| it.is_loopback())
     }
 
     /// Parses `NAME://host:port`. As in Kafka, an IPv6 address needs no brackets.

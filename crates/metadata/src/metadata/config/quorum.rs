@@ -106,6 +106,26 @@ mod tests {
                 ["CONTROLLER://:9093"; 2],
             ),
             (&only, ["C://me:1"; 2]),
+            (
+                &[
+                    SERVERS,
+                    everywhere,
+                    ("advertised.listeners", "PLAINTEXT://localhost:9092"),
+                ],
+                ["CONTROLLER://:9093"; 2],
+            ),
+            (
+                &[
+                    SERVERS,
+                    ("listeners", "HOST://:1,PLAINTEXT://:2"),
+                    ("advertised.listeners", "HOST://[::1]:1,PLAINTEXT://me:2"),
+                    (
+                        "listener.security.protocol.map",
+                        "HOST:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+                    ),
+                ],
+                ["CONTROLLER://:9093", "CONTROLLER://me:9093"],
+            ),
         ] {
             assert_eq!(
                 read(pairs),

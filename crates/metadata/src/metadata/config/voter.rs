@@ -84,7 +84,14 @@ impl VoterConfig {
             };
             listeners.insert(0, derived);
         }
-        let for_clients = first.and_then(|it| find(&told, &it.name)).map(|it| it.host);
+        // Compose files often advertise localhost to the clients on the host. Other controllers would dial themselves there.
+        let others = v.items("controller.quorum.bootstrap.servers");
+        let are_others_here = others.iter().all(|it| Listener::names_loopback(it));
+        let for_clients = bound.iter().filter(|it| !names.contains(&it.name));
+        let for_clients = for_clients
+            .filter_map(|it| find(&told, &it.name))
+            .find(|it| are_others_here || !it.is_loopback())
+            .map(|it| it.host);
         let advertise = |bound: &Listener| {
             let known = own.filter(|it| it.name == bound.name).cloned();
             let mut told = known
