@@ -114,6 +114,8 @@ pub(crate) struct ReplicatedLog {
     /// The segment in that file.
     newest: Segment,
     reserved: u64,
+    /// The position of the first byte that is not synced.
+    unsynced: Option<u64>,
 }
 
 impl ReplicatedLog {
@@ -131,6 +133,7 @@ impl ReplicatedLog {
             file: open_segment(&log_path(directory, newest.base), newest.position)?,
             newest,
             reserved: 0,
+            unsynced: None,
         };
         keep_private(directory);
         // Kafka rebuilds this from the log.
@@ -182,16 +185,24 @@ impl ReplicatedLog {
         {
             self.reserved = position + 2 * RESERVE_BYTES;
         }
+        self.unsynced.get_or_insert(self.newest.position);
         self.file.write_all_at(&bytes, self.newest.position)?;
         (self.newest.position, self.newest.end) = (position, last.end);
         Ok(())
     }
 
-    pub(crate) fn sync(&self) -> io::Result<()> {
-        if has(Defect::MetadataIsNotSynced) {
-            return Ok(());
+    pub(crate) fn sync(&mut self) -> io::Result<()> {
+        if self.unsynced.is_some() && !has(Defect::MetadataIsNotSynced) {
+            self.file.sync_data()?;
         }
-        self.file.sync_data()
+        self.unsynced = None;
+        Ok(())
+    }
+
+    /// Removes what is not synced, before the directory is read again. After a failed sync, the page cache may have bytes that
+    /// no later sync writes.
+    pub(crate) fn discard_unsynced(&self) -> io::Result<()> {
+        self.unsynced.map_or(Ok(()), |it| self.file.set_len(it))
     }
 
     /// A start applies the log up to here at once. An older offset is safe. But before a change of the voters, it would make the
@@ -212,6 +223,7 @@ impl ReplicatedLog {
         if self.newest.end <= end {
             return Ok(());
         }
+        self.sync()?;
         let mut names = Names::read(&self.directory)?;
         while let Some(later) = names.logs.pop_if(|base| *base > end) {
             remove_file(&log_path(&self.directory, later))?;
@@ -260,6 +272,7 @@ impl ReplicatedLog {
 
     /// Begins a new segment after a snapshot was written, and removes the files that it replaces.
     pub(crate) fn roll(&mut self) -> io::Result<()> {
+        self.sync()?;
         let end = self.newest.end;
         self.continue_in(Segment {
             base: end,
@@ -295,6 +308,29 @@ mod tests {
             .0
     }
 
+    fn batch(base: Offset, epoch: LeaderEpoch, records: usize) -> Stored {
+        let batch = Batch::Records(vec![Record::NoOp(NoOpRecord {}); records]);
+        let time = TimestampMs(0);
+        Stored::encode(&batch, Stamp { base, epoch, time }, 0).unwrap()
+    }
+
+    #[test]
+    fn only_synced_batches_outlast_a_failure() {
+        let home = tempfile::tempdir().unwrap();
+        let directory = home.path().join("log");
+        let read = || Found::read(&directory).unwrap().unwrap();
+        let mut files = ReplicatedLog::open(&directory, &read()).unwrap();
+        for base in 0..3 {
+            let batch = batch(Offset(base), LeaderEpoch(1), 1);
+            files.write(&[batch]).unwrap();
+            if base == 0 {
+                files.sync().unwrap();
+            }
+        }
+        files.discard_unsynced().unwrap();
+        assert_eq!(read().kept.log.end(), Offset(1));
+    }
+
     #[test]
     fn the_files_follow_appends_cuts_and_snapshots() {
         let (home, mut random) = (tempfile::tempdir().unwrap(), Random(5));
@@ -324,18 +360,7 @@ mod tests {
                     before.from(base).for_each(|it| log.put(it.clone()));
                 }
                 _ => {
-                    let batch =
-                        Batch::Records(vec![Record::NoOp(NoOpRecord {}); 1 + random.below(3)]);
-                    let batch = Stored::encode(
-                        &batch,
-                        Stamp {
-                            base,
-                            epoch,
-                            time: TimestampMs(0),
-                        },
-                        0,
-                    )
-                    .unwrap();
+                    let batch = batch(base, epoch, 1 + random.below(3));
                     files.write(std::slice::from_ref(&batch)).unwrap();
                     log.put(batch);
                 }

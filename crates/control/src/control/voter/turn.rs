@@ -38,6 +38,9 @@ impl Machine {
                 Err(why) if why.is_shortage() => why,
                 ended => return ended,
             };
+            if self.files.discard_unsynced().is_err() {
+                return Err(failure);
+            }
             tracing::error!(target: "ringlog::control::voter", %failure, "the controller pauses: free some space");
             self.shared.is_voting.store(false, Ordering::Relaxed);
             let (shared, home, broker) =
@@ -67,9 +70,14 @@ impl Machine {
             let idle = Duration::from_millis(next_tick.0.saturating_sub(clock::now().mono.0));
             let first = within(idle, events.recv()).await.flatten();
             let others = std::iter::from_fn(|| events.try_recv().ok());
+            let late = clock::now().mono.plus_ms(TICK_MS.cast_signed());
             for event in first.into_iter().chain(others).take(EVENTS_PER_TURN_MAX) {
                 self.read_clock();
                 self.take(event)?;
+                // Several large decisions in one turn would keep the others without a heartbeat.
+                if clock::now().mono > late {
+                    break;
+                }
             }
             self.read_clock();
             // Ticks that were missed stay so: the others' messages have waited as long.
