@@ -6,6 +6,10 @@ pub(super) const CONNECTIONS_MAX: usize = 2_048;
 /// A request of a client that may not act as a broker. It fits the changes of 10,000 partitions.
 pub(super) const STRANGER_REQUEST_BYTES_MAX: usize = 1 << 20;
 
+/// The answers that wait for their clients to read them, together. Smaller ones than the second bound, and the log, always leave.
+pub(super) const UNREAD_BYTES_MAX: usize = 128 << 20;
+pub(super) const SMALL_ANSWER_BYTES: usize = 64 << 10;
+
 /// A batch of the metadata log, as in Kafka.
 pub(super) const BATCH_RECORDS_MAX: usize = 10_000;
 pub(super) const BATCH_BYTES_MAX: usize = 8 << 20;

@@ -18,7 +18,8 @@ use tokio_rustls::TlsAcceptor;
 use super::apis::{self, Api};
 use super::founding::answer_hello;
 use super::limits::{
-    CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, STRANGER_REQUEST_BYTES_MAX,
+    CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, SMALL_ANSWER_BYTES,
+    STRANGER_REQUEST_BYTES_MAX, UNREAD_BYTES_MAX,
 };
 use super::local;
 use super::shared::{Asked, Audited, Caller, Event, Frame, Shared};
@@ -49,6 +50,7 @@ struct Gate {
     audit: Option<Arc<Audit>>,
     open: Cell<usize>,
     accepted: Cell<u64>,
+    unread_bytes: Cell<usize>,
     refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
     /// Held during a local answer, so that all of them need one thread, and the memory of one.
     answering: Mutex<()>,
@@ -75,6 +77,7 @@ pub(super) fn start(
             audit,
             open: Cell::new(0),
             accepted: Cell::new(0),
+            unread_bytes: Cell::new(0),
             refusals: RefCell::default(),
             answering: Mutex::default(),
         });
@@ -226,12 +229,27 @@ impl Connection {
                 return Ok(());
             };
             let asked = apis::read(&frame?, self.caller.clone())?;
+            let is_log = matches!(Api::of(asked.key), Some(Api::Fetch | Api::FetchSnapshot));
             let Some(response) = self.answer(asked).await else {
                 return Ok(());
             };
             let response = response?;
+            let unread = &self.gate.unread_bytes;
+            let counted = match is_log || response.len() <= SMALL_ANSWER_BYTES {
+                true => 0,
+                false if unread.get() < UNREAD_BYTES_MAX => response.len(),
+                false => {
+                    return Err(format!(
+                        "{} bytes of answers wait for clients that do not read them",
+                        unread.get()
+                    ));
+                }
+            };
+            unread.update(|it| it + counted);
             let send = async { stream.write_all(&response).await.and(stream.flush().await) };
-            if !matches!(timeout_at(self.deadline(), send).await, Ok(Ok(()))) {
+            let sent = timeout_at(self.deadline(), send).await;
+            unread.update(|it| it - counted);
+            if !matches!(sent, Ok(Ok(()))) {
                 return Ok(());
             }
             if let Some(why) = self.last_words.take() {
