@@ -154,6 +154,7 @@ pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
     } else if folder.exists() && meta.exists() {
         // A process may have ended before it synced the removal of the mark, which must not outlive the folder.
         WriteFile::open(&meta)?.sync_all()?;
+        sync_directory(data_dir)?;
     }
     remove_directory(&folder).map(|()| true)
 }
