@@ -2,6 +2,7 @@
 
 use crate::base::TopicId;
 use crate::protocol::messages::delete_acls::DeleteAclsFilter;
+use crate::protocol::messages::describe_acls::DescribeAclsRequest;
 use crate::protocol::messages::metadata_records::AccessControlEntryRecord;
 
 /// The name, host or principal that stands for all.
@@ -82,6 +83,19 @@ pub struct AclFilter {
 impl AclFilter {
     #[doc(hidden)]
     pub fn of_deletion(asked: &DeleteAclsFilter<'_>) -> AclFilter {
+        AclFilter {
+            resource_type: asked.resource_type_filter,
+            resource_name: asked.resource_name_filter.map(str::to_owned),
+            pattern_type: asked.pattern_type_filter,
+            principal: asked.principal_filter.map(str::to_owned),
+            host: asked.host_filter.map(str::to_owned),
+            operation: asked.operation,
+            permission_type: asked.permission_type,
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn of_description(asked: &DescribeAclsRequest<'_>) -> AclFilter {
         AclFilter {
             resource_type: asked.resource_type_filter,
             resource_name: asked.resource_name_filter.map(str::to_owned),

@@ -28,7 +28,7 @@ pub fn describe<'a>(
             ..Default::default()
         });
     }
-    let filter = filter(asked);
+    let filter = AclFilter::of_description(asked);
     let types = [filter.resource_type, filter.pattern_type];
     if types.contains(&0) || [filter.operation, filter.permission_type].contains(&0) {
         return Err("DescribeAcls with an unknown type".to_owned());
@@ -39,18 +39,6 @@ pub fn describe<'a>(
         resources: by_resource(found.unwrap_or_default().into_iter().map(|(acl, _)| acl)),
         ..Default::default()
     })
-}
-
-fn filter(asked: &DescribeAclsRequest<'_>) -> AclFilter {
-    AclFilter {
-        resource_type: asked.resource_type_filter,
-        resource_name: asked.resource_name_filter.map(str::to_owned),
-        pattern_type: asked.pattern_type_filter,
-        principal: asked.principal_filter.map(str::to_owned),
-        host: asked.host_filter.map(str::to_owned),
-        operation: asked.operation,
-        permission_type: asked.permission_type,
-    }
 }
 
 /// Groups ACLs by resource. They come in the order of their resources.
