@@ -9,11 +9,13 @@ use crate::protocol::messages::metadata_records::{
     BrokerRegistrationChangeRecord, ConfigRecord, RegisterBrokerRecord, UserScramCredentialRecord,
 };
 
-/// The position in a snapshot, and the name of the record's subject.
-type Key = (i16, String);
-
-/// The place of all records after those of brokers and controllers.
-const OTHERS: i16 = 2;
+/// The subject of a record, in the order of a snapshot. Kafka's begin with the brokers and the controllers, too.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    Broker(i32),
+    Controller(i32),
+    Other(String),
+}
 
 /// Records that a snapshot repeats: the last one for each key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,7 +29,7 @@ impl Carried {
         }
         let records = Arc::make_mut(&mut self.0);
         match record {
-            Record::UnregisterBroker(it) => drop(records.remove(&broker(it.broker_id))),
+            Record::UnregisterBroker(it) => drop(records.remove(&Key::Broker(it.broker_id))),
             Record::FenceBroker(it) => change(records, it.id, |broker| broker.fenced = true),
             Record::UnfenceBroker(it) => change(records, it.id, |broker| broker.fenced = false),
             Record::BrokerRegistrationChange(it) => {
@@ -89,23 +91,25 @@ impl Carried {
         mechanism: i8,
         user: &str,
     ) -> Option<&UserScramCredentialRecord> {
-        match self.0.get(&(OTHERS, credential(mechanism, user))) {
+        match self.0.get(&Key::Other(credential(mechanism, user))) {
             Some(Record::UserScramCredential(it)) => Some(it),
             _ => None,
         }
     }
 
     fn with_prefix(&self, prefix: String) -> impl Iterator<Item = &Record> {
-        let from = (OTHERS, prefix.clone());
+        let from = Key::Other(prefix.clone());
         let records = self.0.range(from..);
         records
-            .take_while(move |((_, name), _)| name.starts_with(&prefix))
+            .take_while(
+                move |(key, _)| matches!(key, Key::Other(name) if name.starts_with(&prefix)),
+            )
             .map(|(_, record)| record)
     }
 
     /// The last registration of a broker.
     pub(super) fn registration(&self, node: NodeId) -> Option<&RegisterBrokerRecord> {
-        match self.0.get(&broker(node.get())) {
+        match self.0.get(&Key::Broker(node.get())) {
             Some(Record::RegisterBroker(registration)) => Some(registration),
             _ => None,
         }
@@ -116,9 +120,11 @@ impl Carried {
 /// for records without lasting state.
 fn key(record: &Record) -> Option<(Key, bool)> {
     let (name, is_there) = match record {
-        Record::RegisterBroker(it) => return Some((broker(it.broker_id), true)),
-        Record::RegisterController(it) => (format!("controller {}", it.controller_id), true),
-        Record::UnregisterController(it) => (format!("controller {}", it.controller_id), false),
+        Record::RegisterBroker(it) => return Some((Key::Broker(it.broker_id), true)),
+        Record::RegisterController(it) => return Some((Key::Controller(it.controller_id), true)),
+        Record::UnregisterController(it) => {
+            return Some((Key::Controller(it.controller_id), false));
+        }
         Record::Config(it) => {
             let resource = format!("config {} {:?}", it.resource_type, it.resource_name);
             (format!("{resource} {}", it.name), it.value.is_some())
@@ -128,20 +134,11 @@ fn key(record: &Record) -> Option<(Key, bool)> {
         Record::ZkMigrationState(_) => ("zk".to_owned(), true),
         _ => return None,
     };
-    // Kafka's snapshots begin with the brokers and the controllers, too.
-    let order = match record {
-        Record::RegisterController(_) | Record::UnregisterController(_) => 1,
-        _ => OTHERS,
-    };
-    Some(((order, name), is_there))
+    Some((Key::Other(name), is_there))
 }
 
 fn credential(mechanism: i8, user: &str) -> String {
     format!("scram {mechanism} {user}")
-}
-
-fn broker(id: i32) -> Key {
-    (0, format!("broker {id}"))
 }
 
 fn change(
@@ -149,7 +146,7 @@ fn change(
     id: i32,
     change: impl FnOnce(&mut RegisterBrokerRecord),
 ) {
-    if let Some(Record::RegisterBroker(registration)) = records.get_mut(&broker(id)) {
+    if let Some(Record::RegisterBroker(registration)) = records.get_mut(&Key::Broker(id)) {
         change(registration);
     }
 }
