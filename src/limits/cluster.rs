@@ -38,6 +38,9 @@ pub const FOLLOWER_RETRY_MS: u64 = 100;
 /// The time between two looks of a follower at all its partitions. In between, it looks only at those that may have changed.
 pub(crate) const FOLLOWER_SURVEY_MS: i64 = 500;
 
+/// The partitions in streams that such a look includes. Beyond that they take turns, because their stream checks them, too.
+pub(crate) const SURVEYED_SEATS_MAX: usize = 1_000;
+
 /// How long a fetcher keeps a connection that it does not need. A firewall may forget a silent one, and the next fetch would hang.
 pub(crate) const FOLLOWER_IDLE_MS_MAX: i64 = 2_000;
 
@@ -107,6 +110,9 @@ pub const FOLLOWER_SAFE_MS_MAX: u64 = 100;
 
 /// How long a follower keeps a response while its empty log moves to the first batch. That takes several syncs.
 pub const FOLLOWER_RESTART_MS_MAX: u64 = 5_000;
+
+/// The changes of the ISR in one request. A controller decides them in one piece, and sends no heartbeat meanwhile.
+pub(crate) const ISR_CHANGES_PER_REQUEST_MAX: usize = 10_000;
 
 /// The pause before a change of the ISR is sent again.
 pub const ISR_RETRY_MS: u64 = 50;

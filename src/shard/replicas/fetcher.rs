@@ -19,7 +19,7 @@ use crate::io::timer::{in_time, sleep};
 use crate::kraft::follower_fetch_version;
 use crate::limits::{
     ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_IDLE_MS_MAX,
-    FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX, FOLLOWER_SURVEY_MS,
+    FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX, FOLLOWER_SURVEY_MS, SURVEYED_SEATS_MAX,
 };
 use crate::metadata::ClusterImage;
 use crate::node::calls::shard::Follower;
@@ -207,15 +207,20 @@ impl Leader {
             }
         }
         if !closed.is_empty() || is_survey_due {
-            ready.begin_survey(now);
-            ids = followed.keys().copied().collect();
-        } else {
-            // Only these rest, or lose records, without an answer of the leader.
-            ids.extend(replication.watched.borrow().keys());
-            ids.extend(partitions.storage.unfit.borrow().keys());
-            ids.sort_unstable();
-            ids.dedup();
+            let (survey, turns) = (
+                ready.begin_survey(now),
+                followed.len().div_ceil(SURVEYED_SEATS_MAX),
+            );
+            let is_due = |place: usize| !closed.is_empty() || place % turns == survey % turns;
+            let all = followed.iter().enumerate();
+            let due = all.filter(|(place, (_, it))| it.seat.is_none() || is_due(*place));
+            ids.extend(due.map(|(_, (id, _))| *id));
         }
+        // Only these rest, or lose records, without an answer of the leader.
+        ids.extend(replication.watched.borrow().keys());
+        ids.extend(partitions.storage.unfit.borrow().keys());
+        ids.sort_unstable();
+        ids.dedup();
         for id in ids {
             let Some(it) = followed.get_mut(&id) else {
                 ready.set(id, None);
@@ -250,7 +255,8 @@ impl Leader {
         }
         self.stalled_due.set(now.plus_ms(ASIDE_CHECK_MS as i64));
         let followed = self.followed.borrow();
-        let stalled = followed.values().filter(|it| {
+        let unseated = followed.values().filter(|it| it.seat.is_none());
+        let stalled = unseated.filter(|it| {
             let state = it.hosted.state.borrow();
             let is_stalled = it.hosted.health.is_resting.get() || state.writes().is_out_of_space();
             is_stalled && state.unavailable().is_none()

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::io::timer::sleep;
-use crate::limits::ISR_RETRY_MS;
+use crate::limits::{ISR_CHANGES_PER_REQUEST_MAX, ISR_RETRY_MS};
 use crate::node::calls::control::{IsrAltered, IsrChange};
 use crate::shard::replicas::Replication;
 
@@ -16,6 +16,11 @@ impl Replication {
         loop {
             changes.bell.rung().await;
             let mut waiting = changes.waiting.take();
+            if waiting.len() > ISR_CHANGES_PER_REQUEST_MAX {
+                let later = waiting.split_off(ISR_CHANGES_PER_REQUEST_MAX);
+                changes.waiting.replace(later);
+                changes.bell.ring();
+            }
             waiting.retain(|change| self.still_proposes(change));
             if waiting.is_empty() {
                 continue;

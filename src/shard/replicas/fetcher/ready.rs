@@ -16,6 +16,7 @@ pub(super) struct Ready {
     /// `None` if any of them may have changed.
     changed: Option<BTreeSet<TopicPartition>>,
     survey_due: MonoMs,
+    surveys: usize,
     /// The last partition with records in the last response.
     pub last_served: Option<TopicPartition>,
 }
@@ -26,13 +27,16 @@ impl Ready {
         self.survey_due <= now
     }
 
-    pub(super) fn begin_survey(&mut self, now: MonoMs) {
+    /// Returns the number of the survey.
+    pub(super) fn begin_survey(&mut self, now: MonoMs) -> usize {
         self.all.clear();
         self.changed = None;
         // An extra one must not put off the regular one, which also offers seats in streams.
         if self.is_survey_due(now) {
             self.survey_due = now.plus_ms(FOLLOWER_SURVEY_MS);
+            self.surveys += 1;
         }
+        self.surveys
     }
 
     /// With `None`, the partition is not fetched.

@@ -1,6 +1,6 @@
 //! Requests that the active controller decides.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, Once};
@@ -393,7 +393,7 @@ fn isr_request(node: NodeId, broker_epoch: i64, changes: &[IsrChange]) -> AlterP
 /// metadata says what the ISR is, the leader must wait for everyone whom the controller could elect. So the proposal only ends
 /// here if the controller has never made the change.
 fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrAltered {
-    let (mut refused, mut unsent) = (Vec::new(), Vec::new());
+    let (mut refused, mut failed) = (Vec::new(), BTreeSet::new());
     for topic in &response.topics {
         for partition in &topic.partitions {
             let id = TopicPartition {
@@ -410,10 +410,12 @@ fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrA
                 | ErrorCode::InvalidRequest
                 | ErrorCode::UnknownTopicOrPartition
                 | ErrorCode::UnknownTopicId => {}
-                _ => unsent.extend(changes.iter().filter(|it| it.partition == id).cloned()),
+                _ => drop(failed.insert(id)),
             }
         }
     }
+    let unsent = changes.iter().filter(|it| failed.contains(&it.partition));
+    let unsent = unsent.cloned().collect();
     IsrAltered { refused, unsent }
 }
 
