@@ -319,6 +319,22 @@ fn separate_controllers_move_from_kafka_to_ringlog_and_back() {
 }
 
 #[test]
+fn any_node_may_be_killed_at_each_step_of_a_move() {
+    let test = "any_node_may_be_killed_at_each_step_of_a_move";
+    if !deps::skips_long(test) {
+        super::run_trial(test, "swap-controllers.py", &["--kills", "--secure"]);
+    }
+}
+
+#[test]
+fn a_lone_voter_of_an_old_kafka_follows_ringlog() {
+    let test = "a_lone_voter_of_an_old_kafka_follows_ringlog";
+    if !deps::skips_long(test) {
+        super::run_trial(test, "lone-voter.py", &[]);
+    }
+}
+
+#[test]
 fn an_empty_broker_of_kafka_starts_from_a_snapshot() {
     let test = "an_empty_broker_of_kafka_starts_from_a_snapshot";
     if !deps::skips_long(test) {
