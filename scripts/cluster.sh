@@ -48,9 +48,11 @@ end() {
     while runs "$1"; do sleep 0.1; done
 }
 
+check_broker() { [[ -d $(node broker "$1") ]] || die "$dir has no broker $1: \`up\` and \`add\` make brokers"; }
+
 # end_broker NUMBER [SIGNAL]
 end_broker() {
-    [[ -d $(node broker "$1") ]] || die "$dir has no broker $1"
+    check_broker "$1"
     end "$(node broker "$1")" "${2-}"
 }
 
@@ -63,8 +65,8 @@ case ${1:-} in
         for ((i = 1; i <= controllers; i++)); do start_controller "$i"; done
         ((${2:-3} >= replicas)) || replicas=$2
         start_brokers $({ seq "${2:-3}"; brokers; } | sort -nu) ;;
-    start) start_brokers "${2:?which broker?}" ;;
-    add) start_brokers $(($(brokers | tail -n 1) + 1)) ;;
+    start) check_broker "${2:?which broker?}"; start_brokers "$2" ;;
+    add) check_broker 1; start_brokers $(($(brokers | tail -n 1) + 1)) ;;
     stop) end_broker "${2:?which broker?}" ;;
     kill) end_broker "${2:?which broker?}" KILL ;;
     status)

@@ -20,7 +20,7 @@ import itertools
 import time
 from collections.abc import Iterator, Sequence
 
-from lab import Failed
+from lab import HEAL_LIMIT, Failed
 from lab.cluster import Member
 from namespaces import PORT, run
 from quorums import TOPIC, Trial, parser_for, say, trial_of
@@ -61,9 +61,10 @@ def disturb(trial: Trial, kind: str) -> None:
         elif kind != "port":
             rules.enter_context(refusing(victim, cluster.controllers, None))
         time.sleep(SECONDS)
+        is_listed = victim.number in cluster.admin.list_topics(timeout=HEAL_LIMIT).brokers
     count = suspicions(trial) - before
     say(f"{kind}: {victim} was fenced {count} times for its port")
-    if kind == "port" and count:
+    if kind == "port" and (count or not is_listed):
         raise Failed(f"{victim} was fenced although its heartbeats went on")
     trial.wait_for_clients()
 

@@ -43,7 +43,9 @@ def main() -> None:
         trial.wait_until("its start", lambda: "Kafka Server started" in late.output())
         if "Fetching snapshot" not in late.output() or not snapshots(late):
             raise Failed(f"{late} has started without a snapshot")
-        size = max(it.stat().st_size for it in folder(late).glob("*.checkpoint"))
+        size = min(it.stat().st_size for it in folder(late).glob("*.checkpoint"))
+        if size <= PART_BYTES:
+            raise Failed(f"a snapshot of {size} bytes needs only one part")
         say(f"it has started from a snapshot of {size} bytes")
 
 

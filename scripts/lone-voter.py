@@ -35,12 +35,15 @@ def main() -> None:
     with trial_of(options, ["kafka"] * 3, 0, "kafka") as trial:
         trial.begin()
         lone, *others = trial.chance.sample(trial.cluster.controllers, 3)
-        say(f"{lone} stays, in epoch {ballot(lone)[0]}; the leader is {trial.leader()}")
+        first_epoch = ballot(lone)[0]
+        say(f"{lone} stays, in epoch {first_epoch}; the leader is {trial.leader()}")
         for node in others:
             node.end(signal.SIGTERM)
             node.process = None
         time.sleep(options.seconds)
         say(f"it has reached epoch {ballot(lone)[0]}")
+        if ballot(lone)[0] < first_epoch + 3:
+            raise Failed("its epoch has hardly risen: is it a release before 4.0, and was it alone long enough?")
         for node in others:
             node.kind = "ringlog"
             node.start()

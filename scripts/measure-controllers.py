@@ -3,11 +3,13 @@
 
     scripts/measure-controllers.py [--parts start idle kill silence stop restart many] [--makes kafka ringlog] [--repeats N]
 
-- start: from the start of three new nodes until each names all three to clients. Kafka's format step does not count.
+- start: from the start of three new nodes until each names all three to clients. Kafka's format step does not count. Two of
+  Ringlog's nodes may get their votes a moment later.
 - idle: the memory and the CPU time of a node without clients.
 - kill, silence, stop: the longest time in which a partition gives a producer no acknowledgement, if a plain node or the active
   controller gets SIGKILL, falls silent, or gets SIGTERM. Before each fault, all ISRs are full, and the victim leads a third of
-  the partitions. It stays away until the producers write again. Errors are the records that failed for the application.
+  the partitions. It stays away until the producers write again. Errors are the records that failed for the application,
+  after a kill or a stop until the victim leads again.
 - restart: all nodes get SIGKILL. The time is from their start until the producers write to all partitions again.
 - many: the time until leaders serve all of 100,000 new partitions, and until they do so again after SIGKILL for the active
   controller. In between, it measures the idle nodes.
@@ -310,9 +312,7 @@ class Bench:
                 self.prepare()
                 victim = self.victim(is_active, turn)
                 led = self.led_by(victim, [TOPIC])
-                begun = time.monotonic()
-                for producer in self.producers:
-                    producer.reset(begun)
+                begun = self.count_from_now()
                 if kind == "silence":
                     with victim.silent():
                         self.wait_for_leaders(led, begun + HEAL_LIMIT, victim)
@@ -322,7 +322,17 @@ class Bench:
                 else:
                     victim.end(signal.SIGKILL if kind == "kill" else signal.SIGTERM)
                     yield from self.pauses(title)
+                self.count_from_now()
                 victim.start()
+                if kind != "silence":
+                    self.prepare()
+                    yield from self.errors(title)
+
+    def count_from_now(self) -> float:
+        now = time.monotonic()
+        for producer in self.producers:
+            producer.reset(now)
+        return now
 
     def led_by(self, victim: Node, topics: Iterable[str]) -> dict[str, set[int]]:
         led = {topic: {it.partition for it in victim.partitions(topic) if it.leader == victim.number} for topic in topics}
@@ -339,9 +349,7 @@ class Bench:
             for node in self.nodes:
                 node.end(signal.SIGKILL)
             time.sleep(0.2)  # For the answers that are on their way.
-            begun = time.monotonic()
-            for producer in self.producers:
-                producer.reset(begun)
+            begun = self.count_from_now()
             for node in self.nodes:
                 node.start()
             self.wait_for_writes()
@@ -383,7 +391,11 @@ class Bench:
         begun = time.monotonic()
         victim.end(signal.SIGKILL)
         self.wait_for_leaders(led, begun + limit, victim)
-        yield Figure(f"{title}: kill -9 of the active controller until all are served, s", time.monotonic() - begun)
+        seconds = time.monotonic() - begun
+        if not all(it.leader in NUMBERS and it.leader != victim.number and len(it.in_sync) >= replicas - 1
+                   for topic in sizes for it in next(node for node in self.nodes if node is not victim).partitions(topic)):
+            raise Failed("another node has failed, too")
+        yield Figure(f"{title}: kill -9 of the active controller until all are served, s", seconds)
 
     def run(self, part: str) -> Iterator[Figure]:
         others: dict[str, Callable[[], Iterator[Figure]]] = {

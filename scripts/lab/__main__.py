@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 from functools import partial
 from pathlib import Path
 
@@ -15,6 +16,8 @@ from vs_kafka.kafka_jars import classpath
 from .kafka import SMALL_JVM, format_storage, member_settings
 from .node import READY, serve_command
 from .process import Process
+
+HINT_SECONDS = 5
 
 
 def main(action: str, directory: Path, port: int, controllers: int, replicas: int, *numbers: int) -> None:
@@ -28,6 +31,10 @@ def main(action: str, directory: Path, port: int, controllers: int, replicas: in
     else:
         homes = [configure_broker(directory, port, list(quorum.values()), replicas, it) for it in numbers]
         brokers = [detach(home, serve(home / "server.properties")) for home in homes]
+        hint = threading.Timer(HINT_SECONDS, print, [f"not ready yet: most controllers must run. See {brokers[0].log}"],
+                               {"file": sys.stderr})
+        hint.daemon = True
+        hint.start()
         for broker in brokers:
             broker.wait_until(partial(is_ready, broker, brokers), seconds=math.inf)
             print(next(READY.finditer(broker.output()))[0], end="")

@@ -29,6 +29,10 @@ pub const CONTROLLER_RETRY_MS: u64 = 100;
 /// of 9 s ends.
 pub const CONTROLLER_SILENCE_MS_MAX: u64 = 2_000;
 
+/// How long a broker believes that the session with its id is that of its own last process. Kafka's default is 9 s.
+#[doc(hidden)]
+pub const PREVIOUS_SESSION_MS_MAX: i64 = 12_000;
+
 /// How long a controller may take for a heartbeat or a change of the ISR: half of a session, as in Kafka. The broker then sends
 /// it again on a new connection. After a cut, the old one may need much longer to recover.
 pub const CONTROLLER_DECISION_MS_MAX: u64 = 4_500;

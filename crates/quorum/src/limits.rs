@@ -33,3 +33,6 @@ pub const EPOCH_MAX: i32 = i32::MAX / 2;
 
 /// The highest one that it takes from a request of Kafka. That leaves room for elections.
 pub const FOREIGN_EPOCH_MAX: i32 = EPOCH_MAX / 2;
+
+/// Beyond that, the most by which one message raises the epoch. At [`EPOCH_MAX`], no election would be possible.
+pub const EPOCH_LEAP_MAX: i32 = 1 << 16;

@@ -54,6 +54,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         }
         _ => Err(ErrorCode::InvalidRequest),
     };
+    shard.await_elections().await;
     let image = shard.image();
     let find = |id| {
         if [GROUP, TRANSACTION].contains(&asked.key_type) {

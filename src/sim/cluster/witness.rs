@@ -22,7 +22,6 @@ use crate::sim::history::Place;
 struct Seen {
     directory: TopicId,
     is_voter: bool,
-    voters: Vec<(u32, TopicId)>,
     /// The end of the committed batches, and of all.
     committed: Offset,
     end: Offset,
@@ -64,18 +63,13 @@ impl Witness {
         let voters = replica.voters().into_iter();
         let voters = Vec::from_iter(voters.map(|it| (it.node.get() as u32, it.directory)));
         let seen = Seen {
-            voters: voters.clone(),
             directory: sight.directory,
             is_voter: replica.is_voter(),
             committed: Offset(sight.image.version()),
             end: log.end(),
         };
         let committed = seen.committed;
-        let (before, former) = self
-            .seen
-            .insert(host, seen)
-            .map(|it| (it.committed, it.voters))
-            .unzip();
+        let before = self.seen.insert(host, seen).map(|it| it.committed);
         if replica.leads() {
             let (epoch, newest) = (replica.epoch(), self.batches.last_key_value());
             let first = *self.leaders.entry(epoch).or_insert(host);
@@ -106,9 +100,12 @@ impl Witness {
                 );
             } else {
                 // The voters may have changed within the turn.
+                let former = log.quorum_at(sight.before).voters().iter();
+                let former = former.map(|it| (it.voter_id as u32, it.voter_directory_id));
+                let former = Vec::from_iter(former);
                 let is_durable = |voters| self.is_durable(voters, batch.end, &batch.bytes);
                 assert!(
-                    former.as_deref().is_some_and(is_durable) || is_durable(&voters),
+                    !former.is_empty() && is_durable(&former) || is_durable(&voters),
                     "the batch at offset {} is committed, but most of the voters {voters:?} have not synced it",
                     batch.base
                 );

@@ -95,6 +95,37 @@ fn three_nodes_need_no_other_controller_and_any_of_them_may_lose_its_disk() {
     assert_eq!(cluster.members("Follower"), 2);
 }
 
+/// As if its mount were missing at one start.
+#[test]
+fn a_node_votes_again_when_its_old_disk_returns() {
+    if skips_without_kcat("a_node_votes_again_when_its_old_disk_returns") {
+        return;
+    }
+    let cluster = Cluster::combined("");
+    cluster.script(&["up", "3"]);
+    (1..=3).for_each(|broker| cluster.wait_for_vote(broker));
+    let (data, away) = (cluster.data_dir(2), cluster.home.path().join("away"));
+    cluster.script(&["stop", "2"]);
+    std::fs::rename(&data, &away).expect("movable");
+    cluster.script(&["start", "2"]);
+    cluster.wait_for_vote(2);
+    cluster.script(&["stop", "2"]);
+    std::fs::remove_dir_all(&data).expect("removable");
+    std::fs::rename(&away, &data).expect("movable");
+    cluster.script(&["start", "2"]);
+    wait_until("its second vote", LIMIT, || {
+        cluster
+            .output(2)
+            .matches("this controller is a voter")
+            .count()
+            >= 2
+    });
+    cluster.create_topic();
+    cluster.script(&["kill", "1"]);
+    cluster.write(0..100);
+    assert_eq!(cluster.read(), (0..100).collect::<Vec<_>>());
+}
+
 #[test]
 fn a_node_has_caught_up_while_another_is_down_but_may_not_stop() {
     if skips_without_kcat("a_node_has_caught_up_while_another_is_down_but_may_not_stop") {

@@ -141,8 +141,7 @@ impl Leader {
             if replica.in_sync {
                 follower.caught_up.get_or_insert(now);
             } else if was_in_sync || !follower.is_eligible() {
-                // It may return far behind, and producers would wait for its whole copy.
-                (follower.caught_up, follower.last_fetch) = (None, None);
+                follower.forget_nearness();
             }
             if !self.is_proposing {
                 follower.is_proposed = replica.in_sync;
@@ -190,7 +189,10 @@ impl Leader {
             return false;
         }
         let synced = fetch.synced_end.filter(|_| !has(Defect::FetchBeforeSync));
-        follower.broker_epoch = broker_epoch;
+        let last_epoch = std::mem::replace(&mut follower.broker_epoch, broker_epoch);
+        if last_epoch != broker_epoch && !follower.replica.in_sync {
+            follower.forget_nearness();
+        }
         follower.log_start = fetch.log_start;
         follower.log_end = fetch.log_end;
         follower.safe_end = synced.unwrap_or(fetch.log_end).min(fetch.log_end);
@@ -323,6 +325,11 @@ impl Leader {
 }
 
 impl Follower {
+    /// One that has left or restarted may return far behind, and producers would wait for its whole copy.
+    fn forget_nearness(&mut self) {
+        (self.caught_up, self.last_fetch) = (None, None);
+    }
+
     /// True if the controller could elect it: it is in the ISR, or in the proposed one.
     fn counts(&self) -> bool {
         let is_leaving = self.replica.in_sync && !self.is_proposed;

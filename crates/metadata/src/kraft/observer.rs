@@ -30,8 +30,8 @@ pub enum ObserveError {
     #[error("an incomplete snapshot arrived")]
     Incomplete,
     #[error(
-        "the data directory belongs to cluster {0}, and the controllers to another one: use the directory of this broker, or an \
-         empty one"
+        "the data directory belongs to cluster {0}, and the controller to another one: check log.dirs, and the addresses \
+         of the controllers"
     )]
     OtherCluster(String),
     /// The controllers have lost a part of their log. Topics that are missing there must not be deleted here.

@@ -1,13 +1,14 @@
 //! Passes messages to Raft, and turns what it wants into effects.
 
 use raft::eraftpb::{self, ConfState, MessageType};
-use raft::{CAMPAIGN_TRANSFER, SnapshotStatus};
+use raft::{CAMPAIGN_TRANSFER, INVALID_ID, SnapshotStatus};
 
 use super::store::{self, epoch, index, node_of, offset, term};
 use super::{Effect, Replica};
 use crate::base::defects::{Defect, has};
-use crate::base::{Offset, TopicId};
+use crate::base::{LeaderEpoch, Offset, TopicId};
 use crate::kraft::{Ballot, Batch, ControlRecord, SnapshotName, Stamp};
+use crate::limits::{EPOCH_LEAP_MAX, FOREIGN_EPOCH_MAX};
 use crate::log::{Log, Snapshot, Stored};
 use crate::message::{Kind, Message, Peer};
 use crate::protocol::messages::quorum_records::{LeaderChangeMessage, Voter};
@@ -27,8 +28,14 @@ impl Replica {
             sender: Some(message.from),
             ..Carried::default()
         };
+        let limit = LeaderEpoch(self.epoch().get().max(FOREIGN_EPOCH_MAX) + EPOCH_LEAP_MAX);
         match message.kind {
             Kind::Join => self.welcome(message.from),
+            // If the epoch is real, further messages bring this node there.
+            _ if message.epoch > limit => self.node.raft.become_follower(term(limit), INVALID_ID),
+            Kind::Raft(MessageType::MsgHeartbeat) if self.is_replaced(&message) => {
+                self.become_guest()
+            }
             _ if !message.to.means(self.identity()) || message.from.node == self.process.node => {}
             Kind::Admit if self.is_guest && self.log().end() >= message.offset => self.admit(),
             Kind::Admit => {}
@@ -40,6 +47,14 @@ impl Replica {
             }
         }
         self.settle(carried);
+    }
+
+    /// True if a leader knows this node by another directory, although its own log has it as a voter. It has then started once
+    /// without its disk, and its log is from before that.
+    fn is_replaced(&self, heartbeat: &Message) -> bool {
+        let (to, me) = (heartbeat.to, self.identity());
+        let is_current = heartbeat.epoch >= self.epoch() && self.leader().is_none();
+        is_current && self.is_voter() && to.id() == me.id() && !to.means(me)
     }
 
     /// Also makes the checks that Raft leaves to assertions.

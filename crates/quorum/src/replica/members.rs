@@ -51,6 +51,16 @@ impl Replica {
         self.node.raft.promotable()
     }
 
+    /// True if the voter with this node's id is another directory.
+    pub fn is_displaced(&self) -> bool {
+        let own = Peer {
+            visit: 0,
+            ..self.process
+        };
+        let mut voters = self.voters().into_iter();
+        voters.any(|it| it.id() == own.id() && !it.means(own))
+    }
+
     pub fn is_guest(&self) -> bool {
         self.is_guest
     }
@@ -174,10 +184,7 @@ impl Replica {
             visit: 0,
             ..self.process
         };
-        let is_taken = voters
-            .iter()
-            .any(|it| it.id() == own.id() && !it.means(own));
-        let id = if self.is_guest || is_taken {
+        let id = if self.is_guest || self.is_displaced() {
             self.process.id()
         } else {
             own.id()

@@ -1,10 +1,13 @@
 mod simulation;
 
+use raft::eraftpb::MessageType;
+
 use crate::base::defects::{Defect, is_found};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicId};
-use crate::kraft::{Batch, Quorum, Record, SnapshotName, Stamp};
+use crate::kraft::{Ballot, Batch, Quorum, Record, SnapshotName, Stamp};
+use crate::limits::{EPOCH_LEAP_MAX, EPOCH_MAX, FOREIGN_EPOCH_MAX};
 use crate::log::{Fit, Log, Snapshot, Stored};
-use crate::message::Peer;
+use crate::message::{Kind, Message, Peer};
 use crate::protocol::messages::metadata_records::NoOpRecord;
 use crate::replica::{Kept, Replica};
 use simulation::{World, voter};
@@ -88,9 +91,49 @@ fn logs_are_compared_as_in_kafka() {
     }
 }
 
+fn peer(node: i32) -> Peer {
+    Peer::voter(NodeId(node), TopicId([node as u8; 16]))
+}
+
+/// Voter 2 of three, after a heartbeat of voter 1.
+fn after_heartbeat(epoch: i32, directory: TopicId) -> Replica {
+    let kept = Kept {
+        log: Log::empty(Quorum::of((1..=3).map(|it| voter(peer(it))).collect())),
+        ballot: Some(Ballot::EMPTY),
+        committed: Offset::ZERO,
+        has_guest_mark: false,
+    };
+    let process = Peer {
+        visit: 1,
+        ..peer(2)
+    };
+    let mut replica = Replica::new(process, Vec::new(), kept, TimestampMs(0));
+    let (kind, to) = (
+        Kind::Raft(MessageType::MsgHeartbeat),
+        Peer::voter(NodeId(2), directory),
+    );
+    replica.step(Message {
+        epoch: LeaderEpoch(epoch),
+        ..Message::plain(kind, peer(1), to)
+    });
+    replica
+}
+
+#[test]
+fn a_directory_that_was_replaced_learns_that_it_has_no_vote() {
+    assert!(after_heartbeat(5, peer(2).directory).is_voter());
+    assert!(after_heartbeat(5, peer(9).directory).is_guest());
+}
+
+#[test]
+fn one_message_does_not_use_up_all_epochs() {
+    assert_eq!(after_heartbeat(5, peer(2).directory).epoch().get(), 5);
+    let epoch = after_heartbeat(EPOCH_MAX, peer(2).directory).epoch();
+    assert_eq!(epoch.get(), FOREIGN_EPOCH_MAX + EPOCH_LEAP_MAX);
+}
+
 #[test]
 fn a_leader_of_kafka_can_confirm_the_last_voters() {
-    let peer = |node: i32| Peer::voter(NodeId(node), TopicId([node as u8; 16]));
     let (mut log, epoch, time) = (
         Log::empty(Quorum::default()),
         LeaderEpoch(1),

@@ -291,9 +291,12 @@ pub fn alter(
         }],
         validate_only: false,
     };
-    let answer = cluster
-        .any()
-        .call(ApiKey::IncrementalAlterConfigs, &request)?;
+    // Only a broker itself can check its new settings.
+    let node = match resource {
+        Resource::Node(id) => cluster.node(id)?,
+        _ => cluster.any(),
+    };
+    let answer = node.call(ApiKey::IncrementalAlterConfigs, &request)?;
     let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
     for result in &response.responses {
         let what = || match resource {
@@ -331,7 +334,12 @@ fn applied(
     let deadline = Instant::now() + APPLY_LIMIT;
     loop {
         let settings = describe(cluster, &[resource], Some(&names))?.remove(0);
-        if settings.iter().all(is_applied) || Instant::now() > deadline {
+        // The defaults of all brokers have only the settings that someone has set.
+        let is_there = |(name, value): &(String, String)| {
+            value.is_empty() || settings.iter().any(|it| it.name == *name)
+        };
+        let has_all = !matches!(resource, Resource::AllNodes) || wanted.iter().all(is_there);
+        if has_all && settings.iter().all(is_applied) || Instant::now() > deadline {
             return Ok(settings);
         }
         thread::sleep(Duration::from_millis(20));

@@ -1,5 +1,6 @@
 //! Follows the metadata log, from whichever controller leads it.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
@@ -44,13 +45,17 @@ impl From<io::Error> for Ended {
 pub(super) async fn run(cluster: &Cluster) {
     let mut observer = Observer::new(cluster.node, &cluster.id);
     let mut turns = cluster.bootstrap.iter().cycle();
-    let mut is_lost = false;
+    let (mut is_lost, mut has_ever_read) = (false, false);
+    let (mut silent, mut strangers) = (None::<String>, BTreeSet::new());
     loop {
-        let address = cluster.active().or_else(|| turns.next().cloned());
+        // A second wait for a silent host would use up the session. So it sits out one round.
+        let mut next = || turns.find(|it| silent.take_if(|silent| silent == *it).is_none());
+        let address = cluster.active().or_else(|| next().cloned());
         let Some(address) = address else { return };
         let epoch = observer.epoch();
         let (ended, has_read) = follow(cluster, &mut observer, &address).await;
         is_lost &= !has_read;
+        has_ever_read |= has_read;
         match ended {
             Ended::Leader(Some(leader)) if leader != address => cluster.set_active(Some(leader)),
             // It leads, but in a newer epoch than the request had.
@@ -69,6 +74,21 @@ pub(super) async fn run(cluster: &Cluster) {
                 if !has_read {
                     cluster.await_successor(None).await;
                 }
+                if error.kind() == io::ErrorKind::TimedOut {
+                    silent = Some(address);
+                }
+            }
+            // A stray node at one address must not end the brokers of a cluster.
+            Ended::Fatal(why @ ObserveError::OtherCluster(_)) => {
+                if strangers.insert(address.clone()) {
+                    tracing::warn!(target: "ringlog::control::member::follow", controller = %address, "{why}");
+                }
+                if !has_ever_read && cluster.bootstrap.iter().all(|it| strangers.contains(it)) {
+                    cluster.tell(News::Failed(MemberError::Observe(why)));
+                    return;
+                }
+                cluster.lose(&address);
+                cluster.await_successor(None).await;
             }
             Ended::Fatal(why) => {
                 cluster.tell(News::Failed(MemberError::Observe(why)));

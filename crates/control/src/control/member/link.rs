@@ -236,12 +236,20 @@ pub async fn find_cluster(config: &BrokerConfig) -> String {
     }
 }
 
-/// Asks each controller once.
+/// Asks each controller once, until a second one confirms the answer. One address may have a node of another cluster.
 pub async fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberError> {
-    let mut last: Option<(_, io::Error)> = None;
+    let (mut first, mut last) = (None, None::<(_, io::Error)>);
     for address in &config.bootstrap_controllers {
         match cluster_id(address, config).await {
-            Ok(id) => return Ok(id),
+            Ok(id) => match &first {
+                None => first = Some((address, id)),
+                Some((_, known)) if *known == id => return Ok(id),
+                Some((other, known)) => {
+                    let why = format!("it belongs to cluster {id}, but {other} to cluster {known}");
+                    let (address, why) = (address.clone(), io::Error::other(why));
+                    return Err(MemberError::Unreachable { address, why });
+                }
+            },
             // A controller that is too old to say has still answered.
             Err(_)
                 if last
@@ -249,6 +257,9 @@ pub async fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberErro
                     .is_some_and(|it| it.1.kind() == io::ErrorKind::Unsupported) => {}
             Err(why) => last = Some((address, why)),
         }
+    }
+    if let Some((_, id)) = first {
+        return Ok(id);
     }
     let (address, why) = last.expect("the settings name a controller");
     let address = address.clone();

@@ -13,7 +13,7 @@ use crate::base::TopicId;
 use crate::io::clock;
 use crate::io::worker::within;
 use crate::kraft::supported_features;
-use crate::limits::{HEARTBEAT_MS_IN_CHANGE, LEAVE_WITHOUT_QUORUM_MS_MAX};
+use crate::limits::{HEARTBEAT_MS_IN_CHANGE, LEAVE_WITHOUT_QUORUM_MS_MAX, PREVIOUS_SESSION_MS_MAX};
 use crate::metadata::Broker;
 use crate::node::log_dirs::LogDirs;
 use crate::protocol::ErrorCode;
@@ -93,7 +93,7 @@ async fn register(
     link: &mut Link,
     registration: &Registration,
 ) -> Result<i64, MemberError> {
-    let mut last = None;
+    let (mut last, mut doubt) = (None, None);
     loop {
         let code = match try_to_register(cluster, link, registration).await {
             Ok(response) => match ErrorCode::from_code(response.error_code) {
@@ -108,9 +108,6 @@ async fn register(
         };
         let refused = |why: &str| Err(MemberError::Refused(format!("{why} ({})", code.name())));
         match code {
-            ErrorCode::InconsistentClusterId => {
-                return refused("its data directory belongs to another cluster");
-            }
             ErrorCode::UnsupportedVersion => {
                 return refused(
                     "the cluster uses features that this release lacks: kafka-features.sh describe lists them",
@@ -119,11 +116,24 @@ async fn register(
             ErrorCode::InvalidRegistration => {
                 return refused("INVALID_REGISTRATION: see the controller's log for the reason");
             }
-            ErrorCode::DuplicateBrokerRegistration if last != Some(code) => tracing::info!(
-                target: "ringlog::control::member::presence",
-                node = cluster.node.get(),
-                "this broker's previous process is still registered: waiting until its session expires"
-            ),
+            ErrorCode::DuplicateBrokerRegistration if last != Some(code) => {
+                doubt = Some(clock::now().mono.plus_ms(PREVIOUS_SESSION_MS_MAX));
+                tracing::info!(
+                    target: "ringlog::control::member::presence",
+                    node = cluster.node.get(),
+                    "this broker's previous process is still registered: waiting until its session expires"
+                );
+            }
+            ErrorCode::DuplicateBrokerRegistration
+                if doubt.take_if(|it| *it < clock::now().mono).is_some() =>
+            {
+                tracing::warn!(
+                    target: "ringlog::control::member::presence",
+                    node = cluster.node.get(),
+                    "another broker that runs seems to have this node.id: give each its own"
+                );
+            }
+            // Whether a controller of another cluster is a stray one shows to those who follow the log.
             _ => {}
         }
         last = Some(code);

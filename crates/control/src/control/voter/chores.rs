@@ -43,10 +43,10 @@ impl Chores {
     }
 
     /// The time since the last tick, if answers have waited for the controller or its quorum meanwhile. Otherwise 0.
-    pub(super) fn lost_ms(&mut self, office: &Office, committed: Offset) -> i64 {
+    pub(super) fn lost_ms(&mut self, office: &Office, committed: Offset, is_behind: bool) -> i64 {
         let (tick, end) = std::mem::replace(&mut self.last, (office.now.mono, office.end()));
         let passed = office.now.mono.0.saturating_sub(tick.0);
-        match committed < end || passed > 4 * TICK_MS {
+        match is_behind || committed < end || passed > 4 * TICK_MS {
             true => passed.cast_signed(),
             false => 0,
         }

@@ -42,16 +42,14 @@ pub(super) async fn find_cluster(shared: &Shared) -> String {
     if let Some(given) = shared.config.new_cluster_id() {
         return given.to_owned();
     }
+    shared.is_fresh.store(true, Ordering::SeqCst);
     let voters = shared.config.voter().into_iter().flat_map(|it| &it.voters);
     let mut addresses = Vec::from_iter(voters.map(|it| it.1.address()));
     if addresses.is_empty() {
         addresses.clone_from(&shared.config.bootstrap_controllers);
     }
     ask_until(shared, &addresses, |round| {
-        let known = round
-            .iter()
-            .find_map(|it| it.1.as_ref().ok()?.cluster_id.clone());
-        if let Some(known) = known {
+        if let Some(known) = known_cluster(round)? {
             return Ok(known);
         }
         check_first(round)?;
@@ -59,6 +57,28 @@ pub(super) async fn find_cluster(shared: &Shared) -> String {
         Ok(fresh_id().to_string())
     })
     .await
+}
+
+/// The cluster of the nodes that have one. `None` only if no node that answers may still find one in its directory.
+fn known_cluster(round: &Round<'_>) -> Result<Option<String>, String> {
+    let answers = || {
+        round
+            .iter()
+            .filter_map(|(address, it)| Some((address, it.as_ref().ok()?)))
+    };
+    let mut known = answers().filter_map(|(address, it)| Some((address, it.cluster_id.as_ref()?)));
+    let Some((address, cluster)) = known.next() else {
+        let starting = answers().find(|it| !it.1.is_fresh);
+        return starting.map_or(Ok(None), |it| {
+            Err(format!("{}: it is still starting", it.0))
+        });
+    };
+    match known.find(|it| it.1 != cluster) {
+        None => Ok(Some(cluster.clone())),
+        Some((second, other)) => Err(format!(
+            "{address} belongs to cluster {cluster}, but {second} to cluster {other}: name only the controllers of one"
+        )),
+    }
 }
 
 /// Lets the node found the cluster, unless it finds a living one first. `voters` are the addresses of the other first voters,
@@ -153,6 +173,9 @@ fn check_first(round: &Round<'_>) -> Result<(), String> {
     };
     match answers.iter().all(|it| it.node > lowest || it.is_me) {
         true => Ok(()),
+        false if answers.iter().all(|it| !it.is_me) => Err(format!(
+            "node {lowest} must begin, and controller.quorum.bootstrap.servers must name all first voters, also each node itself"
+        )),
         false => Err(format!(
             "node {lowest} has the lowest id, so it must begin, and no other node may have its node.id"
         )),
@@ -251,6 +274,23 @@ pub(super) fn answer_hello(shared: &Shared, asked: &Asked) -> Frame {
 mod tests {
     use super::*;
     use crate::control::voter::shared::endpoint;
+
+    #[test]
+    fn an_empty_node_takes_only_a_cluster_that_nobody_contradicts() {
+        let known = |others: &[(Option<&str>, bool)]| {
+            let hello = |(cluster, is_fresh): &(Option<&str>, bool)| Hello {
+                cluster_id: cluster.map(str::to_owned),
+                is_fresh: *is_fresh,
+                ..Hello::default()
+            };
+            known_cluster(&others.iter().map(|it| ("a", Ok(hello(it)))).collect())
+        };
+        let (empty, starting, member) = ((None, true), (None, false), (Some("c"), false));
+        assert_eq!(known(&[empty, empty]), Ok(None));
+        assert_eq!(known(&[starting, member]), Ok(Some("c".to_owned())));
+        assert!(known(&[empty, starting]).is_err());
+        assert!(known(&[member, (Some("d"), false)]).is_err());
+    }
 
     #[test]
     fn a_name_of_several_nodes_founds_no_cluster() {

@@ -14,6 +14,9 @@ pub(super) const SMALL_ANSWER_BYTES: usize = 64 << 10;
 pub(super) const BATCH_RECORDS_MAX: usize = 10_000;
 pub(super) const BATCH_BYTES_MAX: usize = 8 << 20;
 
+/// A batch up to this size cannot exceed the memory that a reader has for a record.
+pub(super) const UNCHECKED_BATCH_BYTES_MAX: usize = 256 << 10;
+
 /// Events that share one write. Beyond that, timers get their turn.
 pub(super) const EVENTS_PER_TURN_MAX: usize = 256;
 

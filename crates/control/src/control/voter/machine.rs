@@ -29,7 +29,8 @@ pub(super) struct Contact {
     /// Zero for Kafka.
     pub directory: TopicId,
     pub endpoints: Vec<Listener>,
-    pub connection: u64,
+    /// The connection of its last message, while that is open.
+    pub connection: Option<u64>,
     pub heard: MonoMs,
     /// Since then, no other directory has called with this node id.
     pub since: MonoMs,

@@ -9,6 +9,7 @@
 //! | the reassignments that it makes by itself | [`balance`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
 //! | the answers to Kafka's voters | [`foreign`] |
+//! | the messages and addresses of other controllers | [`contacts`] |
 //! | changes of the voters, and their description | [`voters`], [`describe`] |
 //! | calls to other controllers, and evidence that a node is gone | [`links`], [`inquiry`] |
 //! | the first start of a cluster | [`founding`] |
@@ -18,6 +19,7 @@ mod apis;
 mod audited;
 mod balance;
 mod chores;
+mod contacts;
 mod describe;
 mod fetch;
 mod foreign;

@@ -5,12 +5,12 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::limits::{BATCH_BYTES_MAX, BATCH_RECORDS_MAX};
+use super::limits::{BATCH_BYTES_MAX, BATCH_RECORDS_MAX, UNCHECKED_BATCH_BYTES_MAX};
 use super::shared::{Call, Frame};
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset};
 use crate::control::draft::Draft;
-use crate::kraft::{Batch, ChangeError, Quorum, Record, Stamp};
+use crate::kraft::{Batch, Quorum, Record, Stamp};
 use crate::metadata::ClusterImage;
 use crate::metadata::controller::cluster::Decider;
 use crate::quorum::log::Stored;
@@ -95,17 +95,25 @@ impl Office {
         records: &[Record],
         version: &mut i16,
         batches: &mut Vec<Stored>,
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), String> {
         let batch = Batch::Records(records.to_vec());
         let stored = Stored::encode(
             &batch,
             self.stamp(batches.last().map_or(self.end(), |it| it.end)),
             *version,
-        )?;
-        if stored.bytes.len() > BATCH_BYTES_MAX && records.len() > 1 {
+        )
+        .map_err(|why| why.to_string())?;
+        if stored.bytes.len() > BATCH_BYTES_MAX {
+            if records.len() == 1 {
+                return Err(format!("a record has more than {BATCH_BYTES_MAX} bytes"));
+            }
             let (first, second) = records.split_at(records.len() / 2);
             self.encode(first, version, batches)?;
             return self.encode(second, version, batches);
+        }
+        // A committed batch that nobody can read would end all controllers for good.
+        if stored.bytes.len() > UNCHECKED_BATCH_BYTES_MAX {
+            stored.decode().map_err(|why| why.to_string())?;
         }
         *version = batch.new_metadata_version().unwrap_or(*version);
         batches.push(stored);
@@ -179,5 +187,41 @@ impl Office {
     /// The calls without an answer. The next leader may still commit their changes.
     pub(super) fn resign(self) -> impl Iterator<Item = Call> {
         self.waiting.into_iter().map(|it| it.1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::{TimestampMs, TopicId};
+    use crate::kraft::new_cluster;
+    use crate::metadata::testing;
+    use crate::protocol::messages::metadata_records::RegisterControllerRecord;
+
+    #[test]
+    fn a_record_that_nobody_could_read_is_not_proposed() {
+        let image = testing::member_image(&[TopicId::ZERO]).emptied();
+        let now = Now {
+            mono: MonoMs(0),
+            wall: TimestampMs(0),
+        };
+        let mut office = Office::new(
+            LeaderEpoch(1),
+            image.apply(&new_cluster()).unwrap().into(),
+            now,
+        );
+        for (features, is_taken) in [(1_100_000, false), (50_000, true)] {
+            let record = RegisterControllerRecord {
+                features: vec![Default::default(); features],
+                ..Default::default()
+            };
+            assert_eq!(
+                office
+                    .change(vec![Record::RegisterController(record)])
+                    .is_ok(),
+                is_taken
+            );
+            assert_eq!(office.take_proposal().len(), usize::from(is_taken));
+        }
     }
 }

@@ -1,11 +1,13 @@
 //! The brokers, as the active controller hears them. Sessions are only in memory, and each new leader begins them afresh.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::limits::SESSION_GRACE_MS_MAX;
 use super::office::Office;
 use crate::base::{MonoMs, NodeId, Offset};
-use crate::metadata::controller::cluster::{cordon, registered};
+use crate::limits::CONTROLLER_SILENCE_MS_MAX;
+use crate::log::Durability;
+use crate::metadata::controller::cluster::{check_heartbeat, cordon, registered};
 use crate::metadata::{ClusterImage, is_quick};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
@@ -28,6 +30,8 @@ struct Session {
     relieved: Option<Offset>,
     /// True once the broker's port has accepted a connection of the controller. Only then a refusal means something.
     is_reachable: bool,
+    /// True once the broker, or a new process of it, has called this controller.
+    has_called: bool,
 }
 
 impl Session {
@@ -40,7 +44,12 @@ impl Session {
             offset: -1,
             relieved: None,
             is_reachable: false,
+            has_called: false,
         }
+    }
+
+    fn renew(&mut self, now: MonoMs) {
+        (self.heard, self.grace_ms, self.has_called) = (now, 0, true);
     }
 
     fn end(&self) -> MonoMs {
@@ -56,14 +65,20 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
-    /// Gives each broker that is not fenced a session. `heard` says since when.
-    pub(super) fn begin(image: &ClusterImage, heard: impl Fn(NodeId) -> MonoMs) -> Sessions {
+    /// Gives each broker that is not fenced a session. `heard` says since when. Only a voter knows the new leader at once.
+    pub(super) fn begin(
+        image: &ClusterImage,
+        heard: impl Fn(NodeId) -> MonoMs,
+        is_voter: impl Fn(NodeId) -> bool,
+    ) -> Sessions {
         let running = image.registrations().filter(|it| !it.fenced);
         let all = running.map(|it| {
-            (
-                NodeId(it.broker_id),
-                Session::new(image, it, heard(NodeId(it.broker_id))),
-            )
+            let node = NodeId(it.broker_id);
+            let mut session = Session::new(image, it, heard(node));
+            if !is_voter(node) {
+                session.grace_ms = CONTROLLER_SILENCE_MS_MAX.cast_signed();
+            }
+            (node, session)
         });
         let all = BTreeMap::from_iter(all);
         Sessions {
@@ -96,13 +111,7 @@ impl Sessions {
             .registration(node)
             .filter(|it| it.incarnation_id != asked.incarnation_id)
         {
-            // A data directory has a lock, so the process that has one of the old one's has outlived it.
-            let is_heir = old.log_dirs.iter().any(|it| asked.log_dirs.contains(it));
-            if self
-                .all
-                .get(&node)
-                .is_some_and(|it| !is_heir || it.connection.is_some())
-            {
+            if !self.make_way(office, old, asked) {
                 return refusal(ErrorCode::DuplicateBrokerRegistration);
             }
             self.all.remove(&node);
@@ -114,6 +123,37 @@ impl Sessions {
         })
     }
 
+    /// True if a new process may replace the registered one now.
+    fn make_way(
+        &mut self,
+        office: &Office,
+        old: &RegisterBrokerRecord,
+        asked: &BrokerRegistrationRequest<'_>,
+    ) -> bool {
+        let Some(session) = self.all.get_mut(&NodeId(old.broker_id)) else {
+            return true;
+        };
+        // A data directory has a lock, so the process that has the old one's directory and address has outlived it. A copy of
+        // the directory has another address.
+        let (known, told) = (old.end_points.iter(), asked.listeners.iter());
+        let is_heir = old.log_dirs.iter().any(|it| asked.log_dirs.contains(it))
+            && BTreeSet::from_iter(known.map(|it| (&*it.host, it.port)))
+                == BTreeSet::from_iter(told.map(|it| (it.host, it.port)));
+        if !is_heir || session.connection.is_some() {
+            return false;
+        }
+        session.renew(office.now.mono);
+        // After all nodes have crashed, those that return leave the ISRs. One that stays away must have left before them, or the
+        // partitions would wait for it. But it may have more than brokers that do not sync.
+        let has_crashed = old.broker_epoch != asked.previous_broker_epoch;
+        let syncs = || {
+            let mut topics = office.head.topics();
+            is_quick(asked.incarnation_id)
+                && topics.all(|it| it.config.durability == Durability::Fsync)
+        };
+        !has_crashed || self.all.values().all(|it| it.has_called) || !syncs()
+    }
+
     pub(super) fn heartbeat(
         &mut self,
         office: &mut Office,
@@ -121,7 +161,8 @@ impl Sessions {
         connection: u64,
     ) -> Result<BrokerHeartbeatResponse, String> {
         let (image, node) = (office.head.clone(), NodeId(asked.broker_id));
-        let broker = match registered(&image, asked.broker_id, asked.broker_epoch) {
+        let known = registered(&image, asked.broker_id, asked.broker_epoch);
+        let broker = match check_heartbeat(asked).and(known) {
             Ok(broker) => broker,
             Err(code) => {
                 return Ok(BrokerHeartbeatResponse {
@@ -134,7 +175,7 @@ impl Sessions {
             self.all
                 .remove(&node)
                 .unwrap_or(Session::new(&image, broker, office.now.mono));
-        (session.heard, session.grace_ms) = (office.now.mono, 0);
+        session.renew(office.now.mono);
         (session.connection, session.offset) = (Some(connection), asked.current_metadata_offset);
         let is_caught_up = session.offset >= broker.broker_epoch;
         let leads = || {
@@ -372,6 +413,28 @@ mod tests {
         assert_eq!(it.register(1, 9, 5), ErrorCode::DuplicateBrokerRegistration);
         assert_eq!(it.register(1, 9, 1), ErrorCode::None);
         assert!(it.is_fenced());
+    }
+
+    #[test]
+    fn a_copy_of_the_directory_does_not_replace_a_broker() {
+        let mut it = Controller::new();
+        let mut elsewhere = it.0.head.registration(BROKER).unwrap().clone();
+        elsewhere.end_points.push(Default::default());
+        it.0.change(vec![elsewhere.into()]).unwrap();
+        it.1.close(1);
+        assert_eq!(it.register(1, 9, 1), ErrorCode::DuplicateBrokerRegistration);
+    }
+
+    #[test]
+    fn after_a_crash_of_all_the_broker_that_stays_away_is_fenced_first() {
+        let mut it = Controller::new();
+        it.1 = Sessions::begin(&it.0.head, |_| MonoMs(0), |_| true);
+        it.0.now.mono = MonoMs(1000);
+        assert_eq!(it.register(1, 9, 1), ErrorCode::DuplicateBrokerRegistration);
+        it.0.now.mono = MonoMs(2001);
+        it.1.expire(&mut it.0, 0).unwrap();
+        assert!(!it.is_fenced() && !it.1.has(NodeId(2)));
+        assert_eq!(it.register(1, 9, 1), ErrorCode::None);
     }
 
     #[test]

@@ -34,7 +34,7 @@ pub(super) struct Shared {
     pub first_users: Vec<Record>,
     /// It is set once the directory has it.
     pub cluster_id: OnceLock<String>,
-    /// True while the node may found a cluster.
+    /// True while the node may found a cluster. False until it has looked at its directory.
     pub is_fresh: AtomicBool,
     pub has_first_voters: AtomicBool,
     /// True once the voters of any cluster have treated this node as one of them.

@@ -9,7 +9,7 @@ use super::apis::{self, Api};
 use super::founding::answer_hello;
 use super::shared::{Caller, Event, Shared, Status};
 use crate::access::Principal;
-use crate::base::TopicId;
+use crate::base::{Offset, TopicId};
 use crate::io::executor;
 use crate::io::listener::{ListenOptions, bind_group};
 use crate::io::recv_buffer::RecvBuffer;
@@ -25,6 +25,8 @@ use crate::quorum::replica::Replica;
 pub struct Sight<'a> {
     pub replica: &'a Replica,
     pub directory: TopicId,
+    /// The committed offset before the turn. After a start, it may be older than in the last process.
+    pub before: Offset,
     /// The state after the batches that it knows to be committed.
     pub image: &'a Arc<ClusterImage>,
 }

@@ -65,7 +65,7 @@ impl Machine {
     }
 
     async fn serve(&mut self, events: &mut UnboundedReceiver<Event>) -> Result<(), VoterError> {
-        let mut next_tick = self.now.mono;
+        let (mut next_tick, mut is_behind) = (self.now.mono, false);
         loop {
             let idle = Duration::from_millis(next_tick.0.saturating_sub(clock::now().mono.0));
             let first = within(idle, events.recv()).await.flatten();
@@ -76,6 +76,7 @@ impl Machine {
                 self.take(event)?;
                 // Several large decisions in one turn would keep the others without a heartbeat.
                 if clock::now().mono > late {
+                    is_behind = true;
                     break;
                 }
             }
@@ -83,13 +84,16 @@ impl Machine {
             // Ticks that were missed stay so: the others' messages have waited as long.
             if self.now.mono >= next_tick {
                 next_tick = self.now.mono.plus_ms(TICK_MS.cast_signed());
-                self.tick();
+                self.tick(std::mem::take(&mut is_behind));
             }
+            #[cfg(feature = "sim")]
+            let before = self.state.end();
             self.conclude()?;
             #[cfg(feature = "sim")]
             super::simulated::show(super::simulated::Sight {
                 replica: &self.replica,
                 directory: self.home.directory,
+                before,
                 image: &self.state.image,
             });
             let has_successor = !self.replica.leads() && self.leader.is_some();
@@ -114,11 +118,7 @@ impl Machine {
         match event {
             Event::Call(call) => self.take_call(call),
             Event::Closed(connection) => {
-                let controller = self
-                    .contacts
-                    .iter()
-                    .find(|it| it.1.connection == connection)
-                    .map(|it| *it.0);
+                let controller = self.close_contact(connection);
                 let broker = self
                     .active
                     .as_mut()
@@ -235,7 +235,8 @@ impl Machine {
         }
     }
 
-    fn tick(&mut self) {
+    /// `is_behind` is true if events have had to wait since the last tick.
+    fn tick(&mut self, is_behind: bool) {
         self.ticks += 1;
         self.replica.tick(self.now.wall);
         let (now, is_beat) = (self.now.mono, self.ticks.is_multiple_of(HEARTBEAT_TICKS));
@@ -260,7 +261,7 @@ impl Machine {
         else {
             return;
         };
-        let lost_ms = chores.lost_ms(office, self.state.end());
+        let lost_ms = chores.lost_ms(office, self.state.end(), is_behind);
         report(sessions.expire(office, lost_ms));
         report(chores.run(office, sessions, self.replica.wants_record()));
     }
@@ -402,7 +403,8 @@ impl Machine {
                 .get(&node)
                 .filter(|_| Some(node) == self.predecessor)
         };
-        let sessions = Sessions::begin(&image, |node| silent(node).map_or(now.mono, |it| it.heard));
+        let heard = |node| silent(node).map_or(now.mono, |it| it.heard);
+        let sessions = Sessions::begin(&image, heard, |node| self.is_voter(node));
         self.active = Some(Active {
             office,
             sessions,
@@ -421,6 +423,13 @@ impl Machine {
             self.shared.wants_to_vote.store(rejoins, Ordering::Relaxed);
             self.files.mark_newcomer(false)?;
             tracing::info!(target: "ringlog::control::voter", "this controller is a voter");
+        }
+        let may_join = !is_voting && self.shared.config.joins_quorum().is_none();
+        if may_join
+            && self.replica.is_displaced()
+            && !self.shared.wants_to_vote.swap(true, Ordering::Relaxed)
+        {
+            self.files.mark_newcomer(true)?;
         }
         let leader = self.replica.leader();
         if std::mem::replace(&mut self.leader, leader) == leader {

@@ -1,11 +1,6 @@
-//! The other controllers: where they are, what they send, and how they become voters (KIP-853).
+//! How controllers become voters, and cease to be (KIP-853).
 
-use std::collections::BTreeSet;
-use std::sync::atomic::Ordering;
-
-use super::apis::Api;
-use super::inquiry::Inquiry;
-use super::limits::{CONTACTS_MAX, REPLACEMENT_MS};
+use super::limits::REPLACEMENT_MS;
 use super::links::Errand;
 use super::machine::{Contact, Machine};
 use super::office::Office;
@@ -20,11 +15,9 @@ use crate::protocol::messages::quorum_records::{KRaftVersionFeature, QuorumVoter
 use crate::protocol::messages::update_raft_voter::{
     CurrentLeader, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
 };
-use crate::protocol::messages::{
-    AddRaftVoterRequest, RemoveRaftVoterRequest, RinglogQuorumRequest,
-};
+use crate::protocol::messages::{AddRaftVoterRequest, RemoveRaftVoterRequest};
 use crate::quorum::limits::VOTERS_MAX;
-use crate::quorum::message::{Kind, Message, Peer};
+use crate::quorum::message::Peer;
 
 fn voter(node: NodeId, directory: TopicId, endpoints: &[Listener]) -> QuorumVoter {
     let endpoints = endpoints.iter().map(|it| VoterEndpoint {
@@ -62,121 +55,8 @@ fn misnamed(voters: &[QuorumVoter], given: &[(NodeId, Listener)]) -> Option<(Nod
 }
 
 impl Machine {
-    pub(super) fn take_messages(&mut self, asked: &Asked, connection: u64) -> Frame {
-        let request: RinglogQuorumRequest<'_> = asked.decode()?;
-        let messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
-        if messages.iter().any(|it| matches!(it.kind, Kind::Raft(_))) {
-            self.shared.is_missed.store(true, Ordering::SeqCst);
-        }
-        if self.is_other_cluster(Some(request.cluster_id)) {
-            return Api::Quorum.bare(asked, ErrorCode::InconsistentClusterId);
-        }
-        if let Some(sender) = messages
-            .last()
-            .map(|it| it.from)
-            .filter(|it| it.node != self.shared.node())
-        {
-            let endpoints = request
-                .listeners
-                .iter()
-                .map(|it| endpoint(it.name, it.host, it.port));
-            if let Some(contact) = self.note_contact(
-                sender.node,
-                sender.directory,
-                endpoints.collect(),
-                connection,
-            ) {
-                contact.wants_to_vote = request.wants_to_vote;
-            }
-        }
-        for message in messages
-            .into_iter()
-            .filter(|it| it.from.node != self.shared.node())
-        {
-            if message.kind == Kind::Join {
-                // A leader that asks for the log has restarted, before anyone has found its port closed.
-                self.replica.suspect(message.from.node);
-            }
-            self.replica.step(message);
-        }
-        Api::Quorum.bare(asked, ErrorCode::None)
-    }
-
-    pub(super) fn note_contact(
-        &mut self,
-        node: NodeId,
-        directory: TopicId,
-        endpoints: Vec<Listener>,
-        connection: u64,
-    ) -> Option<&mut Contact> {
-        let (known, now) = (self.contacts.remove(&node), self.now.mono);
-        if self.contacts.len() >= CONTACTS_MAX {
-            return None;
-        }
-        Some(
-            self.contacts.entry(node).or_insert(Contact {
-                since: known
-                    .filter(|it| it.directory == directory)
-                    .map_or(now, |it| it.since),
-                directory,
-                endpoints,
-                connection,
-                heard: now,
-                is_ringlog: !directory.is_zero(),
-                wants_to_vote: false,
-            }),
-        )
-    }
-
     pub(super) fn is_voter(&self, node: NodeId) -> bool {
         self.replica.voters().iter().any(|it| it.node == node)
-    }
-
-    /// The addresses of a controller, the most trusted ones first. A voter may have moved since the log has named it.
-    pub(super) fn endpoints_of(&self, node: NodeId) -> Vec<Listener> {
-        let named = self.replica.log().quorum().voters();
-        let given = self
-            .shared
-            .config
-            .voter()
-            .into_iter()
-            .flat_map(|it| &it.voters);
-        let mut all = Vec::from_iter(
-            given
-                .filter(|it| it.0 == node && named.is_empty())
-                .map(|it| it.1.clone()),
-        );
-        if node == self.shared.node() {
-            all.extend(self.shared.endpoints.iter().cloned());
-        }
-        all.extend(
-            self.contacts
-                .get(&node)
-                .into_iter()
-                .flat_map(|it| it.endpoints.iter().cloned()),
-        );
-        let logged = named
-            .iter()
-            .filter(|it| it.voter_id == node.get())
-            .flat_map(|it| &it.endpoints);
-        all.extend(logged.map(|it| endpoint(&it.name, &it.host, it.port)));
-        let mut names = BTreeSet::new();
-        all.retain(|it| names.insert(it.name.clone()));
-        all
-    }
-
-    /// The address of a controller for the clients of a listener.
-    pub(super) fn endpoint_of(&self, node: NodeId, listener: &str) -> Option<Listener> {
-        self.endpoints_of(node)
-            .into_iter()
-            .min_by_key(|it| it.name != listener)
-    }
-
-    pub(super) fn address_of(&self, node: NodeId) -> Option<String> {
-        Some(
-            self.endpoint_of(node, &self.shared.endpoints[0].name)?
-                .address(),
-        )
     }
 
     pub(super) fn as_voter(&self) -> QuorumVoter {
@@ -185,50 +65,6 @@ impl Machine {
             self.home.directory,
             &self.shared.endpoints,
         )
-    }
-
-    /// Asks the leader for the log, or all controllers if none is known.
-    pub(super) fn ask_to_join(&mut self) {
-        let Some(join) = self.replica.join() else {
-            return;
-        };
-        let addresses = match self.replica.leader() {
-            Some(leader) => self.address_of(leader).into_iter().collect(),
-            None => self.addresses_to_ask(),
-        };
-        for address in addresses {
-            self.links.send(address, Errand::Message(join.clone()));
-        }
-    }
-
-    /// Asks who leads, or whether a leader of Kafka has committed the last voters.
-    pub(super) fn inquire(&mut self) {
-        let (epoch, doubt) = (self.replica.epoch(), self.replica.doubtful_voters());
-        let is_kafka = |node: &_| self.contacts.get(node).is_some_and(|it| !it.is_ringlog);
-        let addresses = match self.replica.leader() {
-            None => self.addresses_to_ask(),
-            leader => {
-                let leader = leader.filter(is_kafka).filter(|_| doubt.is_some());
-                leader
-                    .and_then(|it| self.address_of(it))
-                    .into_iter()
-                    .collect()
-            }
-        };
-        for address in addresses {
-            self.links
-                .send(address, Errand::Inquire(Inquiry { epoch, doubt }));
-        }
-    }
-
-    /// All other controllers that may lead, or know who does.
-    fn addresses_to_ask(&self) -> BTreeSet<String> {
-        let voters = self.replica.voters().into_iter();
-        let mut addresses = BTreeSet::from_iter(voters.filter_map(|it| self.address_of(it.node)));
-        let given = self.shared.config.bootstrap_controllers.iter();
-        addresses.extend(given.chain(&self.rumour).cloned());
-        addresses.remove(&self.shared.endpoints[0].address());
-        addresses
     }
 
     /// Registers this process, until the log has it.

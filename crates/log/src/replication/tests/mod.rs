@@ -203,6 +203,24 @@ fn nobody_waits_for_a_replica_that_returns_until_it_is_near() {
     }
 }
 
+/// A broker that shuts down fetches a last time after it has left the ISR. Its next process may fetch while it is still fenced.
+#[test]
+fn nobody_waits_for_a_new_process_because_the_old_one_was_near() {
+    let (mut leader, end) = (leader([true, false], 1), Offset(90));
+    leader.fetched(MonoMs(1), &fetched(2, 20, 20), Offset(20));
+    leader.fetched(MonoMs(2), &fetched(1, 90, 90), end);
+    let new = FollowerFetch {
+        broker_epoch: 8,
+        ..fetched(2, 20, 20)
+    };
+    leader.fetched(MonoMs(2), &new, end);
+    let mut registered = replicas(0, [true, false]);
+    registered.others[1].broker_epoch = Some(8);
+    leader.update(MonoMs(3), &registered);
+    leader.fetched(MonoMs(4), &new, end);
+    assert_eq!(leader.committed(end), Some(end));
+}
+
 #[test]
 fn a_refused_proposal_is_forgotten() {
     let mut leader = leader([true, false], 1);

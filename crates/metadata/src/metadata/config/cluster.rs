@@ -105,6 +105,13 @@ impl BrokerConfig {
         const NAME: &str = "controller.quorum.bootstrap.servers";
         let pair = pairs.iter().rposition(|(name, _)| *name == NAME)?;
         let address = pairs[pair].1.trim();
+        if self.is_alone() && self.bootstrap_controllers.len() > 1 {
+            let why = format!(
+                "{NAME} names several controllers, but controller.quorum.voters keeps this node a cluster of its own: remove \
+                 that setting to let it grow"
+            );
+            return Some((pair, why));
+        }
         let named = Listener::parse(&format!("CONTROLLER://{address}")).ok()?;
         let of_listeners = pairs.iter().filter(|(name, _)| name.ends_with("listeners"));
         let texts = of_listeners.flat_map(|(_, text)| text.split(','));
@@ -125,6 +132,15 @@ impl BrokerConfig {
     pub(super) fn check_cluster(&self) -> Result<(), String> {
         if self.is_alone() {
             return self.check_only_controller();
+        }
+        if let Some(wrong) = self
+            .bootstrap_controllers
+            .iter()
+            .find(|it| it.contains('@') && self.controllers.is_empty())
+        {
+            return Err(format!(
+                "controller.quorum.bootstrap.servers has {wrong}: write host:port, without the node's id"
+            ));
         }
         if self.voter().is_some_and(|it| !it.is_broker) {
             return Ok(());

@@ -107,6 +107,10 @@ mod tests {
             ),
             (&only, ["C://me:1"; 2]),
             (
+                &[(SERVERS.0, "a:7,b:7"), everywhere],
+                ["CONTROLLER://:7"; 2],
+            ),
+            (
                 &[
                     SERVERS,
                     everywhere,
@@ -141,6 +145,11 @@ mod tests {
         for (pairs, expected) in [
             (&[THREE, ("node.id", "4")][..], "lacks node 4"),
             (&[(VOTERS, "1@a:1,2@a:1")], "twice"),
+            (&[(SERVERS.0, "1@a:1,2@b:1")], "without the node's id"),
+            (
+                &[SERVERS, ("listeners", "PLAINTEXT://a:9093")],
+                "address for clients",
+            ),
             (&[(JOINS, "true")], "a cluster of its own"),
             (&[(VOTERS, "1@a:1,2@b")], "id@host:port"),
             (

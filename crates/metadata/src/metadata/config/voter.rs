@@ -69,6 +69,21 @@ impl VoterConfig {
         let all = |name| listener::parse_all(v.items(name)).map_err(|why| format!("{name}: {why}"));
         let (bound, told) = (all("listeners")?, all("advertised.listeners")?);
         let find = |all: &[Listener], name: &str| all.iter().find(|it| it.name == name).cloned();
+        let others = v.items("controller.quorum.bootstrap.servers");
+        let is_of_clients = |it: &&Listener| {
+            !names.contains(&it.name)
+                && find(&bound, &it.name).is_some_and(|own| own.port == it.port)
+        };
+        let of_clients = bound.iter().chain(&told).filter(is_of_clients);
+        if let Some(taken) = of_clients
+            .map(Listener::address)
+            .find(|it| others.contains(it))
+        {
+            return Err(format!(
+                "controller.quorum.bootstrap.servers has {taken}, which is this node's address for clients: name the ports of the \
+                 controllers, usually {USUAL_PORT}"
+            ));
+        }
         let mut listeners = Vec::from_iter(names.iter().filter_map(|it| find(&bound, it)));
         let first = bound.iter().find(|it| !names.contains(&it.name));
         if let Some(other) = first.filter(|_| !is_broker && !listeners.is_empty()) {
@@ -80,12 +95,14 @@ impl VoterConfig {
             let derived = Listener {
                 name: names[0].clone(),
                 host: first.map(|it| it.host.clone()).unwrap_or_default(),
-                port: own.map_or(USUAL_PORT, |it| it.port),
+                port: own
+                    .map(|it| it.port)
+                    .or_else(|| common_port(others).filter(|_| find(&told, &names[0]).is_none()))
+                    .unwrap_or(USUAL_PORT),
             };
             listeners.insert(0, derived);
         }
         // Compose files often advertise localhost to the clients on the host. Other controllers would dial themselves there.
-        let others = v.items("controller.quorum.bootstrap.servers");
         let are_others_here = others.iter().all(|it| Listener::names_loopback(it));
         let for_clients = bound.iter().filter(|it| !names.contains(&it.name));
         let for_clients = for_clients
@@ -109,6 +126,15 @@ impl VoterConfig {
             is_broker,
         }))
     }
+}
+
+/// The port of several addresses, if all have the same.
+fn common_port(addresses: &[String]) -> Option<u16> {
+    let mut ports = addresses
+        .iter()
+        .map(|it| it.rsplit_once(':')?.1.parse().ok());
+    let first = ports.next()?;
+    first.filter(|_| addresses.len() > 1 && ports.all(|it| it == first))
 }
 
 fn voters(texts: &[String], listener: &str) -> Result<Vec<(NodeId, Listener)>, String> {

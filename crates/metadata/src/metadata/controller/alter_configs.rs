@@ -259,8 +259,8 @@ fn alter_broker(
     let none = Configs::new();
     let before = image.broker_configs(broker).unwrap_or(&none);
     let after = altered(before, resource, replace, broker_config_def)?;
-    // A cluster's controller leaves this to the brokers, which know their own settings, and may be Kafka's.
-    if !image.is_of_controller {
+    // A cluster's controller checks this, too: a tool may ask it directly, and such a setting could stop every node's start.
+    if !image.is_of_controller || broker.is_none_or(|it| !image.kafka_brokers.contains(&it)) {
         // The other refusals point to server.properties, where such a setting would stop the start.
         if let Some(why) = differences(before, &after).find_map(|it| guards::refusal(&it.0, &it.1?))
         {
@@ -268,6 +268,9 @@ fn alter_broker(
         }
         check_dynamic(&after, broker)?;
         check_protection(before, &after)?;
+    }
+    // Only a broker knows its own settings.
+    if !image.is_of_controller {
         match settings_with(image, broker, after.clone()) {
             Ok(settings) => check_settings(image.settings(), &settings)?,
             Err(why) => return invalid_request(why.to_string()),

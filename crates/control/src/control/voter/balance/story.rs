@@ -38,7 +38,7 @@ impl Story {
     /// `image` is the state before the plan.
     pub(super) fn tell(&mut self, plan: &Plan, image: &ClusterImage) {
         for broker in plan.drained.iter().filter(|it| !self.drained.contains(it)) {
-            tracing::info!(target: "ringlog::control::balance", %broker, "a broker is drained: it is unregistered once it has stopped");
+            tracing::info!(target: "ringlog::control::balance", %broker, "a broker is drained: it is unregistered once it has stopped. If it is a voter, remove it from the quorum first (docs/cluster.md)");
         }
         self.drained.clone_from(&plan.drained);
         let before = std::mem::replace(&mut self.rest, plan.rest.as_ref().map(|it| it.0));
@@ -98,8 +98,7 @@ pub(in crate::control::voter) fn warn_of_min_insync(image: &ClusterImage) {
         tracing::warn!(
             target: "ringlog::control::balance",
             "the cluster has stored min.insync.replicas={stored}, which overrides the {given} in this node's settings: once all \
-             topics have their replicas, run kafka-configs.sh --alter --entity-type brokers --entity-default --add-config \
-             min.insync.replicas={given}"
+             topics have their replicas, run ringlog config set min.insync.replicas={given}"
         );
     }
 }

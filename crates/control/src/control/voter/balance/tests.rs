@@ -336,7 +336,7 @@ fn a_drained_broker_is_unregistered_once_it_is_empty_and_silent() {
     assert!(it.is_registered(4) && it.replicas(0) == [1, 2, 4]);
     it.catch_up();
     it.set("3", "cordoned.log.dirs", "*");
-    it.sessions = Sessions::begin(&it.office.head, |_| MonoMs(0));
+    it.sessions = Sessions::begin(&it.office.head, |_| MonoMs(0), |_| true);
     // Broker 3 is fenced, but sends heartbeats.
     it.fence(3);
     it.pass(30_000);

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use super::Decider;
 use crate::base::{NodeId, TopicId};
 use crate::kraft::{KRAFT_VERSION, METADATA_VERSION, Record};
+use crate::limits::REGISTERED_ITEMS_MAX;
 use crate::metadata::controller::ApiError;
 use crate::metadata::directories::is_named;
 use crate::metadata::image::ClusterImage;
@@ -18,7 +19,9 @@ use crate::protocol::messages::metadata_records::{
     ControllerFeature, RegisterBrokerRecord, RegisterControllerRecord, UnregisterBrokerRecord,
     UnregisterControllerRecord,
 };
-use crate::protocol::messages::{BrokerRegistrationRequest, ControllerRegistrationRequest};
+use crate::protocol::messages::{
+    BrokerHeartbeatRequest, BrokerRegistrationRequest, ControllerRegistrationRequest,
+};
 
 /// The values of a flag in [`BrokerRegistrationChangeRecord`].
 const YES: i8 = 1;
@@ -193,6 +196,20 @@ fn amended(
     Record::BrokerRegistrationChange(record)
 }
 
+fn check_counts(counts: &[usize]) -> Result<(), ApiError> {
+    if counts.iter().all(|it| *it <= REGISTERED_ITEMS_MAX) {
+        return Ok(());
+    }
+    let why = format!("it has more than {REGISTERED_ITEMS_MAX} listeners, features or directories");
+    Err(ApiError::new(ErrorCode::InvalidRegistration, why))
+}
+
+/// Refuses a heartbeat that names more directories than a broker can have.
+pub fn check_heartbeat(asked: &BrokerHeartbeatRequest) -> Result<(), ErrorCode> {
+    let cordoned = asked.cordoned_log_dirs.as_ref().map_or(0, Vec::len);
+    check_counts(&[asked.offline_log_dirs.len(), cordoned]).map_err(|_| ErrorCode::InvalidRequest)
+}
+
 fn check_registration(
     image: &ClusterImage,
     asked: &BrokerRegistrationRequest<'_>,
@@ -202,6 +219,11 @@ fn check_registration(
         let why = format!("it belongs to cluster {}", asked.cluster_id);
         return Err(ApiError::new(ErrorCode::InconsistentClusterId, why));
     }
+    check_counts(&[
+        asked.listeners.len(),
+        asked.features.len(),
+        asked.log_dirs.len(),
+    ])?;
     if asked.is_migrating_zk_broker {
         return Err(ApiError::new(
             ErrorCode::BrokerIdNotRegistered,
@@ -213,7 +235,11 @@ fn check_registration(
         .listeners
         .iter()
         .any(|it| !(0..=3).contains(&it.security_protocol));
-    if asked.broker_id < 0 || has_unknown_protocol || names.len() < asked.listeners.len() {
+    if asked.broker_id < 0
+        || has_unknown_protocol
+        || names.len() < asked.listeners.len()
+        || names.contains("")
+    {
         return invalid("its id or one of its listeners is invalid");
     }
     if image.names_directories() {
@@ -274,6 +300,7 @@ pub fn register_controller(
         let why = "A listener has an unknown security protocol.";
         return Err(ApiError::new(ErrorCode::InvalidRegistration, why));
     }
+    check_counts(&[asked.listeners.len(), asked.features.len()])?;
     let end_points = asked.listeners.iter().map(|it| ControllerEndpoint {
         name: it.name.to_owned(),
         host: it.host.to_owned(),

@@ -20,7 +20,7 @@ pub mod throttles;
 #[cfg(test)]
 mod tests;
 
-pub use brokers::{cordon, register_controller, unregister_controller};
+pub use brokers::{check_heartbeat, cordon, register_controller, unregister_controller};
 pub use moves::{Election, Reassignment, ongoing_reassignment};
 pub use reports::allocate_block;
 

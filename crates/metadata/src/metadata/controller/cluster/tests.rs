@@ -1,4 +1,5 @@
 mod eligible;
+mod settings;
 
 use std::collections::BTreeSet;
 
@@ -476,7 +477,11 @@ fn another_min_isr_clears_the_eligible_leaders() {
 fn a_registration_must_fit_the_cluster() {
     let cluster = Cluster::of(&[""]);
     type Case = (fn(&mut BrokerRegistrationRequest<'_>), ErrorCode);
-    let cases: [Case; 5] = [
+    let cases: [Case; 6] = [
+        (
+            |it| it.features.resize(1001, it.features[0].clone()),
+            ErrorCode::InvalidRegistration,
+        ),
         (
             |it| it.cluster_id = "other",
             ErrorCode::InconsistentClusterId,

@@ -1,0 +1,206 @@
+//! The other controllers: where they are, and what they send.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+
+use super::apis::Api;
+use super::inquiry::Inquiry;
+use super::limits::{CONTACTS_MAX, REPLACEMENT_MS};
+use super::links::Errand;
+use super::machine::{Contact, Machine};
+use super::shared::{Asked, Frame, endpoint};
+use crate::base::{NodeId, TopicId};
+use crate::metadata::config::Listener;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::RinglogQuorumRequest;
+use crate::quorum::message::{Kind, Message, Peer};
+
+impl Machine {
+    pub(super) fn take_messages(&mut self, asked: &Asked, connection: u64) -> Frame {
+        let request: RinglogQuorumRequest<'_> = asked.decode()?;
+        let messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
+        if messages.iter().any(|it| matches!(it.kind, Kind::Raft(_))) {
+            self.shared.is_missed.store(true, Ordering::SeqCst);
+        }
+        if self.is_other_cluster(Some(request.cluster_id)) {
+            return Api::Quorum.bare(asked, ErrorCode::InconsistentClusterId);
+        }
+        if let Some(sender) = messages.last().map(|it| it.from) {
+            let named = request.listeners.iter();
+            let endpoints = Vec::from_iter(named.map(|it| endpoint(it.name, it.host, it.port)));
+            if let Some(first) = self.twin_of(sender, &endpoints) {
+                if self.refusals.admit(self.now.mono).is_some() {
+                    let (node, second) =
+                        (sender.node.get(), endpoints.first().map(Listener::address));
+                    tracing::warn!(target: "ringlog::control::voter", node, first, second, "two controllers have the same node.id: give each its own");
+                }
+                return Api::Quorum.bare(asked, ErrorCode::DuplicateVoter);
+            }
+            if sender.node != self.shared.node()
+                && let Some(contact) =
+                    self.note_contact(sender.node, sender.directory, endpoints, connection)
+            {
+                contact.wants_to_vote = request.wants_to_vote;
+            }
+        }
+        for message in messages
+            .into_iter()
+            .filter(|it| it.from.node != self.shared.node())
+        {
+            if message.kind == Kind::Join {
+                // A leader that asks for the log has restarted, before anyone has found its port closed.
+                self.replica.suspect(message.from.node);
+            }
+            self.replica.step(message);
+        }
+        Api::Quorum.bare(asked, ErrorCode::None)
+    }
+
+    /// The address of another living process with the sender's node id. The one at the address of the log, or of the settings,
+    /// is the voter. Otherwise the first one stays.
+    fn twin_of(&self, sender: Peer, endpoints: &[Listener]) -> Option<String> {
+        let own = endpoints.first()?;
+        let other = match sender.node == self.shared.node() {
+            true => self.shared.endpoints.first(),
+            false if self.stated_endpoints(sender.node).any(|it| it == *own) => None,
+            false => self
+                .contacts
+                .get(&sender.node)
+                .filter(|it| {
+                    it.connection.is_some() && self.now.mono < it.heard.plus_ms(REPLACEMENT_MS)
+                })
+                .filter(|it| it.is_ringlog)
+                .and_then(|it| it.endpoints.first()),
+        };
+        other.filter(|it| *it != own).map(Listener::address)
+    }
+
+    /// The addresses that the log has of a voter, or else the settings.
+    fn stated_endpoints(&self, node: NodeId) -> impl Iterator<Item = Listener> {
+        let named = self.replica.log().quorum().voters();
+        let given = self
+            .shared
+            .config
+            .voter()
+            .into_iter()
+            .flat_map(|it| &it.voters);
+        let given = given.filter(move |it| it.0 == node && named.is_empty());
+        let logged = named.iter().filter(move |it| it.voter_id == node.get());
+        let logged = logged.flat_map(|it| &it.endpoints);
+        let logged = logged.map(|it| endpoint(&it.name, &it.host, it.port));
+        given.map(|it| it.1.clone()).chain(logged)
+    }
+
+    /// Notes the end of a connection. Returns the controller whose messages came over it.
+    pub(super) fn close_contact(&mut self, connection: u64) -> Option<NodeId> {
+        let mut all = self.contacts.iter_mut();
+        let (node, contact) = all.find(|it| it.1.connection == Some(connection))?;
+        contact.connection = None;
+        Some(*node)
+    }
+
+    pub(super) fn note_contact(
+        &mut self,
+        node: NodeId,
+        directory: TopicId,
+        endpoints: Vec<Listener>,
+        connection: u64,
+    ) -> Option<&mut Contact> {
+        let (known, now) = (self.contacts.remove(&node), self.now.mono);
+        if self.contacts.len() >= CONTACTS_MAX {
+            return None;
+        }
+        Some(
+            self.contacts.entry(node).or_insert(Contact {
+                since: known
+                    .filter(|it| it.directory == directory)
+                    .map_or(now, |it| it.since),
+                directory,
+                endpoints,
+                connection: Some(connection),
+                heard: now,
+                is_ringlog: !directory.is_zero(),
+                wants_to_vote: false,
+            }),
+        )
+    }
+
+    /// The addresses of a controller, the most trusted ones first. A voter may have moved since the log has named it.
+    pub(super) fn endpoints_of(&self, node: NodeId) -> Vec<Listener> {
+        let mut all = Vec::new();
+        if self.replica.log().quorum().voters().is_empty() {
+            all.extend(self.stated_endpoints(node));
+        }
+        if node == self.shared.node() {
+            all.extend(self.shared.endpoints.iter().cloned());
+        }
+        all.extend(
+            self.contacts
+                .get(&node)
+                .into_iter()
+                .flat_map(|it| it.endpoints.iter().cloned()),
+        );
+        all.extend(self.stated_endpoints(node));
+        let mut names = BTreeSet::new();
+        all.retain(|it| names.insert(it.name.clone()));
+        all
+    }
+
+    /// The address of a controller for the clients of a listener.
+    pub(super) fn endpoint_of(&self, node: NodeId, listener: &str) -> Option<Listener> {
+        self.endpoints_of(node)
+            .into_iter()
+            .min_by_key(|it| it.name != listener)
+    }
+
+    pub(super) fn address_of(&self, node: NodeId) -> Option<String> {
+        Some(
+            self.endpoint_of(node, &self.shared.endpoints[0].name)?
+                .address(),
+        )
+    }
+
+    /// Asks the leader for the log, or all controllers if none is known.
+    pub(super) fn ask_to_join(&mut self) {
+        let Some(join) = self.replica.join() else {
+            return;
+        };
+        let addresses = match self.replica.leader() {
+            Some(leader) => self.address_of(leader).into_iter().collect(),
+            None => self.addresses_to_ask(),
+        };
+        for address in addresses {
+            self.links.send(address, Errand::Message(join.clone()));
+        }
+    }
+
+    /// Asks who leads, or whether a leader of Kafka has committed the last voters.
+    pub(super) fn inquire(&mut self) {
+        let (epoch, doubt) = (self.replica.epoch(), self.replica.doubtful_voters());
+        let is_kafka = |node: &_| self.contacts.get(node).is_some_and(|it| !it.is_ringlog);
+        let addresses = match self.replica.leader() {
+            None => self.addresses_to_ask(),
+            leader => {
+                let leader = leader.filter(is_kafka).filter(|_| doubt.is_some());
+                leader
+                    .and_then(|it| self.address_of(it))
+                    .into_iter()
+                    .collect()
+            }
+        };
+        for address in addresses {
+            self.links
+                .send(address, Errand::Inquire(Inquiry { epoch, doubt }));
+        }
+    }
+
+    /// All other controllers that may lead, or know who does.
+    fn addresses_to_ask(&self) -> BTreeSet<String> {
+        let voters = self.replica.voters().into_iter();
+        let mut addresses = BTreeSet::from_iter(voters.filter_map(|it| self.address_of(it.node)));
+        let given = self.shared.config.bootstrap_controllers.iter();
+        addresses.extend(given.chain(&self.rumour).cloned());
+        addresses.remove(&self.shared.endpoints[0].address());
+        addresses
+    }
+}
