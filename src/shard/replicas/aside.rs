@@ -194,8 +194,9 @@ impl Replication {
         reports
     }
 
-    /// Runs for as long as the shard does.
-    pub(super) async fn run_asides(self: Rc<Self>) {
+    /// Takes the replicas that the start has found without their records. No fetcher may run before this: one fetch could bring
+    /// a replica into the ISR before it has the files that prove it.
+    pub(super) fn set_lacking_aside(&self) {
         let (partitions, storage) = (&self.partitions, &self.partitions.storage);
         let mut lacking = partitions.log_dirs.incomplete().clone();
         lacking.extend(partitions.log_dirs.withheld().iter());
@@ -205,6 +206,11 @@ impl Replication {
             hosted.health.is_resting.set(is_resting);
             storage.note_unfit(&hosted);
         }
+    }
+
+    /// Runs for as long as the shard does.
+    pub(super) async fn run_asides(self: Rc<Self>) {
+        let (partitions, storage) = (&self.partitions, &self.partitions.storage);
         loop {
             if self.watched.borrow().is_empty() {
                 storage.unfit_bell.rung().await;

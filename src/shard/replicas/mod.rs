@@ -64,6 +64,7 @@ impl Replication {
 
     /// Starts the tasks that report to the controller. They run until the shard ends.
     pub(super) fn start(self: &Rc<Self>) {
+        self.set_lacking_aside();
         spawn(self.clone().run_isr_changes());
         spawn(self.clone().run_asides());
     }
