@@ -28,8 +28,8 @@ pub const CONTROLLER_WAIT_MS_MAX: u64 = 500;
 pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
 
 /// How long Metadata waits for the election after a leader's death, and how often it looks. If that leader was also the active
-/// controller, two elections are needed.
-pub(crate) const ELECTION_PATIENCE_MS: i64 = 250;
+/// controller, two elections are needed, and the first one may have to be repeated after 300 ms.
+pub(crate) const ELECTION_PATIENCE_MS: i64 = 600;
 pub(crate) const ELECTION_LOOK_MS: u64 = 5;
 
 /// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
