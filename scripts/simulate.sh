@@ -10,11 +10,11 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:31
+    StaleAbortsCount:62
     OrphansCount:44
-    RepairKeepsPrefix:22
+    RepairKeepsPrefix:178
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:35
+    CutKeepsProducers:123
     TruncationKeepsEntries:5
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:4
@@ -33,7 +33,7 @@ proofs=(
     DeletionKeepsFirstEntries:28
     TakenNameLosesRecords:152
     TrimBeforeFiles:13
-    HandoverKeepsEntries:2
+    HandoverKeepsEntries:4
     DurableWriteCoversAll:2
     ReportBeforeSync:1
     MoveKeepsEntries:7
@@ -51,9 +51,9 @@ storm_proofs=(
     MetadataIsNotSynced:1
     AnswersBeforeCommit:2
     EmptyNodesFoundAlone:281
-    AnyReplicaIsElected:1
+    AnyReplicaIsElected:4
     EveryLeaverIsEligible:2
-    StaleProposalsCount:114
+    StaleProposalsCount:7
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
