@@ -111,6 +111,17 @@ impl Cluster {
         self.elect(&[(topic, leader)], UNCLEAN).await;
     }
 
+    /// Follows the advice of the log for partitions whose last leader had lost its disk before they began. Nothing was committed.
+    pub(super) async fn rescue_stranded(self: Rc<Self>) {
+        loop {
+            let stranded = self.witness.borrow().stranded();
+            for (topic, leader) in stranded {
+                self.force(&topic, leader).await;
+            }
+            pause(1000).await;
+        }
+    }
+
     /// Puts these brokers first among the replicas of their topics, and holds an election.
     async fn elect(&self, leaders: &[(&str, u32)], election_type: i8) {
         let orders = leaders.iter().map(|&(name, leader)| ReassignableTopic {

@@ -122,7 +122,12 @@ pub(crate) fn simulate_mix(mix: Mix, hours: f64, directory: &Path) -> Summary {
     cluster.run(|| clock::mono_us() >= end_us);
     world.is_ending.set(true);
     let calm_us = clock::mono_us() + CALM_US;
-    cluster.run(|| cluster.is_done() || clock::mono_us() > calm_us);
+    let is_over = || cluster.is_done() || clock::mono_us() > calm_us;
+    cluster.run(|| is_over() || !cluster.witness.borrow().stranded().is_empty());
+    if !is_over() {
+        executor::start(OUTSIDE, cluster.clone().rescue_stranded());
+        cluster.run(is_over);
+    }
     assert!(
         cluster.is_done(),
         "the cluster does not get well: {}",

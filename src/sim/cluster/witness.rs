@@ -1,11 +1,12 @@
 //! Sees every turn of every controller, and checks that they agree. All other checks take the cluster's state from here.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::BROKERS;
 use crate::base::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
 use crate::boot::recover::METADATA_DIRECTORY;
 use crate::control::voter::simulated::Sight;
@@ -40,6 +41,10 @@ pub(super) struct Witness {
     pub voters: Vec<(u32, TopicId)>,
     /// The offset from which a node knows of these voters, at the latest.
     voters_since: Offset,
+    /// The epochs that brokers had when they lost their disks.
+    lost: BTreeSet<(u32, i64)>,
+    /// The brokers that a late heartbeat has unfenced with such an epoch. New partitions then trust a disk that is gone.
+    revived: BTreeSet<u32>,
     /// The newest committed state.
     pub image: Arc<ClusterImage>,
 }
@@ -54,6 +59,8 @@ impl Witness {
             states: BTreeMap::new(),
             voters: Vec::new(),
             voters_since: Offset::ZERO,
+            lost: BTreeSet::new(),
+            revived: BTreeSet::new(),
             image: Arc::new(ClusterImage::empty(Arc::new(BrokerConfig::default()))),
         }
     }
@@ -134,6 +141,9 @@ impl Witness {
                 (self.voters, self.voters_since) = (voters, committed);
             }
             self.image = sight.image.clone();
+            let is_back = |it: &&(u32, i64)| self.image.active_epoch(node(it.0)) == Some(it.1);
+            self.revived
+                .extend(self.lost.iter().filter(is_back).map(|it| it.0));
         }
     }
 
@@ -167,6 +177,23 @@ impl Witness {
     /// Notes that a host has an empty disk.
     pub(super) fn forget(&mut self, host: u32) {
         self.seen.remove(&host);
+        let known = self.image.registration(node(host));
+        self.lost.extend(known.map(|it| (host, it.broker_epoch)));
+    }
+
+    /// The topics that only an operator can give a leader, because their last one was such a broker. Each has another host.
+    pub(super) fn stranded(&self) -> Vec<(String, u32)> {
+        let stranded = self.image.topics().filter_map(|topic| {
+            let partition = &topic.partitions[0];
+            let is_last = |host: &&u32| {
+                partition.reported_directory(node(**host)) == Some(INCOMPLETE)
+                    && partition.leader.get() < 0
+                    && trusted(partition).eq([**host])
+            };
+            let last = self.revived.iter().find(is_last)?;
+            Some((topic.name.to_string(), last % BROKERS + 1))
+        });
+        stranded.collect()
     }
 
     pub(super) fn directory_of(&self, host: u32) -> Option<TopicId> {
