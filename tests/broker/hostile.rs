@@ -23,7 +23,9 @@ use crate::common::wire::{
     Connection, Heard, all_configs_of, batch, decode_records, fetch_request, introduction,
     produce_request,
 };
-use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, proc, wait_for, wait_until};
+use crate::common::{
+    Broker, Options, PATIENCE, announce, is_ringlog, proc, uninterrupted, wait_for, wait_until,
+};
 
 /// `socket.request.max.bytes` by default.
 const REQUEST_BYTES_MAX: i32 = 104_857_600;
@@ -504,7 +506,8 @@ fn an_idle_connection_is_closed_in_the_end() {
     stream
         .set_read_timeout(Some(PATIENCE))
         .expect("a TCP socket");
-    assert_eq!(stream.read(&mut [0; 1]).expect("an end, not silence"), 0);
+    let read = uninterrupted(|| stream.read(&mut [0; 1]));
+    assert_eq!(read.expect("an end, not silence"), 0);
     assert!(
         opened.elapsed() >= Duration::from_millis(900),
         "closed after {:?}",

@@ -18,7 +18,9 @@ use crate::common::wire::{
     Connection, Heard, LATEST, batch, decode_answer, introduction, metadata_request,
     produce_request,
 };
-use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, proc, wait_for};
+use crate::common::{
+    Broker, Options, PATIENCE, announce, is_ringlog, proc, uninterrupted, wait_for,
+};
 
 #[test]
 fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
@@ -58,7 +60,7 @@ fn systemd_hears_of_the_start_and_the_stop() {
         let mut broker = Broker::start(Options::default().started_by(&["env", &variable]));
         let mut heard = std::iter::repeat_with(|| {
             let mut message = [0; 512];
-            let length = socket.recv(&mut message).expect("a message");
+            let length = uninterrupted(|| socket.recv(&mut message)).expect("a message");
             String::from_utf8_lossy(&message[..length]).into_owned()
         });
         assert_eq!(

@@ -16,7 +16,7 @@ use ringlog_base::testing::Random;
 
 use crate::common::history::now_ms;
 use crate::common::wire::{Connection, fetch_request, produce_request};
-use crate::common::{Broker, Options, announce, is_ringlog, wait_for};
+use crate::common::{Broker, Options, announce, is_ringlog, uninterrupted, wait_for};
 
 const MIB: usize = 1 << 20;
 /// The maximum number of bytes of one fetch.
@@ -61,7 +61,7 @@ fn a_slow_reader_of_cold_records_is_waited_for_without_a_copy() {
     let mut part = vec![0; 64 << 10];
     while left > 0 {
         std::thread::sleep(Duration::from_millis(1));
-        let read = stream.read(&mut part).expect("more of the answer");
+        let read = uninterrupted(|| stream.read(&mut part)).expect("more of the answer");
         assert!(read > 0, "{left} bytes are missing");
         left -= read;
     }

@@ -33,6 +33,7 @@ pub mod topics;
 pub mod transactions;
 pub mod wire;
 
+use std::io;
 use std::time::{Duration, Instant};
 
 pub use broker::{Broker, Options};
@@ -62,9 +63,20 @@ pub fn wait_until(what: &str, limit: Duration, mut holds: impl FnMut() -> bool) 
     wait_for(what, limit, || holds().then_some(()));
 }
 
+/// Repeats a call that a signal has interrupted. The kernel does not restart the read of a socket with a timeout, and the end
+/// of another test's process interrupts it, if that test is starting one more just then.
+pub fn uninterrupted<T>(mut call: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    loop {
+        match call() {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            ended => return ended,
+        }
+    }
+}
+
 /// Prints a line to the real standard error. libtest hides the output of print macros if a test passes, but skipped
 /// tests and measurements must be visible.
 pub fn announce(line: &str) {
     use std::io::Write;
-    let _ = writeln!(std::io::stderr(), "{line}");
+    let _ = writeln!(io::stderr(), "{line}");
 }

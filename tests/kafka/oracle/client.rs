@@ -12,6 +12,7 @@ use ringlog::protocol::{
     encode_request,
 };
 
+use crate::common::uninterrupted;
 use crate::oracle::normalise::Tree;
 
 /// The client id that every request carries; brokers build member ids from it.
@@ -204,7 +205,7 @@ impl Link {
                 return Err(Heard::Silence);
             }
             stream.set_read_timeout(Some(left)).expect("a TCP socket");
-            match stream.read(&mut chunk) {
+            match uninterrupted(|| stream.read(&mut chunk)) {
                 Ok(0) => return Err(Heard::Closed),
                 Ok(read) => self.received.extend_from_slice(&chunk[..read]),
                 Err(e) if matches!(e.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
