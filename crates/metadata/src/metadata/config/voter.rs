@@ -51,81 +51,127 @@ impl VoterConfig {
                 false => Ok(None),
             };
         }
-        let mut names = Vec::from_iter(
-            v.items("controller.listener.names")
-                .iter()
-                .map(|it| it.to_ascii_uppercase()),
-        );
+        let told = Told::read(v)?;
+        told.check_bootstrap_servers()?;
+        let listeners = told.listeners(is_broker)?;
+        Ok(Some(VoterConfig {
+            advertised: listeners.iter().map(|it| told.advertise(it)).collect(),
+            listeners,
+            voters: told.voters,
+            is_broker,
+        }))
+    }
+}
+
+/// All settings from which the addresses of a controller follow.
+struct Told<'a> {
+    /// The names of the listeners for controllers. There is at least one.
+    names: Vec<String>,
+    voters: Vec<(NodeId, Listener)>,
+    /// This node's address among the voters.
+    own: Option<Listener>,
+    bound: Vec<Listener>,
+    advertised: Vec<Listener>,
+    bootstrap_servers: &'a [String],
+}
+
+impl Told<'_> {
+    fn read(v: &Values) -> Result<Told<'_>, String> {
+        let names = v.items("controller.listener.names").iter();
+        let mut names = Vec::from_iter(names.map(|it| it.to_ascii_uppercase()));
         if names.is_empty() {
             names.push("CONTROLLER".to_owned());
         }
         let (node, voters) = (v.node_id()?, voters(v.items(VOTERS), &names[0])?);
-        let own = voters.iter().find(|it| it.0 == node).map(|it| &it.1);
+        let own = voters.iter().find(|it| it.0 == node).map(|it| it.1.clone());
         if own.is_none() && !voters.is_empty() {
             return Err(format!(
                 "{VOTERS} lacks node {node}, which has the role controller: add it, correct node.id, or use process.roles=broker"
             ));
         }
         let all = |name| listener::parse_all(v.items(name)).map_err(|why| format!("{name}: {why}"));
-        let (bound, told) = (all("listeners")?, all("advertised.listeners")?);
-        let find = |all: &[Listener], name: &str| all.iter().find(|it| it.name == name).cloned();
-        let others = v.items("controller.quorum.bootstrap.servers");
-        let is_of_clients = |it: &&Listener| {
-            !names.contains(&it.name)
-                && find(&bound, &it.name).is_some_and(|own| own.port == it.port)
-        };
-        let of_clients = bound.iter().chain(&told).filter(is_of_clients);
-        if let Some(taken) = of_clients
-            .map(Listener::address)
-            .find(|it| others.contains(it))
-        {
-            return Err(format!(
+        Ok(Told {
+            names,
+            voters,
+            own,
+            bound: all("listeners")?,
+            advertised: all("advertised.listeners")?,
+            bootstrap_servers: v.items("controller.quorum.bootstrap.servers"),
+        })
+    }
+
+    /// The bound listeners for clients.
+    fn for_clients(&self) -> impl Iterator<Item = &Listener> {
+        self.bound
+            .iter()
+            .filter(|it| !self.names.contains(&it.name))
+    }
+
+    fn check_bootstrap_servers(&self) -> Result<(), String> {
+        let told =
+            |own: &Listener| find(&self.advertised, &own.name).filter(|it| it.port == own.port);
+        let of_clients = self
+            .for_clients()
+            .chain(self.for_clients().filter_map(told));
+        let mut addresses = of_clients.map(Listener::address);
+        match addresses.find(|it| self.bootstrap_servers.contains(it)) {
+            Some(taken) => Err(format!(
                 "controller.quorum.bootstrap.servers has {taken}, which is this node's address for clients: name the ports of the \
                  controllers, usually {USUAL_PORT}"
-            ));
+            )),
+            None => Ok(()),
         }
-        let mut listeners = Vec::from_iter(names.iter().filter_map(|it| find(&bound, it)));
-        let first = bound.iter().find(|it| !names.contains(&it.name));
+    }
+
+    /// The listeners for controllers. The first one is derived if the settings lack it.
+    fn listeners(&self, is_broker: bool) -> Result<Vec<Listener>, String> {
+        let named = self.names.iter().filter_map(|it| find(&self.bound, it));
+        let mut listeners = Vec::from_iter(named.cloned());
+        let (name, first) = (&self.names[0], self.for_clients().next());
         if let Some(other) = first.filter(|_| !is_broker && !listeners.is_empty()) {
             return Err(format!(
                 "listeners has {other}, but process.roles=controller serves no clients: remove it, or add the role broker"
             ));
         }
-        if listeners.first().is_none_or(|it| it.name != names[0]) {
+        if listeners.first().is_none_or(|it| it.name != *name) {
+            let is_untold = find(&self.advertised, name).is_none();
+            let common = common_port(self.bootstrap_servers).filter(|_| is_untold);
+            let own = self.own.as_ref().map(|it| it.port);
             let derived = Listener {
-                name: names[0].clone(),
+                name: name.clone(),
                 host: first.map(|it| it.host.clone()).unwrap_or_default(),
-                port: own
-                    .map(|it| it.port)
-                    .or_else(|| common_port(others).filter(|_| find(&told, &names[0]).is_none()))
-                    .unwrap_or(USUAL_PORT),
+                port: own.or(common).unwrap_or(USUAL_PORT),
             };
             listeners.insert(0, derived);
         }
-        // Compose files often advertise localhost to the clients on the host. Other controllers would dial themselves there.
-        let are_others_here = others.iter().all(|it| Listener::names_loopback(it));
-        let for_clients = bound.iter().filter(|it| !names.contains(&it.name));
-        let for_clients = for_clients
-            .filter_map(|it| find(&told, &it.name))
-            .find(|it| are_others_here || !it.is_loopback())
-            .map(|it| it.host);
-        let advertise = |bound: &Listener| {
-            let known = own.filter(|it| it.name == bound.name).cloned();
-            let mut told = known
-                .or_else(|| find(&told, &bound.name))
-                .unwrap_or_else(|| bound.clone());
-            if matches!(&*told.host, "" | "0.0.0.0" | "::") {
-                told.host = for_clients.clone().unwrap_or_default();
-            }
-            told
-        };
-        Ok(Some(VoterConfig {
-            advertised: listeners.iter().map(advertise).collect(),
-            listeners,
-            voters,
-            is_broker,
-        }))
+        Ok(listeners)
     }
+
+    /// The address at which others reach a listener for controllers.
+    fn advertise(&self, bound: &Listener) -> Listener {
+        let own = self.own.as_ref().filter(|it| it.name == bound.name);
+        let known = own.or_else(|| find(&self.advertised, &bound.name));
+        let mut told = known.unwrap_or(bound).clone();
+        if matches!(&*told.host, "" | "0.0.0.0" | "::") {
+            told.host = self.host_for_clients().unwrap_or_default().to_owned();
+        }
+        told
+    }
+
+    /// Compose files often advertise localhost to the clients on the host. Other controllers would dial themselves there.
+    fn host_for_clients(&self) -> Option<&str> {
+        let mut others = self.bootstrap_servers.iter();
+        let are_others_here = others.all(|it| Listener::names_loopback(it));
+        let mut told = self
+            .for_clients()
+            .filter_map(|it| find(&self.advertised, &it.name));
+        let reachable = told.find(|it| are_others_here || !it.is_loopback());
+        reachable.map(|it| &*it.host)
+    }
+}
+
+fn find<'a>(all: &'a [Listener], name: &str) -> Option<&'a Listener> {
+    all.iter().find(|it| it.name == name)
 }
 
 /// The port of several addresses, if all have the same.
