@@ -43,8 +43,8 @@ pub(super) struct Witness {
     voters_since: Offset,
     /// The epochs that brokers had when they lost their disks.
     lost: BTreeSet<(u32, i64)>,
-    /// The brokers that a late heartbeat has unfenced with such an epoch. New partitions then trust a disk that is gone.
-    revived: BTreeSet<u32>,
+    /// A late heartbeat may unfence a broker with such an epoch. These topics have trusted its lost disk ever since.
+    misled: BTreeSet<(TopicId, u32)>,
     /// The newest committed state.
     pub image: Arc<ClusterImage>,
 }
@@ -60,7 +60,7 @@ impl Witness {
             voters: Vec::new(),
             voters_since: Offset::ZERO,
             lost: BTreeSet::new(),
-            revived: BTreeSet::new(),
+            misled: BTreeSet::new(),
             image: Arc::new(ClusterImage::empty(Arc::new(BrokerConfig::default()))),
         }
     }
@@ -141,9 +141,7 @@ impl Witness {
                 (self.voters, self.voters_since) = (voters, committed);
             }
             self.image = sight.image.clone();
-            let is_back = |it: &&(u32, i64)| self.image.active_epoch(node(it.0)) == Some(it.1);
-            self.revived
-                .extend(self.lost.iter().filter(is_back).map(|it| it.0));
+            self.note_misled();
         }
     }
 
@@ -181,17 +179,29 @@ impl Witness {
         self.lost.extend(known.map(|it| (host, it.broker_epoch)));
     }
 
-    /// The topics that only an operator can give a leader, because their last one was such a broker. Each has another host.
+    fn note_misled(&mut self) {
+        let image = &self.image;
+        let trusts = |topic, host| {
+            let partition = image.partition(topic, PartitionIndex(0));
+            partition.is_some_and(|it| trusted(it).any(|it| it == host))
+        };
+        self.misled.retain(|it| trusts(it.0, it.1));
+        let is_back = |it: &&(u32, i64)| image.active_epoch(node(it.0)) == Some(it.1);
+        for (host, _) in self.lost.iter().filter(is_back) {
+            let topics = image.topics().filter(|it| trusts(it.id, *host));
+            self.misled.extend(topics.map(|it| (it.id, *host)));
+        }
+    }
+
+    /// The misled topics that only an operator can give a leader, each with another host.
     pub(super) fn stranded(&self) -> Vec<(String, u32)> {
-        let stranded = self.image.topics().filter_map(|topic| {
+        let stranded = self.misled.iter().filter_map(|&(id, last)| {
+            let topic = self.image.topics().find(|it| it.id == id)?;
             let partition = &topic.partitions[0];
-            let is_last = |host: &&u32| {
-                partition.reported_directory(node(**host)) == Some(INCOMPLETE)
-                    && partition.leader.get() < 0
-                    && trusted(partition).eq([**host])
-            };
-            let last = self.revived.iter().find(is_last)?;
-            Some((topic.name.to_string(), last % BROKERS + 1))
+            let is_stranded = partition.reported_directory(node(last)) == Some(INCOMPLETE)
+                && partition.leader.get() < 0
+                && trusted(partition).eq([last]);
+            is_stranded.then(|| (topic.name.to_string(), last % BROKERS + 1))
         });
         stranded.collect()
     }
