@@ -35,6 +35,12 @@ pub fn quick_incarnation(mut random: TopicId) -> TopicId {
     random
 }
 
+/// True if the process with this id is Ringlog.
+#[doc(hidden)]
+pub fn is_own_incarnation(incarnation: TopicId) -> bool {
+    incarnation.0.starts_with(OWN_INCARNATIONS)
+}
+
 pub fn is_quick(incarnation: TopicId) -> bool {
     incarnation.0.starts_with(QUICK_INCARNATIONS)
 }
@@ -139,7 +145,7 @@ impl ClusterImage {
             return;
         }
         let registration = self.carried.registration(node);
-        match registration.is_some_and(|it| !it.incarnation_id.0.starts_with(OWN_INCARNATIONS)) {
+        match registration.is_some_and(|it| !is_own_incarnation(it.incarnation_id)) {
             true => self.kafka_brokers.insert(node),
             false => self.kafka_brokers.remove(&node),
         };

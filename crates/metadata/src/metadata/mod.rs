@@ -44,7 +44,7 @@ pub use directories::{INCOMPLETE, LOST, Places, is_named, relocate, relocated};
 pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
 pub use membership::own_incarnation;
 #[doc(hidden)]
-pub use membership::{is_quick, is_ringlog, quick_incarnation};
+pub use membership::{is_own_incarnation, is_quick, is_ringlog, quick_incarnation};
 pub use nodes::{Node, Place};
 pub use reconcile::{Change, Step, plan};
 pub use route::{Elsewhere, Route};

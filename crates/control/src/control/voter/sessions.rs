@@ -8,7 +8,7 @@ use crate::base::{MonoMs, NodeId, Offset};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::log::Durability;
 use crate::metadata::controller::cluster::{check_heartbeat, cordon, registered};
-use crate::metadata::{ClusterImage, is_quick};
+use crate::metadata::{ClusterImage, is_own_incarnation, is_quick};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 use crate::protocol::messages::{
@@ -148,7 +148,7 @@ impl Sessions {
         let has_crashed = old.broker_epoch != asked.previous_broker_epoch;
         let syncs = || {
             let mut topics = office.head.topics();
-            is_quick(asked.incarnation_id)
+            is_own_incarnation(asked.incarnation_id)
                 && topics.all(|it| it.config.durability == Durability::Fsync)
         };
         !has_crashed || self.all.values().all(|it| it.has_called) || !syncs()
@@ -300,7 +300,7 @@ mod tests {
     use super::*;
     use crate::base::{LeaderEpoch, Now, TimestampMs, TopicId};
     use crate::kraft::{Record, new_cluster, supported_features};
-    use crate::metadata::{quick_incarnation, testing};
+    use crate::metadata::{own_incarnation, quick_incarnation, testing};
     use crate::protocol::messages::broker_registration::SupportedFeature;
 
     const BROKER: NodeId = NodeId(1);
@@ -346,7 +346,11 @@ mod tests {
             let asked = BrokerRegistrationRequest {
                 broker_id,
                 cluster_id: "cluster",
-                incarnation_id: quick_incarnation(TopicId([process; 16])),
+                // Later processes have their own interval between heartbeats.
+                incarnation_id: match process {
+                    0 => quick_incarnation(TopicId([process; 16])),
+                    _ => own_incarnation(TopicId([process; 16])),
+                },
                 features: features.collect(),
                 log_dirs: vec![TopicId([directory; 16])],
                 ..Default::default()
