@@ -8,7 +8,6 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from functools import partial
 from pathlib import Path
 
@@ -30,7 +29,6 @@ def main(action: str, directory: Path, port: int, controllers: int, replicas: in
         config, is_kafka = home / "server.properties", (directory / "class-path").exists()
         detach(home, [*java(directory), "kafka.Kafka", config] if is_kafka else serve(config))
     else:
-        is_new = not quorum and not (directory / "voters").exists()
         homes = [configure_broker(directory, port, list(quorum.values()), replicas, it) for it in numbers]
         brokers = [detach(home, serve(home / "server.properties")) for home in homes]
         hint = threading.Timer(HINT_SECONDS, print, [f"not ready yet: most controllers must run. See {brokers[0].log}"],
@@ -40,15 +38,6 @@ def main(action: str, directory: Path, port: int, controllers: int, replicas: in
         for broker in brokers:
             broker.wait_until(partial(is_ready, broker, brokers), seconds=math.inf)
             print(next(READY.finditer(broker.output()))[0], end="")
-        if is_new and len(brokers) >= replicas:
-            await_votes(brokers[:replicas])
-
-
-def await_votes(nodes: list[Process]) -> None:
-    """The first node founds a cluster alone, and the others need it until they vote. Settings may keep them from joining."""
-    deadline = time.monotonic() + HINT_SECONDS
-    while time.monotonic() < deadline and not all("this controller is a voter" in it.output() for it in nodes):
-        time.sleep(0.01)
 
 
 def is_ready(broker: Process, others: list[Process]) -> bool:

@@ -32,13 +32,16 @@ pub(crate) fn join(
     config: BrokerConfig,
     broker: Broker,
     shards: usize,
-    voter: Option<&mut Voter>,
+    mut voter: Option<&mut Voter>,
 ) -> Result<Loaded, BootError> {
     supervisor::status(quorum::WAITING);
     let config = Arc::new(config);
     let cluster = || block_on(cluster_of(&config, voter.as_deref()));
     let joining = Joining::begin(&config, broker, shards, cluster)?;
-    let loaded = block_on(joining.enter(&config, voter))?;
+    let loaded = block_on(joining.enter(&config, voter.as_deref_mut()))?;
+    if let Some(voter) = voter {
+        block_on(voter.await_vote());
+    }
     supervisor::status("waiting for the controllers to unfence the broker");
     Ok(loaded)
 }

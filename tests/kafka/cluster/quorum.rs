@@ -73,7 +73,6 @@ fn three_nodes_need_no_other_controller_and_any_of_them_may_lose_its_disk() {
     let cluster = Cluster::combined("min.insync.replicas=2\n");
     cluster.script(&["up", "3"]);
     cluster.create_topic();
-    (1..=3).for_each(|broker| cluster.wait_for_vote(broker));
     for broker in 1..=3 {
         cluster.script(&["kill", &broker.to_string()]);
         cluster.write((broker - 1) * 100..broker * 100);
@@ -113,13 +112,7 @@ fn a_node_votes_again_when_its_old_disk_returns() {
     std::fs::remove_dir_all(&data).expect("removable");
     std::fs::rename(&away, &data).expect("movable");
     cluster.script(&["start", "2"]);
-    wait_until("its second vote", LIMIT, || {
-        cluster
-            .output(2)
-            .matches("this controller is a voter")
-            .count()
-            >= 2
-    });
+    cluster.wait_for_vote(2);
     cluster.create_topic();
     cluster.script(&["kill", "1"]);
     cluster.write(0..100);

@@ -59,6 +59,11 @@ pub(super) const HAND_OVER_MS_MAX: u64 = 1_000;
 pub(super) const FOUNDING_PAUSE_MS: u64 = 50;
 pub(super) const FOUNDING_UNTOLD_MS: i64 = 2_000;
 
+/// How long the ready line of a new controller waits for its vote, and the pause between two looks. A vote takes milliseconds,
+/// and [`REPLACEMENT_MS`] more for a new disk, unless the controller copies a long log.
+pub(super) const FIRST_VOTE_MS_MAX: u64 = 5_000;
+pub(super) const FIRST_VOTE_PAUSE_MS: u64 = 5;
+
 /// How long an empty node that knows only one address listens for the calls of a living cluster. That includes an election.
 pub(super) const FOUNDING_ALONE_MS: u64 = 2_500;
 

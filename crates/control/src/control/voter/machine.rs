@@ -87,6 +87,8 @@ pub(super) struct Machine {
     /// The leader at the end of the last turn, and the last other node that was one.
     pub leader: Option<NodeId>,
     pub predecessor: Option<NodeId>,
+    /// True if the log has said last that this controller is a voter.
+    pub has_told_vote: bool,
     /// The address of the leader, as another controller has named it last.
     pub rumour: Option<String>,
     pub probing: BTreeSet<NodeId>,
@@ -148,6 +150,7 @@ impl Machine {
             broker,
             leader: None,
             predecessor: None,
+            has_told_vote: false,
             rumour: None,
             probing: BTreeSet::new(),
             ticks: 0,

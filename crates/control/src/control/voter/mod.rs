@@ -58,13 +58,13 @@ use super::signals::Signals;
 use crate::admin::surveyor::Surveyor;
 use crate::admin::web::{self, Launch, Pages};
 use crate::io::supervisor;
-use crate::io::worker::{block_on, spawn, within};
+use crate::io::worker::{block_on, sleep, spawn, within};
 use crate::kraft::Record;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::net::listeners::Certificates;
 use crate::node::audit::Audit;
-use limits::HAND_OVER_MS_MAX;
+use limits::{FIRST_VOTE_MS_MAX, FIRST_VOTE_PAUSE_MS, HAND_OVER_MS_MAX};
 use machine::Machine;
 use shared::{Event, Shared, Status};
 pub use state::{Home, VoterError, check, has_vote, logged_voters};
@@ -136,6 +136,23 @@ impl Voter {
         spawn("controller", run).map_err(VoterError::Threads)
     }
 
+    /// Waits until a new controller votes, for a limited time. People take a ready line as leave to stop another node.
+    #[doc(hidden)]
+    pub async fn await_vote(&self) {
+        let is = |flag: &AtomicBool| flag.load(Ordering::Relaxed);
+        let votes = async {
+            while is(&self.shared.wants_to_vote) && !is(&self.shared.is_voting) {
+                sleep(Duration::from_millis(FIRST_VOTE_PAUSE_MS)).await;
+            }
+        };
+        if within(Duration::from_millis(FIRST_VOTE_MS_MAX), votes)
+            .await
+            .is_none()
+        {
+            tracing::warn!(target: "ringlog::control::voter", "this controller has no vote yet: stop no other one before it logs that it has");
+        }
+    }
+
     /// Lets another controller take over, if this one is active.
     pub async fn stop(&self) {
         let (done, is_done) = oneshot::channel();
@@ -166,6 +183,7 @@ impl Voter {
         let mut status = self.shared.status.subscribe();
         let serve = async {
             let _ = status.wait_for(|it| *it != Status::Seeking).await;
+            self.await_vote().await;
             if *status.borrow() == Status::Led {
                 let _ = writeln!(io::stdout(), "{ready_line}");
                 ready.store(true, Ordering::Relaxed);

@@ -418,11 +418,11 @@ impl Machine {
 
     fn note_leader(&mut self) -> io::Result<()> {
         let is_voting = self.replica.is_voter();
+        self.tell_of_vote(is_voting);
         if !self.shared.is_voting.swap(is_voting, Ordering::Relaxed) && is_voting {
             let rejoins = self.shared.config.joins_quorum() == Some(true);
             self.shared.wants_to_vote.store(rejoins, Ordering::Relaxed);
             self.files.mark_newcomer(false)?;
-            tracing::info!(target: "ringlog::control::voter", "this controller is a voter");
         }
         let may_join = !is_voting && self.shared.config.joins_quorum().is_none();
         if may_join
@@ -450,6 +450,20 @@ impl Machine {
             broker.set_active(Some(address));
         }
         Ok(())
+    }
+
+    /// An old disk names itself as a voter until it hears a leader. Operators go by this line to stop the next node.
+    fn tell_of_vote(&mut self, is_voting: bool) {
+        let votes = is_voting && (self.has_told_vote || self.replica.leader().is_some());
+        match (std::mem::replace(&mut self.has_told_vote, votes), votes) {
+            (false, true) => {
+                tracing::info!(target: "ringlog::control::voter", "this controller is a voter")
+            }
+            (true, false) => {
+                tracing::info!(target: "ringlog::control::voter", "this controller has lost its vote")
+            }
+            _ => {}
+        }
     }
 
     /// Writes a snapshot on another thread, once the log has grown enough.
