@@ -52,6 +52,9 @@ pub(super) const SWEEP_MS: i64 = 60_000;
 /// How long a voter's directory must have been silent before a new one with its node id replaces it.
 pub(super) const REPLACEMENT_MS: i64 = 2_000;
 
+/// How long the last words of a controller are a reason to change the voters. Each answers the leader several times in this time.
+pub(super) const CONTACT_CURRENT_MS: i64 = REPLACEMENT_MS / 2;
+
 /// How long a controller that stops waits for its successor.
 pub(super) const HAND_OVER_MS_MAX: u64 = 1_000;
 

@@ -1,6 +1,6 @@
 //! How controllers become voters, and cease to be (KIP-853).
 
-use super::limits::REPLACEMENT_MS;
+use super::limits::{CONTACT_CURRENT_MS, REPLACEMENT_MS};
 use super::links::Errand;
 use super::machine::{Contact, Machine};
 use super::office::Office;
@@ -289,7 +289,13 @@ impl Machine {
     }
 
     fn next_voters(&self, mut voters: Vec<QuorumVoter>) -> Option<Vec<QuorumVoter>> {
-        let contacts = || self.contacts.iter().filter(|it| self.is_usable(it.1));
+        // A follower hears other followers only in elections. What it has heard then may be of a disk that is long gone.
+        let is_current = |it: &Contact| self.now.mono < it.heard.plus_ms(CONTACT_CURRENT_MS);
+        let contacts = || {
+            self.contacts
+                .iter()
+                .filter(|it| self.is_usable(it.1) && is_current(it.1))
+        };
         let mut heard = contacts()
             .map(|(node, it)| voter(*node, it.directory, &it.endpoints))
             .chain([self.as_voter()]);
