@@ -139,6 +139,9 @@ impl Cluster {
         while is_in_an_isr() && clock::mono_us() < latest_us {
             hold_back(follower, leader, SECOND_US / 10);
             sleep(Duration::from_millis(100)).await;
+            if self.world.is_ending() {
+                return;
+            }
         }
         let hold = |span_us| {
             let controllers = self.mix.controllers().into_iter();
