@@ -168,6 +168,12 @@ fn controllers_run_without_brokers() {
         .environment
         .extend(separate.map(|(name, value)| (name, value.to_owned())));
     cluster.script(&["up", "3"]);
+    for id in 1..=3 {
+        let log = cluster.home.path().join(format!("controller-{id}/log"));
+        wait_until("a ready line", LIMIT, || {
+            std::fs::read_to_string(&log).is_ok_and(|it| it.contains("ringlog ready"))
+        });
+    }
     cluster.create_topic();
     cluster.write(0..100);
     cluster.script(&["down"]);

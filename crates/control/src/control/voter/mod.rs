@@ -139,18 +139,19 @@ impl Voter {
     /// Waits until a new controller votes, for a limited time. People take a ready line as leave to stop another node.
     #[doc(hidden)]
     pub async fn await_vote(&self) {
+        self.await_vote_with(sleep).await;
+    }
+
+    /// Each runtime has its own way to pause.
+    async fn await_vote_with(&self, pause: impl AsyncFn(Duration)) {
         let is = |flag: &AtomicBool| flag.load(Ordering::Relaxed);
-        let votes = async {
-            while is(&self.shared.wants_to_vote) && !is(&self.shared.is_voting) {
-                sleep(Duration::from_millis(FIRST_VOTE_PAUSE_MS)).await;
+        for _ in 0..FIRST_VOTE_MS_MAX / FIRST_VOTE_PAUSE_MS {
+            if !is(&self.shared.wants_to_vote) || is(&self.shared.is_voting) {
+                return;
             }
-        };
-        if within(Duration::from_millis(FIRST_VOTE_MS_MAX), votes)
-            .await
-            .is_none()
-        {
-            tracing::warn!(target: "ringlog::control::voter", "this controller has no vote yet: stop no other one before it logs that it has");
+            pause(Duration::from_millis(FIRST_VOTE_PAUSE_MS)).await;
         }
+        tracing::warn!(target: "ringlog::control::voter", "this controller has no vote yet: stop no other one before it logs that it has");
     }
 
     /// Lets another controller take over, if this one is active.
@@ -183,7 +184,7 @@ impl Voter {
         let mut status = self.shared.status.subscribe();
         let serve = async {
             let _ = status.wait_for(|it| *it != Status::Seeking).await;
-            self.await_vote().await;
+            self.await_vote_with(tokio::time::sleep).await;
             if *status.borrow() == Status::Led {
                 let _ = writeln!(io::stdout(), "{ready_line}");
                 ready.store(true, Ordering::Relaxed);
