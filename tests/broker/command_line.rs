@@ -1,6 +1,7 @@
 //! The commands for daily work, with Ringlog and with Apache Kafka.
 
 mod administration;
+mod daily;
 mod damage;
 mod dead_letters;
 mod input;
@@ -84,8 +85,8 @@ Nothing was changed. Add --yes to do this.
     (
         "group reset shop --topic orders --to earliest --yes --json",
         "",
-        "[{\"new_offset\":0,\"offset\":null,\"partition\":0,\"read_again\":null,\"topic\":\"orders\"},\
-         {\"new_offset\":0,\"offset\":null,\"partition\":1,\"read_again\":null,\"topic\":\"orders\"}]\n0",
+        "[{\"new_offset\":0,\"offset\":null,\"partition\":0,\"read_again\":null,\"skipped\":null,\"topic\":\"orders\"},\
+         {\"new_offset\":0,\"offset\":null,\"partition\":1,\"read_again\":null,\"skipped\":null,\"topic\":\"orders\"}]\n0",
     ),
     (
         "group",
@@ -144,10 +145,11 @@ orders           2                0  shop
 ];
 
 fn check(kind: Kind) {
-    let broker = Broker::start_kind(kind, Options::quick_groups());
+    let broker = Broker::start_kind(kind, daily::options());
     for (line, input, expected) in STEPS {
         assert_eq!(run(&broker, line, input), *expected, "ringlog {line}");
     }
+    daily::check(&broker);
 }
 
 #[test]

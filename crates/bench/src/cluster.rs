@@ -7,7 +7,7 @@ use crate::base::TopicId;
 use crate::dialer::Dialer;
 use crate::error::BenchError;
 use crate::net::client::{Client, ClientError, check_with};
-use crate::net::leaders::{self, LATEST, describe, patiently};
+use crate::net::leaders::{self, Isolation, LATEST, describe, patiently};
 use crate::protocol::messages::create_topics::CreatableTopic;
 use crate::protocol::messages::delete_topics::DeleteTopicState;
 use crate::protocol::messages::{
@@ -221,7 +221,12 @@ pub fn offsets(
     let named: Vec<_> = places.iter().map(named).collect();
     // A leader may not have heard of a new partition yet.
     let mut is_new = |_: &_, error| error == ErrorCode::UnknownTopicOrPartition;
-    let found = leaders::offsets(leader, &named, timestamp, &mut is_new)?;
+    let found = leaders::offsets(
+        leader,
+        &named,
+        (timestamp, Isolation::Uncommitted),
+        &mut is_new,
+    )?;
     let offset_of = |(name, index): (&str, i32)| {
         let offset = found.get(&(name.to_owned(), index)).copied();
         offset.ok_or_else(|| ClientError::NotYet {

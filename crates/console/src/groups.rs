@@ -14,12 +14,11 @@ use super::workers::{Brokers, Outcome, Reply};
 use crate::base::CollectMap;
 use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::net::client::ClientError;
-use crate::tools::cluster::consume::time_of_record;
-use crate::tools::cluster::group::{commit, read_topics};
+use crate::tools::cluster::fetch::time_of_record;
+use crate::tools::cluster::group::read_topics;
 use crate::tools::cluster::groups::Group;
 use crate::tools::cluster::members::{Member, members};
 use crate::tools::cluster::nodes::{Cluster, Place, Topic};
-use crate::tools::cluster::topic::positions;
 use crate::tools::cluster::values::now_ms;
 
 /// The progress of a group in a partition.
@@ -245,7 +244,7 @@ impl Reset {
         };
         let mut after = BTreeMap::new();
         for topic in &topics {
-            after.extend(positions(cluster, topic, to)?);
+            after.extend(cluster.positions(topic, to)?);
         }
         let why_not = match group.has_members() {
             true => Some("The group has members: stop them first."),
@@ -255,7 +254,7 @@ impl Reset {
         match why_not {
             Some(why) if is_confirmed => return Err(Failure::new(StatusCode::CONFLICT, why)),
             None if is_confirmed && group.is_share() => cluster.move_shares(&group, &after)?,
-            None if is_confirmed => commit(cluster, &self.name, &after)?,
+            None if is_confirmed => cluster.commit(&self.name, &after)?,
             _ => {}
         }
         let moved = |sign: i64| {

@@ -17,7 +17,6 @@ use crate::protocol::records::search::Filter;
 use crate::tools::cluster::letters::{Extent, Stored};
 use crate::tools::cluster::nodes::{Cluster, Topic};
 use crate::tools::cluster::produce::{Line, write_one};
-use crate::tools::cluster::topic::positions;
 use crate::tools::cluster::values::Position;
 
 #[derive(Deserialize)]
@@ -146,7 +145,7 @@ impl Search {
         let (direction, cursor) = match (from, &self.after, &self.before, &self.tail) {
             (None, None, None, None) => (Direction::Backwards, Cursor::new()),
             (Some(from), None, None, None) => {
-                let offsets = positions(cluster, topic, from)?.into_iter();
+                let offsets = cluster.positions(topic, from)?.into_iter();
                 let cursor = offsets.map(|(place, offset)| (place.1, offset));
                 (Direction::Forwards, cursor.collect_map())
             }

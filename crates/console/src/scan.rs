@@ -11,7 +11,7 @@ use crate::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS
 use crate::protocol::records::search::next_match;
 use crate::protocol::records::{BatchView, Record};
 use crate::tools::cluster::CommandError;
-use crate::tools::cluster::consume::{each_batch, fetch_up_to};
+use crate::tools::cluster::fetch::{each_batch, fetch_up_to};
 use crate::tools::cluster::letters::{HEADER_BYTES, Stored};
 use crate::tools::cluster::nodes::{Cluster, Topic};
 
@@ -164,7 +164,7 @@ impl<'a> Scan<'a> {
             let share = (FETCH_BYTES / open.len()).max(PARTITION_BYTES_MIN) as i32;
             let mut has_moved = false;
             for leader in leaders {
-                let answer = fetch_up_to(cluster, self.topic, leader, &open, 0, share)?;
+                let answer = fetch_up_to(cluster, self.topic, leader, &open, share)?;
                 each_batch(&answer, |index, batch| match windows.get_mut(&index) {
                     Some(window) if self.is_open(window) && self.bytes < CONSOLE_SCAN_BYTES_MAX => {
                         has_moved = true;

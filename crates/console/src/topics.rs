@@ -17,7 +17,8 @@ use crate::protocol::ApiKey;
 use crate::tools::cluster::config::{Resource, Setting, describe_each};
 use crate::tools::cluster::groups::lags_by_topic;
 use crate::tools::cluster::nodes::{Cluster, Partition, Place, Topic};
-use crate::tools::cluster::topic::{self, places};
+use crate::tools::cluster::offsets::{places, records};
+use crate::tools::cluster::topic;
 use crate::tools::cluster::values::now_ms;
 
 /// The groups that the list of topics names for each, and that one topic names.
@@ -191,15 +192,6 @@ impl Figures {
 fn sum(topic: &Topic, sizes: &BTreeMap<Place, u64>) -> Option<u64> {
     let known = places(topic).filter_map(|place| sizes.get(&place).copied());
     known.reduce(u64::saturating_add)
-}
-
-fn records(
-    topic: &Topic,
-    starts: &BTreeMap<Place, i64>,
-    ends: &BTreeMap<Place, i64>,
-) -> Option<i64> {
-    let known = places(topic).filter_map(|it| ends.get(&it)?.checked_sub(*starts.get(&it)?));
-    known.reduce(i64::saturating_add)
 }
 
 #[derive(Deserialize)]

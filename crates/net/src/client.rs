@@ -85,6 +85,29 @@ pub enum ClientError {
 }
 
 impl ClientError {
+    /// True if the broker has answered with this error.
+    pub fn is(&self, code: ErrorCode) -> bool {
+        matches!(self, ClientError::Refused { why, .. } | ClientError::NotYet { why, .. }
+            if why.split(':').next() == Some(code.name()))
+    }
+
+    /// True if the broker is not there, or has gone. A request that was under way may have taken effect.
+    pub fn is_absence(&self) -> bool {
+        match self {
+            ClientError::Unresolved { .. }
+            | ClientError::Connect { .. }
+            | ClientError::Slow { .. }
+            | ClientError::Lost { .. } => true,
+            ClientError::Tls { why, .. } => matches!(
+                why.kind(),
+                io::ErrorKind::TimedOut
+                    | io::ErrorKind::UnexpectedEof
+                    | io::ErrorKind::ConnectionReset
+            ),
+            _ => false,
+        }
+    }
+
     /// Explains a fault of the session with this broker.
     pub fn of(fault: Fault, address: &str, session: &Session, timeout: Duration) -> ClientError {
         let (address, what) = (address.to_owned(), session.last_api());
@@ -124,6 +147,7 @@ pub struct Client {
     connection: Connection,
     address: String,
     timeout: Duration,
+    is_broken: bool,
 }
 
 /// A response, as bytes.
@@ -175,6 +199,7 @@ impl Client {
             connection: Connection { stream, session },
             address: address.to_owned(),
             timeout,
+            is_broken: false,
         };
         let prepared = client.connection.prepare(patience);
         prepared.map_err(|fault| client.failed(fault))?;
@@ -184,6 +209,21 @@ impl Client {
     /// The address of the broker.
     pub fn address(&self) -> &str {
         &self.address
+    }
+
+    /// True once a request has failed. The connection may still have its answer, so it is of no use.
+    pub fn is_broken(&self) -> bool {
+        self.is_broken
+    }
+
+    /// Changes the time limit for answers.
+    pub fn set_timeout(&mut self, timeout: Duration) {
+        let socket = match &self.connection.stream {
+            Stream::Plain(socket) => socket,
+            Stream::Tls(tls) => &tls.sock,
+        };
+        self.is_broken |= socket.set_write_timeout(Some(timeout)).is_err();
+        self.timeout = timeout;
     }
 
     /// The version to use of an API.
@@ -220,6 +260,7 @@ impl Client {
     ) -> Result<Answer, ClientError> {
         debug_assert_eq!(Q::API_KEY, Some(api.code()));
         let answer = (self.connection).call(version, request, Patience::of(self.timeout));
+        self.is_broken |= answer.is_err();
         Ok(Answer {
             answer: answer.map_err(|fault| self.failed(fault))?,
             api,

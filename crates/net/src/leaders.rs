@@ -20,6 +20,14 @@ const PAUSE: Duration = Duration::from_millis(50);
 pub const LATEST: i64 = -1;
 pub const EARLIEST: i64 = -2;
 
+/// The records that a reader sees.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Isolation {
+    Uncommitted = 0,
+    /// None of aborted transactions, and none from the oldest open transaction on.
+    Committed = 1,
+}
+
 /// The name of a topic, and the number of a partition.
 pub type Place = (String, i32);
 
@@ -132,7 +140,7 @@ pub fn unknown_topic(name: &str) -> ClientError {
 pub fn offsets(
     leader: &mut Client,
     partitions: &[(&str, i32)],
-    timestamp: i64,
+    (timestamp, isolation): (i64, Isolation),
     is_left_out: &mut dyn FnMut(&Place, ErrorCode) -> bool,
 ) -> Result<BTreeMap<Place, i64>, ClientError> {
     let partition = |(_, index): &(&str, i32)| ListOffsetsPartition {
@@ -147,6 +155,7 @@ pub fn offsets(
     });
     let request = ListOffsetsRequest {
         replica_id: -1,
+        isolation_level: isolation as i8,
         topics: topics.collect(),
         ..ListOffsetsRequest::default()
     };

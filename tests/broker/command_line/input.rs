@@ -88,9 +88,11 @@ fn the_json_of_consume_goes_back_in_whole() {
     assert_eq!(told.matches("--keep partition,time").count(), 1, "{told}");
     let copies = consume("narrow");
     assert_eq!(copies.lines().count(), 4);
-    assert_eq!(copies.matches("2020-02-29").count(), 1);
+    assert_eq!(copies.matches("2020-02-29").count(), 2);
+    run(&broker, "produce narrow --json --keep none", &printed);
+    assert_eq!(consume("narrow").matches("2020-02-29").count(), 2);
 
     let told = run(&broker, "produce strict --json --keep time", &printed);
-    assert!(told.contains("Omit --keep time"), "{told}");
+    assert!(told.contains("or --keep none"), "{told}");
     assert!(run(&broker, "produce strict --json", &printed).ends_with('0'));
 }

@@ -4,6 +4,7 @@
 mod admin;
 mod audit;
 mod balance;
+mod commands;
 mod controllers;
 mod disks;
 mod followers;

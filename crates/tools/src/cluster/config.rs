@@ -38,7 +38,8 @@ const APPLY_LIMIT: Duration = Duration::from_secs(2);
 const DEFAULT_SOURCE: i8 = 5;
 /// The source of a value that belongs to the topic itself.
 const TOPIC_SOURCE: i8 = 1;
-/// The same for a group.
+/// The same for a broker, and for a group.
+const NODE_SOURCE: i8 = 2;
 const GROUP_SOURCE: i8 = 8;
 
 #[derive(Clone, Debug, Args)]
@@ -157,6 +158,11 @@ impl Setting {
         }
     }
 
+    /// True if the topic, the group or the broker that was described has it for itself.
+    pub(super) fn is_own(&self) -> bool {
+        [TOPIC_SOURCE, NODE_SOURCE, GROUP_SOURCE].contains(&self.source)
+    }
+
     pub fn line(&self) -> String {
         format!(
             "{}={}",
@@ -181,7 +187,7 @@ impl Setting {
     }
 }
 
-fn listed(settings: &[Setting]) -> Table {
+pub(super) fn listed(settings: &[Setting]) -> Table {
     let row = |setting: &Setting| vec![Cell::text(&setting.name), setting.shown()];
     Table {
         columns: &["setting", "value"],
@@ -234,11 +240,12 @@ pub fn describe_each(
         include_synonyms: names.is_none(),
         ..DescribeConfigsRequest::default()
     };
-    let node = match resources {
-        [Resource::Node(id)] => cluster.node(*id)?,
-        _ => cluster.any(),
+    let answer = match resources {
+        [Resource::Node(id)] => {
+            cluster.patiently(|it| it.node(*id)?.call(ApiKey::DescribeConfigs, &request))?
+        }
+        _ => cluster.ask(ApiKey::DescribeConfigs, &request)?,
     };
-    let answer = node.call(ApiKey::DescribeConfigs, &request)?;
     let response: DescribeConfigsResponse<'_> = answer.read()?;
     // Kafka puts the refused resources last.
     let results = response.results.iter();
@@ -254,14 +261,14 @@ pub fn describe_each(
     described.collect::<Option<_>>().ok_or_else(missing)
 }
 
-/// The settings of a topic that are its own. None for a user who may not read them.
+/// The settings of a topic or a group that are its own. None for a user who may not read them.
 pub fn overrides(
     cluster: &mut Cluster,
     resource: Resource<'_>,
 ) -> Result<Vec<Setting>, CommandError> {
     let settings = describe_visible(cluster, &[resource], None)?.remove(0);
     let mut settings = settings.unwrap_or_default();
-    settings.retain(|setting| setting.source == TOPIC_SOURCE);
+    settings.retain(Setting::is_own);
     Ok(settings)
 }
 
@@ -275,6 +282,25 @@ pub fn alter(
     let wanted = wanted?;
     let names: Vec<&str> = wanted.iter().map(|(name, _)| name.as_str()).collect();
     let before = describe(cluster, &[resource], Some(&names))?.remove(0);
+    store(cluster, resource, &wanted)?;
+    let after = applied(cluster, resource, &wanted)?;
+    let find = |settings: &[Setting], name: &str| {
+        let found = settings.iter().find(|setting| setting.name == name);
+        found.map_or(Cell::None, Setting::shown)
+    };
+    let row = |name: &&str| vec![Cell::text(name), find(&before, name), find(&after, name)];
+    Ok(Table {
+        columns: &["setting", "before", "after"],
+        rows: names.iter().map(row).collect(),
+    })
+}
+
+/// Changes settings, and does not wait until the brokers use them. An empty value returns to the default.
+pub(super) fn store(
+    cluster: &mut Cluster,
+    resource: Resource<'_>,
+    wanted: &[(String, String)],
+) -> Result<(), ClientError> {
     let (code, owner) = resource.address();
     let request = IncrementalAlterConfigsRequest {
         resources: vec![AlterConfigsResource {
@@ -292,11 +318,11 @@ pub fn alter(
         validate_only: false,
     };
     // Only a broker itself can check its new settings.
-    let node = match resource {
-        Resource::Node(id) => cluster.node(id)?,
-        _ => cluster.any(),
+    let api = ApiKey::IncrementalAlterConfigs;
+    let answer = match resource {
+        Resource::Node(id) => cluster.patiently(|it| it.node(id)?.call(api, &request))?,
+        _ => cluster.ask(api, &request)?,
     };
-    let answer = node.call(ApiKey::IncrementalAlterConfigs, &request)?;
     let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
     for result in &response.responses {
         let what = || match resource {
@@ -305,20 +331,11 @@ pub fn alter(
         };
         check_with(result.error_code, result.error_message, what)?;
     }
-    let after = applied(cluster, resource, &wanted)?;
-    let find = |settings: &[Setting], name: &str| {
-        let found = settings.iter().find(|setting| setting.name == name);
-        found.map_or(Cell::None, Setting::shown)
-    };
-    let row = |name: &&str| vec![Cell::text(name), find(&before, name), find(&after, name)];
-    Ok(Table {
-        columns: &["setting", "before", "after"],
-        rows: names.iter().map(row).collect(),
-    })
+    Ok(())
 }
 
 /// The settings after a change. Kafka answers before the change has taken effect.
-fn applied(
+pub(super) fn applied(
     cluster: &mut Cluster,
     resource: Resource<'_>,
     wanted: &[(String, String)],

@@ -1,39 +1,35 @@
 //! `ringlog consume`.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod last;
+pub(super) mod shape;
+
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, IsTerminal, Write};
+use std::ops::Range;
 use std::process::ExitCode;
+use std::time::{Duration, Instant};
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use clap::Args;
-use serde_json::{Value, json};
 
 use super::groups::Group;
-use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
-use super::topic::positions;
-use super::values::{self, Position};
+use super::nodes::{Cluster, EARLIEST, Isolation, LATEST, Topic};
+use super::offsets::Offsets;
+use super::reader::{ENDLESS, Piece, Reader};
+use super::values::Position;
 use super::{CommandError, ServerArgs};
 use crate::base::text::{escaped_json, escaped_lines};
 use crate::io::terminal;
-use crate::limits::STORED_INFLATED_BYTES_MAX;
-use crate::net::client::{Answer, ClientError, check};
 use crate::progress::Bar;
-use crate::protocol::messages::fetch::{FetchPartition, FetchTopic};
-use crate::protocol::messages::{FetchRequest, FetchResponse};
-use crate::protocol::records::search::{Filter, next_match};
-use crate::protocol::records::{BatchView, Batches, Record};
-use crate::protocol::{ApiKey, Records};
+use crate::protocol::records::Record;
+use crate::protocol::records::search::Filter;
+use shape::{Format, Placed, write_json};
 
-/// The newest version that names topics, and does not need their ids.
-const FETCH_BY_NAME: i16 = 12;
+/// The most records for `--last`. They are sorted in memory.
+const LAST_MAX: u64 = 100_000;
 
-/// The maximum number of bytes in an answer.
-const ANSWER_BYTES: i32 = 4 << 20;
-
-/// How long a node waits for new records, divided between the nodes.
-const WAIT_MS: i32 = 500;
+/// How often `--follow` looks for partitions that are new, or have a leader again.
+const SURVEY: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, Args)]
 pub struct ConsumeArgs {
@@ -43,6 +39,12 @@ pub struct ConsumeArgs {
     /// Begin at earliest, latest, an offset, or a time such as 1h-ago.
     #[arg(long, value_parser = Position::parse, default_value = "earliest")]
     from: Position,
+    /// End before this offset or time [default: the end of each partition at the start].
+    #[arg(long, visible_alias = "to", value_parser = Position::parse, conflicts_with = "follow")]
+    until: Option<Position>,
+    /// Show only the newest N records of all partitions, the oldest of them first.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=LAST_MAX), conflicts_with = "group")]
+    last: Option<u64>,
     /// Continue at the offsets of this group, and commit them after printing. It must have no members.
     #[arg(short, long, value_name = "NAME")]
     group: Option<String>,
@@ -55,275 +57,319 @@ pub struct ConsumeArgs {
     /// Wait for new records at the end.
     #[arg(short, long)]
     follow: bool,
+    /// Leave out aborted transactions, and end at the oldest open one.
+    #[arg(long)]
+    read_committed: bool,
     /// Show only records whose key or value has a text, as in key=4711 or value=error. text=4711 also searches
     /// the headers.
     #[arg(long = "where", value_name = "key=TEXT|value=TEXT|text=TEXT")]
     filter: Option<String>,
+    /// With --where, the text must be the whole key, value or header.
+    #[arg(long, requires = "filter")]
+    exact: bool,
     /// Print the keys, followed by this text.
     #[arg(short = 'K', long, value_name = "TEXT")]
     key_separator: Option<String>,
+    /// Print each record like '%p@%o %k %v\n'. Also %t (topic), %h (headers), %d (date), %T (milliseconds), %K and %V (lengths).
+    #[arg(long, value_name = "TEXT", value_parser = Format::parse, conflicts_with = "key_separator")]
+    format: Option<Format>,
 }
 
-/// The next offset and the end of each partition.
-type Progress = BTreeMap<i32, (i64, i64)>;
-
-/// Commits the offsets of a group. It is an argument, because `ringlog group` has it and uses this file.
-type Commit = fn(&mut Cluster, &str, &BTreeMap<Place, i64>) -> Result<(), CommandError>;
-
-pub fn run(args: &ConsumeArgs, commit: Commit) -> Result<ExitCode, CommandError> {
-    let filter = parse_filter(args.filter.as_deref())?;
+pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
+    if args.format.is_some() && args.server.json {
+        return Err(CommandError::Usage(
+            "give either --format or --json".to_owned(),
+        ));
+    }
+    let (filter, is_exact) = (parse_filter(args.filter.as_deref())?, args.exact);
+    let matches = move |record: &Record<'_>| {
+        filter.matches(record) && (!is_exact || is_whole(&filter, record))
+    };
     let mut cluster = args.server.connect()?;
     let mut topic = cluster.topic(&args.topic)?;
-    if let Some(only) = args.partition {
-        topic.partitions.retain(|partition| partition.index == only);
-    }
-    let ends = cluster.offsets([&topic], LATEST)?;
-    let mut from = positions(&mut cluster, &topic, args.from)?;
-    if let Some(group) = &args.group {
-        from.extend(resumed(&mut cluster, group, &topic, &ends)?);
-    }
-    let mut progress: Progress = from
-        .into_iter()
-        .map(|(place, offset)| (place.1, (offset, ends[&place])))
-        .collect();
+    let mut printer = Printer {
+        args,
+        format: args
+            .format
+            .clone()
+            .unwrap_or_else(|| Format::plain(args.key_separator.as_deref())),
+        partitions: topic.partitions.len(),
+        left: args.count.unwrap_or(u64::MAX),
+    };
+    topic
+        .partitions
+        .retain(|it| args.partition.is_none_or(|only| it.index == only));
     if topic.partitions.is_empty() {
-        let why = format!("{}: no such partition", args.topic);
-        return Err(CommandError::Usage(why));
+        return Err(CommandError::Usage(format!(
+            "{}: no such partition",
+            args.topic
+        )));
     }
-    let offline = topic.partitions.iter().filter(|it| it.leader < 0);
-    let offline: Vec<_> = offline.map(|it| it.index.to_string()).collect();
-    if !offline.is_empty() {
-        let (name, offline) = (&args.topic, offline.join(", "));
-        let why = format!("{name}: cannot read partitions without a leader: {offline}");
-        match progress.is_empty() {
-            true => return Err(CommandError::Usage(why)),
-            false => terminal::note(why),
-        }
+    cluster.persist();
+    let unread = ranges(&mut cluster, args, &topic, args.from)?;
+    check_leaders(&topic, &unread)?;
+    let mut reader = Reader::new(topic, unread, args.isolation());
+    if let Some(count) = args.last {
+        let after = reader
+            .unread
+            .iter()
+            .map(|(index, it)| (*index, it.end..it.end))
+            .collect();
+        printer.print_last(&mut cluster, &mut reader, count as usize, &matches)?;
+        reader.unread = after;
     }
-    let mut left = args.count.unwrap_or(u64::MAX);
-    let unread = |all: &Progress| -> u64 {
-        all.values()
-            .map(|(next, end)| (end - next).max(0) as u64)
-            .sum()
-    };
-    // Records on a terminal, also through a pipe, would mix with the bar.
-    let is_to_file = fs::metadata("/dev/stdout").is_ok_and(|it| it.is_file());
-    let (all, mut committed) = (unread(&progress), Progress::new());
-    let mut bar = Bar::new(if is_to_file && !args.follow { all } else { 0 });
-    loop {
-        // The first commit keeps the position of --from, even if there is nothing to read.
-        if let Some(group) = args.group.as_ref().filter(|_| progress != committed) {
-            let offsets = progress
-                .iter()
-                .map(|(index, (next, _))| ((topic.name.clone(), *index), *next));
-            commit(&mut cluster, group, &offsets.collect())?;
-            committed.clone_from(&progress);
-        }
-        bar.show(all - unread(&progress));
-        let is_done = progress.values().all(|(next, end)| next >= end);
-        if left == 0 || (is_done && !args.follow) {
-            return Ok(ExitCode::SUCCESS);
-        }
-        let leaders: BTreeSet<i32> = topic.partitions.iter().map(|it| it.leader).collect();
-        let wait_ms = WAIT_MS / leaders.len().max(1) as i32;
-        for leader in leaders.into_iter().filter(|leader| *leader >= 0) {
-            let answer = fetch(&mut cluster, &topic, leader, &progress, wait_ms)?;
-            let bytes = read(args, &filter, &answer, &mut progress, &mut left)?;
-            // A program gets the records as they are.
-            let text = || String::from_utf8_lossy(&bytes);
-            let bytes = match (args.server.json, io::stdout().is_terminal()) {
-                (true, _) => escaped_json(&text()).into_owned().into(),
-                (false, true) => escaped_lines(&text()).into_owned().into(),
-                (false, false) => bytes,
-            };
-            match io::stdout().write_all(&bytes) {
-                // A reader such as `head` has seen enough.
-                Err(why) if why.kind() == io::ErrorKind::BrokenPipe => {
-                    return Ok(ExitCode::SUCCESS);
-                }
-                written => written?,
-            }
+    if args.follow {
+        cluster.set_patience(Duration::MAX);
+        reader.unread.values_mut().for_each(|it| it.end = ENDLESS);
+    }
+    printer.print_all(&mut cluster, &mut reader, &matches)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+impl ConsumeArgs {
+    fn isolation(&self) -> Isolation {
+        match self.read_committed {
+            true => Isolation::Committed,
+            false => Isolation::Uncommitted,
         }
     }
 }
 
-/// The committed offsets of a group in a topic, within the records that exist.
-fn resumed(
+/// The offsets to read in each partition that has a leader.
+fn ranges(
     cluster: &mut Cluster,
-    name: &str,
+    args: &ConsumeArgs,
     topic: &Topic,
-    ends: &BTreeMap<Place, i64>,
-) -> Result<Vec<(Place, i64)>, CommandError> {
-    let mut groups = cluster.groups()?;
-    groups.retain(|group| group.name == name);
-    if groups.iter().any(|it| it.is_share() || it.has_members()) {
-        let why = format!("--group {name}: give a consumer group without members");
-        return Err(CommandError::Usage(why));
+    from: Position,
+) -> Result<BTreeMap<i32, Range<i64>>, CommandError> {
+    let mut starts = cluster.positions(topic, from)?;
+    if let Some(group) = &args.group {
+        starts.extend(resumed(cluster, group, topic)?);
     }
-    let starts = cluster.offsets([topic], EARLIEST)?;
-    // The list lacks a group whose coordinator is down, so it must not decide that the group has no offsets.
-    let group = [Group {
-        name: name.to_owned(),
-        state: String::new(),
-        kind: String::new(),
-        node: cluster.coordinator(name)?,
-    }];
-    let committed = cluster.patiently(|it| it.committed(&group))?;
-    let committed = committed.into_values().flatten();
-    let within = |(place, offset): (Place, i64)| {
-        let offset = offset.max(*starts.get(&place)?).min(*ends.get(&place)?);
-        Some((place, offset))
+    let until = args
+        .until
+        .map(|it| cluster.positions(topic, it))
+        .transpose()?;
+    let range = |(place, end): (_, i64)| {
+        let start = *starts.get(&place)?;
+        let end = until
+            .as_ref()
+            .map_or(Some(end), |it| Some(end.min(*it.get(&place)?)))?;
+        Some((place.1, start..end.max(start)))
     };
-    Ok(committed.filter_map(within).collect())
+    Ok(cluster
+        .readable_ends(topic, args.isolation())?
+        .into_iter()
+        .filter_map(range)
+        .collect())
 }
 
-pub fn fetch(
-    cluster: &mut Cluster,
-    topic: &Topic,
-    leader: i32,
-    progress: &Progress,
-    wait_ms: i32,
-) -> Result<Answer, ClientError> {
-    fetch_up_to(cluster, topic, leader, progress, wait_ms, ANSWER_BYTES)
-}
-
-/// The same with a limit for each partition. The first batch of the answer may be larger.
-pub fn fetch_up_to(
-    cluster: &mut Cluster,
-    topic: &Topic,
-    leader: i32,
-    progress: &Progress,
-    wait_ms: i32,
-    partition_max_bytes: i32,
-) -> Result<Answer, ClientError> {
-    let led = topic.partitions.iter().filter(|it| it.leader == leader);
-    let partitions = led.filter_map(|partition| {
-        let (next, _) = progress.get(&partition.index)?;
-        Some(FetchPartition {
-            partition: partition.index,
-            fetch_offset: *next,
-            partition_max_bytes,
-            ..FetchPartition::default()
-        })
-    });
-    let request = FetchRequest {
-        max_wait_ms: wait_ms,
-        min_bytes: 1,
-        max_bytes: ANSWER_BYTES,
-        topics: vec![FetchTopic {
-            topic: &topic.name,
-            partitions: partitions.collect(),
-            ..FetchTopic::default()
-        }],
-        ..FetchRequest::default()
-    };
-    let client = cluster.node(leader)?;
-    client.call_up_to(ApiKey::Fetch, FETCH_BY_NAME, &request)
-}
-
-/// Calls `on_batch` for each batch of an answer, with its partition.
-pub fn each_batch(
-    answer: &Answer,
-    mut on_batch: impl FnMut(i32, &BatchView<'_>) -> Result<(), CommandError>,
-) -> Result<(), CommandError> {
-    let response: FetchResponse<'_> = answer.read()?;
-    check(response.error_code, || "reading records".to_owned())?;
-    for part in response
-        .responses
+/// Names the partitions that are left out. Fails if all are.
+fn check_leaders(topic: &Topic, unread: &BTreeMap<i32, Range<i64>>) -> Result<(), CommandError> {
+    let offline = topic
+        .partitions
         .iter()
-        .flat_map(|topic| &topic.partitions)
-    {
-        let index = part.partition_index;
-        check(part.error_code, || format!("reading partition {index}"))?;
-        let Some(Records::Inline(bytes)) = part.records else {
-            continue;
-        };
-        // The last batch may be incomplete.
-        for (at, batch) in Batches::new(bytes).map_while(Result::ok).enumerate() {
-            // A broker sends old records without reading them. A copy of damaged ones would get a valid checksum.
-            match batch.verify_checksum() {
-                Ok(()) => {}
-                // The records before it count. Whoever wants more asks again from here.
-                Err(_) if at > 0 => break,
-                Err(why) => {
-                    let at = batch.header().base_offset;
-                    let message = format!("the batch {index}/{at} is damaged: {why}");
-                    return Err(CommandError::Usage(message));
-                }
-            }
-            on_batch(index, &batch)?;
-        }
+        .filter(|it| !unread.contains_key(&it.index));
+    let offline = Vec::from_iter(offline.map(|it| it.index.to_string())).join(", ");
+    let why = format!(
+        "{}: cannot read partitions without a leader: {offline}",
+        topic.name
+    );
+    match unread.is_empty() {
+        true => return Err(CommandError::Usage(why)),
+        false if !offline.is_empty() => terminal::note(why),
+        false => {}
     }
     Ok(())
 }
 
-fn read(
-    args: &ConsumeArgs,
-    filter: &Filter,
-    answer: &Answer,
-    progress: &mut Progress,
-    left: &mut u64,
-) -> Result<Vec<u8>, CommandError> {
-    let mut lines = Vec::new();
-    each_batch(answer, |partition, batch| {
-        let Some((next, _)) = progress.get_mut(&partition).filter(|_| *left > 0) else {
-            return Ok(());
-        };
-        if !batch.header().attributes.is_control() {
-            let unreadable = |why: &dyn ToString| {
-                let at = batch.header().base_offset;
-                let why = why.to_string();
-                CommandError::Usage(format!("cannot read the batch {partition}/{at}: {why}"))
-            };
-            let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX);
-            let inflated = inflated.map_err(|why| unreadable(&why))?;
-            let (mut records, wanted) = (batch.records(&inflated), *next..i64::MAX);
-            let matches = |record: &Record<'_>| filter.matches(record);
-            while let Some(record) = next_match(batch, &mut records, &wanted, &matches, &mut 0)
-                .map_err(|why| unreadable(&why))?
-            {
-                lines.extend(shown(args, partition, batch, &record));
-                *left -= 1;
-                if *left == 0 {
-                    *next = batch.offset_of(&record).0 + 1;
-                    return Ok(());
-                }
-            }
-        }
-        *next = batch.header().next_offset().0.max(*next);
-        Ok(())
-    })?;
-    Ok(lines)
+/// The committed offsets of a group in a topic, within the records that exist.
+fn resumed(cluster: &mut Cluster, name: &str, topic: &Topic) -> Result<Offsets, CommandError> {
+    if cluster
+        .find_group(name)?
+        .is_some_and(|it| it.is_share() || it.has_members())
+    {
+        let why = format!("--group {name}: give a consumer group without members");
+        return Err(CommandError::Usage(why));
+    }
+    // The list lacks a group whose coordinator is down, so it must not decide that the group has no offsets.
+    let group = Group {
+        name: name.to_owned(),
+        state: String::new(),
+        kind: String::new(),
+        node: cluster.coordinator(name)?,
+    };
+    let committed = cluster.committed_by(&group)?;
+    let (starts, ends) = (
+        cluster.offsets([topic], EARLIEST)?,
+        cluster.offsets([topic], LATEST)?,
+    );
+    let within = |(place, offset): (_, i64)| {
+        let offset = offset.max(*starts.get(&place)?).min(*ends.get(&place)?);
+        Some((place, offset))
+    };
+    Ok(committed.into_iter().filter_map(within).collect())
 }
 
-fn shown(
-    args: &ConsumeArgs,
-    partition: i32,
-    batch: &BatchView<'_>,
-    record: &Record<'_>,
-) -> Vec<u8> {
-    if !args.server.json {
-        let [key, value] = [record.key, record.value].map(Option::unwrap_or_default);
-        return match &args.key_separator {
-            Some(separator) => [key, separator.as_bytes(), value, b"\n"].concat(),
-            None => [value, b"\n"].concat(),
-        };
+struct Printer<'a> {
+    args: &'a ConsumeArgs,
+    format: Format,
+    /// The number of the topic's partitions.
+    partitions: usize,
+    /// The number of records that are still wanted.
+    left: u64,
+}
+
+impl Printer<'_> {
+    fn print_all(
+        &mut self,
+        cluster: &mut Cluster,
+        reader: &mut Reader,
+        matches: &dyn Fn(&Record<'_>) -> bool,
+    ) -> Result<(), CommandError> {
+        // Records on a terminal, also through a pipe, would mix with the bar.
+        let is_to_file = fs::metadata("/dev/stdout").is_ok_and(|it| it.is_file());
+        let all = reader.left();
+        let mut bar = Bar::new(if is_to_file && !self.args.follow {
+            all
+        } else {
+            0
+        });
+        let (mut committed, mut surveyed) = (Offsets::new(), Instant::now());
+        let first_count = self.partitions;
+        loop {
+            // The first commit keeps the position of --from, even if there is nothing to read.
+            if let Some(group) = &self.args.group {
+                let next = |(index, it): (&i32, &Range<i64>)| {
+                    ((self.args.topic.clone(), *index), it.start)
+                };
+                let offsets = reader.unread.iter().map(next).collect();
+                if offsets != committed {
+                    cluster.commit(group, &offsets)?;
+                    committed = offsets;
+                }
+            }
+            bar.show(all.saturating_sub(reader.left()));
+            if self.left == 0 || reader.is_done() {
+                return Ok(());
+            }
+            if self.args.follow && surveyed.elapsed() > SURVEY {
+                self.add_partitions(cluster, reader, first_count)?;
+                surveyed = Instant::now();
+            }
+            let mut lines = Vec::new();
+            let read = reader.round(cluster, &mut |piece| {
+                piece.each_record(matches, |record| {
+                    self.write(&piece, record, &mut lines);
+                    self.left -= 1;
+                    self.left > 0
+                })
+            });
+            if !self.print(&lines)? {
+                return Ok(());
+            }
+            read?;
+        }
     }
-    let exact = |bytes: &[u8]| match str::from_utf8(bytes) {
-        Ok(text) => json!(text),
-        Err(_) => json!({ "base64": BASE64_STANDARD.encode(bytes) }),
+
+    /// Adds the partitions that had no leader, and those from `first_count` on, which the topic has gained.
+    fn add_partitions(
+        &mut self,
+        cluster: &mut Cluster,
+        reader: &mut Reader,
+        first_count: usize,
+    ) -> Result<(), CommandError> {
+        cluster.refresh(&[&reader.topic])?;
+        let now = cluster.moved[&reader.topic.name].clone();
+        for (is_new, from) in [(false, self.args.from), (true, Position::Earliest)] {
+            let mut added = now.clone();
+            added.partitions.retain(|it| {
+                let is_wanted = self.args.partition.is_none_or(|only| it.index == only);
+                let is_missing = it.leader >= 0 && !reader.unread.contains_key(&it.index);
+                is_wanted && is_missing && (it.index as usize >= first_count) == is_new
+            });
+            if !added.partitions.is_empty() {
+                let ranges = ranges(cluster, self.args, &added, from)?.into_iter();
+                reader
+                    .unread
+                    .extend(ranges.map(|(index, it)| (index, it.start..ENDLESS)));
+            }
+        }
+        (self.partitions, reader.topic) = (now.partitions.len(), now);
+        Ok(())
+    }
+
+    fn print_last(
+        &mut self,
+        cluster: &mut Cluster,
+        reader: &mut Reader,
+        count: usize,
+        matches: &dyn Fn(&Record<'_>) -> bool,
+    ) -> Result<(), CommandError> {
+        let chosen = last::find(cluster, reader, count, matches)?;
+        let mut lines = BTreeMap::<_, Vec<u8>>::new();
+        while !reader.is_done() {
+            reader.round(cluster, &mut |piece| {
+                piece.each_record(matches, |record| {
+                    let place = (piece.partition, piece.batch.offset_of(record).get());
+                    self.write(&piece, record, lines.entry(place).or_default());
+                    true
+                })
+            })?;
+        }
+        for line in chosen.iter().filter_map(|it| lines.get(it)) {
+            if self.left > 0 {
+                self.left = if self.print(line)? { self.left - 1 } else { 0 };
+            }
+        }
+        Ok(())
+    }
+
+    fn write(&self, piece: &Piece<'_>, record: &Record<'_>, out: &mut Vec<u8>) {
+        let placed = Placed {
+            topic: &self.args.topic,
+            partitions: self.partitions,
+            partition: piece.partition,
+            batch: piece.batch,
+            record,
+        };
+        match self.args.server.json {
+            true => write_json(&placed, out),
+            false => self.format.write(&placed, out),
+        }
+    }
+
+    /// False if a reader such as `head` has seen enough.
+    fn print(&self, bytes: &[u8]) -> io::Result<bool> {
+        let (mut out, text) = (io::stdout().lock(), || String::from_utf8_lossy(bytes));
+        // A program gets the records as they are.
+        let written = match (self.args.server.json, out.is_terminal()) {
+            (true, _) => out.write_all(escaped_json(&text()).as_bytes()),
+            (false, true) => out.write_all(escaped_lines(&text()).as_bytes()),
+            (false, false) => out.write_all(bytes),
+        };
+        match written.and_then(|()| out.flush()) {
+            Err(why) if why.kind() == io::ErrorKind::BrokenPipe => Ok(false),
+            written => written.map(|()| true),
+        }
+    }
+}
+
+/// True if the text of the filter is a whole part of the record.
+fn is_whole(filter: &Filter, record: &Record<'_>) -> bool {
+    let is = |wanted: &Option<String>, bytes: Option<&[u8]>| {
+        wanted
+            .as_ref()
+            .is_none_or(|it| bytes == Some(it.as_bytes()))
     };
-    let headers = record.headers.iter();
-    let headers = headers.map(|header| json!([exact(header.key), header.value.map(exact)]));
-    let object = json!({
-        "partition": partition,
-        "offset": batch.offset_of(record).0,
-        "time": values::date(batch.timestamp_of(record).0),
-        "key": record.key.map(exact),
-        "value": record.value.map(exact),
-        "headers": headers.collect::<Value>(),
-    });
-    format!("{object}\n").into()
+    let headers = record
+        .headers
+        .iter()
+        .flat_map(|it| [Some(it.key), it.value]);
+    let mut all = [record.key, record.value].into_iter().chain(headers);
+    is(&filter.key, record.key)
+        && is(&filter.value, record.value)
+        && all.any(|it| is(&filter.text, it))
 }
 
 fn parse_filter(text: Option<&str>) -> Result<Filter, CommandError> {
@@ -339,36 +385,4 @@ fn parse_filter(text: Option<&str>) -> Result<Filter, CommandError> {
         }
     }
     Ok(filter)
-}
-
-/// The timestamp of the first record at an offset or after it.
-pub fn time_of_record(
-    cluster: &mut Cluster,
-    topic: &Topic,
-    partition: i32,
-    offset: i64,
-) -> Result<Option<i64>, CommandError> {
-    let partition = topic.partition(partition);
-    let Some(partition) = partition.filter(|it| it.leader >= 0) else {
-        return Ok(None);
-    };
-    let progress = BTreeMap::from([(partition.index, (offset, offset))]);
-    let answer = fetch_up_to(cluster, topic, partition.leader, &progress, 0, 1)?;
-    let mut time = None;
-    // The oldest records may be deleted, so an error is no reason to fail.
-    let _ = each_batch(&answer, |_, batch| {
-        time.get_or_insert_with(|| {
-            time_in(batch, offset).unwrap_or(batch.header().max_timestamp.0)
-        });
-        Ok(())
-    });
-    Ok(time)
-}
-
-/// The timestamp of the first record of a batch at an offset or after it, unless the batch is very large.
-fn time_in(batch: &BatchView<'_>, offset: i64) -> Option<i64> {
-    let inflated = batch.inflate(ANSWER_BYTES as usize).ok()?;
-    let (mut records, wanted) = (batch.records(&inflated), offset..i64::MAX);
-    let record = next_match(batch, &mut records, &wanted, &|_| true, &mut 0).ok()??;
-    Some(batch.timestamp_of(&record).0)
 }

@@ -1,5 +1,7 @@
 //! Fuzz entries of the texts that the commands and the console get from a cluster or a visitor.
 
+use super::backup::manifest::fuzz_manifest;
+use super::consume::shape::fuzz_format;
 use super::letters::{Letter, Stored};
 use super::redriven::Scope;
 use super::values::{Position, date, date_ms};
@@ -14,6 +16,18 @@ pub const TEXTS: &[Parser] = &[
     Parser {
         entry: |bytes| lines(bytes).and_then(fuzz_scope).is_some(),
         seeds: || texts(&["ringlog-redrive dlq max=3 origin=jobs group=the workers"]),
+    },
+    Parser {
+        entry: |bytes| lines(bytes).is_some_and(fuzz_manifest),
+        seeds: || {
+            texts(&[
+                r#"{"cluster":"c","has_all_topics":true,"topics":{"orders.of.the.shop":{"id":"rXb0v5tUQ0KpzmZ8Yw3hDg","replicas":3,"settings":{"cleanup.policy":"compact,delete"},"partitions":[{"next":5,"records":4,"bytes":99,"checksum":7}],"groups":{"the group of the shop":{"is_share":false,"offsets":{"0":3}}}}}}"#,
+            ])
+        },
+    },
+    Parser {
+        entry: |bytes| lines(bytes).is_some_and(fuzz_format),
+        seeds: || texts(&[r"%t/%p@%o\t%k: %v 100%%\n"]),
     },
     Parser {
         entry: |bytes| lines(bytes).is_some_and(fuzz_position),

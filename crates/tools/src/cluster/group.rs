@@ -5,26 +5,18 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{Resource, alter};
-use super::consume::time_of_record;
+use super::config::{Resource, alter, describe, listed, overrides};
+use super::fetch::time_of_record;
 use super::groups::Group;
-use super::members::members;
-use super::nodes::{Cluster, LATEST, Place, Topic};
+use super::members::{Member, members};
+use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
+use super::offsets::Offsets;
 use super::table::{Cell, Table};
-use super::topic::positions;
+use super::topic::{check_led, narrow};
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::base::text::count;
 use crate::io::terminal;
-use crate::net::client::check;
-use crate::protocol::ApiKey;
-use crate::protocol::messages::offset_commit::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use crate::protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
-
-/// The newest version that names topics, and does not need their ids.
-const OFFSET_COMMIT_BY_NAME: i16 = 9;
 
 #[derive(Clone, Debug, Args)]
 pub struct GroupArgs {
@@ -32,12 +24,65 @@ pub struct GroupArgs {
     server: ServerArgs,
     /// Show the partitions of this group instead of all groups.
     name: Option<String>,
+    #[command(flatten)]
+    view: View,
     #[command(subcommand)]
     command: Option<GroupCommand>,
 }
 
+/// What to show of a group instead of its partitions.
+#[derive(Clone, Copy, Debug, Args)]
+struct View {
+    /// Show the members of the group, with their partitions.
+    #[arg(long, requires = "name", conflicts_with = "settings")]
+    members: bool,
+    /// Show all settings of the group.
+    #[arg(long, requires = "name")]
+    settings: bool,
+}
+
+#[derive(Clone, Debug, Args)]
+struct Reset {
+    name: String,
+    /// Only this topic [default: all topics that the group has read].
+    #[arg(long)]
+    topic: Option<String>,
+    /// Only these partitions of that topic.
+    #[arg(
+        short,
+        long,
+        value_name = "N,…",
+        value_delimiter = ',',
+        requires = "topic"
+    )]
+    partition: Vec<i32>,
+    /// The new position: earliest, latest, an offset, or a time such as 2h-ago.
+    #[arg(long, value_parser = Position::parse, required_unless_present = "by")]
+    to: Option<Position>,
+    /// Move each offset by this number: -100 reads records again, and 100 skips them.
+    #[arg(
+        long,
+        visible_alias = "shift-by",
+        value_name = "N",
+        allow_negative_numbers = true,
+        conflicts_with = "to"
+    )]
+    by: Option<i64>,
+    /// Make the change. Without this, the command only shows its plan.
+    #[arg(long)]
+    yes: bool,
+}
+
 #[derive(Clone, Debug, Subcommand)]
 enum GroupCommand {
+    /// Show all groups, as without a command.
+    List,
+    /// Show one group, as with its name alone.
+    Describe {
+        name: String,
+        #[command(flatten)]
+        view: View,
+    },
     /// Change settings of a group, which need not exist yet. NAME= returns to the default.
     Set {
         name: String,
@@ -45,18 +90,7 @@ enum GroupCommand {
         settings: Vec<String>,
     },
     /// Move the offsets of a group, which must have no members then.
-    Reset {
-        name: String,
-        /// Only this topic [default: all topics that the group has read].
-        #[arg(long)]
-        topic: Option<String>,
-        /// The new position: earliest, latest, an offset, or a time such as 2h-ago.
-        #[arg(long, value_parser = Position::parse)]
-        to: Position,
-        /// Make the change. Without this, the command only shows its plan.
-        #[arg(long)]
-        yes: bool,
-    },
+    Reset(Reset),
     /// Delete a group with its offsets.
     Delete {
         name: String,
@@ -68,26 +102,57 @@ enum GroupCommand {
 
 pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
     let server = &args.server;
-    let mut cluster = server.connect()?;
-    match (&args.command, &args.name) {
-        (None, None) => server.show(&all(&mut cluster)?),
-        (None, Some(name)) => one(server, &mut cluster, name),
+    server.on_cluster(|cluster| match (&args.command, &args.name) {
         (Some(_), Some(name)) => Err(name_before_command(name)),
-        (
-            Some(GroupCommand::Reset {
-                name,
-                topic,
-                to,
-                yes,
-            }),
-            None,
-        ) => reset(server, &mut cluster, name, topic.as_deref(), *to, *yes),
+        (None | Some(GroupCommand::List), None) => server.show(&all(cluster)?),
+        (None, Some(name)) => show(server, cluster, name, args.view),
+        (Some(GroupCommand::Describe { name, view }), None) => show(server, cluster, name, *view),
+        (Some(GroupCommand::Reset(asked)), None) => reset(server, cluster, asked),
         (Some(GroupCommand::Set { name, settings }), None) => {
-            server.show(&alter(&mut cluster, Resource::Group(name), settings)?)
+            server.show(&alter(cluster, Resource::Group(name), settings)?)
         }
-        (Some(GroupCommand::Delete { name, yes }), None) => {
-            delete(server, &mut cluster, name, *yes)
-        }
+        (Some(GroupCommand::Delete { name, yes }), None) => delete(server, cluster, name, *yes),
+    })
+}
+
+fn show(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    name: &str,
+    view: View,
+) -> Result<ExitCode, CommandError> {
+    if view.settings {
+        return server.show(&listed(
+            &describe(cluster, &[Resource::Group(name)], None)?.remove(0),
+        ));
+    }
+    let group = cluster.group(name)?;
+    match view.members {
+        true => server.show(&members_table(&members(cluster, &group)?)),
+        false => one(server, cluster, &group),
+    }
+}
+
+fn members_table(members: &[Member]) -> Table {
+    let row = |member: &Member| {
+        let mut places = Vec::from_iter(&member.partitions);
+        places.sort_unstable();
+        let of_topic = |places: &[&Place]| {
+            let indexes = Vec::from_iter(places.iter().map(|it| it.1.to_string()));
+            format!("{}:{}", places[0].0, indexes.join(","))
+        };
+        let assigned = Vec::from_iter(places.chunk_by(|a, b| a.0 == b.0).map(of_topic));
+        vec![
+            Cell::text(&member.id),
+            Cell::text(&member.client_id),
+            Cell::text(&member.host),
+            Cell::Count(places.len() as i64),
+            Cell::Text(assigned.join(" ")),
+        ]
+    };
+    Table {
+        columns: &["member", "client", "host", "partitions", "assignment"],
+        rows: members.iter().map(row).collect(),
     }
 }
 
@@ -129,13 +194,30 @@ pub fn read_topics<'a>(
     Ok(topics)
 }
 
-fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCode, CommandError> {
-    let group = cluster.group(name)?;
-    let offsets = cluster.committed_by(&group)?;
-    let topics = read_topics(cluster, offsets.keys())?;
-    let ends = cluster.offsets(&topics, LATEST)?;
+fn one(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    group: &Group,
+) -> Result<ExitCode, CommandError> {
+    let (name, offsets) = (&group.name, cluster.committed_by(group)?);
+    let mut topics = read_topics(cluster, offsets.keys())?;
+    let ends = cluster.ends(&mut topics)?;
+    let members = match group.has_members() {
+        true => members(cluster, group)?,
+        false => Vec::new(),
+    };
+    // Members of a share group have a partition together.
+    let mut owners = BTreeMap::<&Place, Vec<String>>::new();
+    for member in &members {
+        for place in &member.partitions {
+            owners
+                .entry(place)
+                .or_default()
+                .push(format!("{}@{}", member.client_id, member.host));
+        }
+    }
     let by_name: BTreeMap<&str, &Topic> = topics.iter().map(|it| (&*it.name, it)).collect();
-    let lags = cluster.lags(&group, &offsets, &ends)?;
+    let lags = cluster.lags(group, &offsets, &ends)?;
     let (mut rows, mut oldest) = (Vec::new(), None);
     for ((topic, partition), offset) in &offsets {
         let end = ends.get(&(topic.clone(), *partition)).copied();
@@ -153,19 +235,26 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
             end.map_or(Cell::None, Cell::Count),
             behind.map_or(Cell::None, Cell::Count),
             age.map_or(Cell::None, Cell::Duration),
+            owners
+                .get(&(topic.clone(), *partition))
+                .map_or(Cell::None, |it| Cell::Text(it.join(" "))),
         ]);
     }
     if !server.json {
         let state = group.state.to_lowercase();
-        let members = members(cluster, &group)?.len();
+        let members = members.len();
         let plural = if members == 1 { "" } else { "s" };
         let behind = count(lags.values().sum::<i64>().unsigned_abs());
         let age = oldest.map_or_else(String::new, |ms| format!(" ({})", values::duration(ms)));
         terminal::print_line(format!(
             "{name}: {state}, {members} member{plural}, {behind} records behind{age}"
         ))?;
+        // Brokers before Kafka 4.0 have no settings for groups.
+        for setting in overrides(cluster, Resource::Group(name)).unwrap_or_default() {
+            terminal::print_line(setting.line())?;
+        }
     }
-    server.show(&Table {
+    let table = Table {
         columns: &[
             "topic",
             "partition",
@@ -173,28 +262,27 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
             "end",
             "lag",
             "oldest_unread",
+            "owner",
         ],
         rows,
-    })
+    };
+    server.show(&server.sparse(table, &["owner"]))
 }
 
 fn reset(
     server: &ServerArgs,
     cluster: &mut Cluster,
-    name: &str,
-    topic: Option<&str>,
-    to: Position,
-    yes: bool,
+    asked: &Reset,
 ) -> Result<ExitCode, CommandError> {
+    let (name, yes) = (&asked.name, asked.yes);
     // A new group may begin at a chosen position, too.
-    let groups = cluster.groups()?;
-    let group = groups.into_iter().find(|group| group.name == name);
+    let group = cluster.find_group(name)?;
     let before = match &group {
         Some(group) => cluster.committed_by(group)?,
         None => BTreeMap::new(),
     };
-    let topics = match topic {
-        Some(topic) => vec![cluster.topic(topic)?],
+    let topics = match &asked.topic {
+        Some(topic) => vec![narrow(cluster.topic(topic)?, &asked.partition)?],
         None => read_topics(cluster, before.keys())?,
     };
     if topics.is_empty() {
@@ -203,7 +291,11 @@ fn reset(
     }
     let mut after = BTreeMap::new();
     for topic in &topics {
-        after.extend(positions(cluster, topic, to)?);
+        after.extend(new_offsets(cluster, topic, asked, &before)?);
+    }
+    if after.is_empty() {
+        let why = format!("the group {name} has no offsets there that --by could move: give --to");
+        return Err(CommandError::Usage(why));
     }
     let row = |(place, offset): (&Place, &i64)| {
         let old = before.get(place);
@@ -213,10 +305,18 @@ fn reset(
             old.map_or(Cell::None, |old| Cell::Count(*old)),
             Cell::Count(*offset),
             old.map_or(Cell::None, |old| Cell::Count((old - offset).max(0))),
+            old.map_or(Cell::None, |old| Cell::Count((offset - old).max(0))),
         ]
     };
     let plan = Table {
-        columns: &["topic", "partition", "offset", "new_offset", "read_again"],
+        columns: &[
+            "topic",
+            "partition",
+            "offset",
+            "new_offset",
+            "read_again",
+            "skipped",
+        ],
         rows: after.iter().map(row).collect(),
     };
     let active = group.as_ref().filter(|group| group.has_members());
@@ -225,7 +325,7 @@ fn reset(
         let why = format!("the group {name} is {state}: stop its members first");
         return Err(CommandError::Usage(why));
     }
-    if !server.is_confirmed(yes, &plan)? {
+    if !server.is_confirmed(yes, &server.sparse(plan, &["skipped"]))? {
         if active.is_some() {
             terminal::note(format!("The group {name} has members: stop them first."));
         }
@@ -233,54 +333,37 @@ fn reset(
     }
     match group.filter(Group::is_share) {
         Some(group) => cluster.move_shares(&group, &after)?,
-        None => commit(cluster, name, &after)?,
+        None => cluster.commit(name, &after)?,
     }
     Ok(ExitCode::SUCCESS)
 }
 
-pub fn commit(
+/// Fails if a partition has no leader: a group that is moved only in part would look as if it were moved.
+fn new_offsets(
     cluster: &mut Cluster,
-    group: &str,
-    offsets: &BTreeMap<Place, i64>,
-) -> Result<(), CommandError> {
-    let mut topics: Vec<OffsetCommitRequestTopic<'_>> = Vec::new();
-    for ((topic, partition), offset) in offsets {
-        if topics.last().is_none_or(|last| last.name != topic) {
-            topics.push(OffsetCommitRequestTopic {
-                name: topic,
-                ..OffsetCommitRequestTopic::default()
-            });
-        }
-        let last = topics.last_mut().expect("just added");
-        last.partitions.push(OffsetCommitRequestPartition {
-            partition_index: *partition,
-            committed_offset: *offset,
-            committed_leader_epoch: -1,
-            committed_metadata: Some(""),
-        });
-    }
-    let request = OffsetCommitRequest {
-        group_id: group,
-        generation_id_or_member_epoch: -1,
-        retention_time_ms: -1,
-        topics,
-        ..OffsetCommitRequest::default()
+    topic: &Topic,
+    asked: &Reset,
+    before: &Offsets,
+) -> Result<Offsets, CommandError> {
+    let Some(by) = asked.by else {
+        let offsets = cluster.positions(topic, asked.to.unwrap_or(Position::Latest))?;
+        check_led(topic, &offsets)?;
+        return Ok(offsets);
     };
-    let coordinator = cluster.coordinator(group)?;
-    cluster.patiently(|cluster| {
-        let client = cluster.node(coordinator)?;
-        let answer = client.call_up_to(ApiKey::OffsetCommit, OFFSET_COMMIT_BY_NAME, &request)?;
-        let response: OffsetCommitResponse<'_> = answer.read()?;
-        for topic in &response.topics {
-            for partition in &topic.partitions {
-                let index = partition.partition_index;
-                let what = || format!("committing the offset of {}-{index}", topic.name);
-                check(partition.error_code, what)?;
-            }
-        }
-        Ok(())
-    })?;
-    Ok(())
+    let (starts, ends) = (
+        cluster.offsets([topic], EARLIEST)?,
+        cluster.offsets([topic], LATEST)?,
+    );
+    check_led(topic, &starts).and(check_led(topic, &ends))?;
+    let shifted = |(place, start): (Place, i64)| {
+        let offset = before
+            .get(&place)?
+            .saturating_add(by)
+            .max(start)
+            .min(ends[&place]);
+        Some((place, offset))
+    };
+    Ok(starts.into_iter().filter_map(shifted).collect())
 }
 
 fn delete(

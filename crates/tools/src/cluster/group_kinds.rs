@@ -43,13 +43,19 @@ impl Cluster {
                 topics: None,
             }],
         };
-        let answer = self
-            .node(group.node)?
-            .call(ApiKey::DescribeShareGroupOffsets, &request)?;
+        let what = || format!("reading the offsets of the group {}", group.name);
+        let answer = self.at_group(group, |client| {
+            let answer = client.call(ApiKey::DescribeShareGroupOffsets, &request)?;
+            for it in answer
+                .read::<DescribeShareGroupOffsetsResponse<'_>>()?
+                .groups
+            {
+                check_with(it.error_code, it.error_message, what)?;
+            }
+            Ok(answer)
+        })?;
         let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
         for described in &response.groups {
-            let what = || format!("reading the offsets of the group {}", group.name);
-            check_with(described.error_code, described.error_message, what)?;
             for topic in &described.topics {
                 for it in topic
                     .partitions
@@ -107,13 +113,13 @@ impl Cluster {
             group_id: &group.name,
             topics: topics.into_iter().map(topic).collect(),
         };
-        let answer = self
-            .node(group.node)?
-            .call(ApiKey::AlterShareGroupOffsets, &request)?;
-        let response: AlterShareGroupOffsetsResponse<'_> = answer.read()?;
-        let what = || format!("moving the offsets of the group {}", group.name);
-        check_with(response.error_code, response.error_message, what)?;
-        let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
-        partitions.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        self.at_group(group, |client| {
+            let answer = client.call(ApiKey::AlterShareGroupOffsets, &request)?;
+            let response: AlterShareGroupOffsetsResponse<'_> = answer.read()?;
+            let what = || format!("moving the offsets of the group {}", group.name);
+            check_with(response.error_code, response.error_message, what)?;
+            let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
+            partitions.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        })
     }
 }

@@ -3,19 +3,21 @@
 use std::collections::BTreeMap;
 
 use super::nodes::{Cluster, Place};
-use crate::net::client::{ClientError, check, check_with};
-use crate::protocol::ApiKey;
+use super::routes::Key;
+use crate::net::client::{Client, ClientError, check, check_with};
+use crate::protocol::messages::offset_commit::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 use crate::protocol::messages::offset_fetch::OffsetFetchRequestGroup;
 use crate::protocol::messages::{
-    DeleteGroupsRequest, DeleteGroupsResponse, FindCoordinatorRequest, FindCoordinatorResponse,
-    ListGroupsRequest, ListGroupsResponse, OffsetFetchRequest, OffsetFetchResponse,
+    DeleteGroupsRequest, DeleteGroupsResponse, ListGroupsRequest, ListGroupsResponse,
+    OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
+use crate::protocol::{ApiKey, ErrorCode};
 
-/// The newest version that asks for one group.
-const ONE_COORDINATOR: i16 = 3;
-
-/// The newest version that names topics, and does not need their ids.
+/// The newest versions that name topics, and do not need their ids.
 const OFFSET_FETCH_BY_NAME: i16 = 9;
+const OFFSET_COMMIT_BY_NAME: i16 = 9;
 
 /// The number of groups in one request.
 const GROUPS_PER_REQUEST: usize = 100;
@@ -40,7 +42,7 @@ impl Group {
 pub type Committed = BTreeMap<String, BTreeMap<Place, i64>>;
 
 impl Cluster {
-    /// All groups, by name. A node lists none while one of its coordinators loads, so this waits.
+    /// The groups of all nodes that answer, by name. A node lists none while one of its coordinators loads, so this waits.
     pub fn groups(&mut self) -> Result<Vec<Group>, ClientError> {
         self.patiently(Cluster::list_groups)
     }
@@ -48,53 +50,59 @@ impl Cluster {
     /// The same without the wait.
     pub fn list_groups(&mut self) -> Result<Vec<Group>, ClientError> {
         let mut groups = Vec::new();
-        for node in self.nodes() {
-            let request = ListGroupsRequest::default();
-            let answer = self.node(node)?.call(ApiKey::ListGroups, &request)?;
-            let response: ListGroupsResponse<'_> = answer.read()?;
-            check(response.error_code, || {
-                format!("listing the groups of node {node}")
-            })?;
-            groups.extend(response.groups.iter().map(|group| Group {
-                name: group.group_id.to_owned(),
-                state: group.group_state.to_owned(),
-                kind: group.group_type.to_owned(),
-                node,
-            }));
-        }
-        groups.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+        self.at_each_node(|node, client| {
+            groups.extend(groups_of(node, client)?);
+            Ok(())
+        })?;
+        groups.sort_by(|a, b| a.name.cmp(&b.name));
+        // Both coordinators may list a group that is moving.
+        groups.dedup_by(|a, b| a.name == b.name);
         Ok(groups)
     }
 
     pub fn group(&mut self, name: &str) -> Result<Group, ClientError> {
-        let groups = self.groups()?;
-        let found = groups.into_iter().find(|group| group.name == name);
-        found.ok_or_else(|| ClientError::Unknown {
+        self.find_group(name)?.ok_or_else(|| ClientError::Unknown {
             kind: "group",
             name: name.to_owned(),
             hint: ": `ringlog group` lists all groups",
         })
     }
 
+    /// The lists come first, because the question for a coordinator needs a right, and creates a topic.
+    pub(super) fn find_group(&mut self, name: &str) -> Result<Option<Group>, ClientError> {
+        let find = |groups: Vec<Group>| groups.into_iter().find(|it| it.name == name);
+        match find(self.groups()?) {
+            None if !self.is_one_host() => {}
+            found => return Ok(found),
+        }
+        let listed = self.patiently(|cluster| {
+            let node = cluster.find_coordinator(Key::Group, name)?;
+            groups_of(node, cluster.owner(node, false)?)
+        });
+        match listed {
+            Err(error) if error.is(ErrorCode::GroupAuthorizationFailed) => Ok(None),
+            listed => Ok(find(listed?)),
+        }
+    }
+
     /// The node that coordinates a group, even if the group does not exist yet.
     pub fn coordinator(&mut self, group: &str) -> Result<i32, ClientError> {
-        let request = FindCoordinatorRequest {
-            key: group,
-            ..FindCoordinatorRequest::default()
-        };
-        self.patiently(|cluster| {
-            let client = cluster.any();
-            let answer = client.call_up_to(ApiKey::FindCoordinator, ONE_COORDINATOR, &request)?;
-            let response: FindCoordinatorResponse<'_> = answer.read()?;
-            let what = || format!("finding the coordinator of {group}");
-            check_with(response.error_code, response.error_message, what)?;
-            Ok(response.node_id)
-        })
+        self.patiently(|cluster| cluster.find_coordinator(Key::Group, group))
+    }
+
+    /// Asks the coordinator of a group, also if that is no longer the node which has listed it.
+    pub(super) fn at_group<T>(
+        &mut self,
+        group: &Group,
+        ask: impl FnMut(&mut Client) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let known = Some(group.node).filter(|it| self.is_up(*it));
+        self.at_coordinator((Key::Group, &group.name), known, ask)
     }
 
     /// The committed offsets of groups. For a share group, they are its start offsets.
     pub fn committed(&mut self, groups: &[Group]) -> Result<Committed, ClientError> {
-        let mut by_node: BTreeMap<i32, Vec<&str>> = BTreeMap::new();
+        let mut by_node: BTreeMap<i32, Vec<&Group>> = BTreeMap::new();
         let mut committed = Committed::new();
         for group in groups {
             if group.is_share() {
@@ -102,12 +110,27 @@ impl Cluster {
                 let starts = starts.map(|(place, share)| (place, share.start));
                 committed.insert(group.name.clone(), starts.collect());
             } else {
-                by_node.entry(group.node).or_default().push(&group.name);
+                by_node.entry(group.node).or_default().push(group);
             }
         }
-        for (node, names) in by_node {
-            for names in names.chunks(GROUPS_PER_REQUEST) {
-                self.fetch_committed(node, names, &mut committed)?;
+        for (node, groups) in by_node {
+            for groups in groups.chunks(GROUPS_PER_REQUEST) {
+                let together = self
+                    .owner(node, false)
+                    .and_then(|it| fetch_committed(it, groups, &mut committed));
+                match together {
+                    Err(error) if self.may_pass(&error) => {}
+                    together => {
+                        together?;
+                        continue;
+                    }
+                }
+                // They may have moved to different nodes.
+                for group in groups {
+                    self.at_coordinator((Key::Group, &group.name), None, |it| {
+                        fetch_committed(it, &[group], &mut committed)
+                    })?;
+                }
             }
         }
         Ok(committed)
@@ -139,50 +162,113 @@ impl Cluster {
         let request = DeleteGroupsRequest {
             groups_names: vec![&group.name],
         };
-        let client = self.node(group.node)?;
-        let answer = client.call(ApiKey::DeleteGroups, &request)?;
-        let response: DeleteGroupsResponse<'_> = answer.read()?;
-        let what = || format!("deleting the group {}", group.name);
-        let mut results = response.results.iter();
-        results.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        let mut is_repeated = false;
+        self.at_group(group, |client| {
+            let may_be_done = std::mem::replace(&mut is_repeated, true);
+            let answer = client.call(ApiKey::DeleteGroups, &request)?;
+            let response: DeleteGroupsResponse<'_> = answer.read()?;
+            let what = || format!("deleting the group {}", group.name);
+            let mut results = response.results.iter();
+            match results.try_for_each(|it| check_with(it.error_code, it.error_message, what)) {
+                Err(error) if may_be_done && error.is(ErrorCode::GroupIdNotFound) => Ok(()),
+                deleted => deleted,
+            }
+        })
     }
 
-    fn fetch_committed(
+    /// Commits offsets for a group that has no members.
+    pub fn commit(
         &mut self,
-        node: i32,
-        names: &[&str],
-        committed: &mut Committed,
+        group: &str,
+        offsets: &BTreeMap<Place, i64>,
     ) -> Result<(), ClientError> {
-        let group = |name| OffsetFetchRequestGroup {
-            group_id: name,
-            member_id: None,
-            member_epoch: -1,
-            topics: None,
+        let mut topics: Vec<OffsetCommitRequestTopic<'_>> = Vec::new();
+        for ((topic, partition), offset) in offsets {
+            if topics.last().is_none_or(|last| last.name != topic) {
+                topics.push(OffsetCommitRequestTopic {
+                    name: topic,
+                    ..OffsetCommitRequestTopic::default()
+                });
+            }
+            let last = topics.last_mut().expect("just added");
+            last.partitions.push(OffsetCommitRequestPartition {
+                partition_index: *partition,
+                committed_offset: *offset,
+                committed_leader_epoch: -1,
+                committed_metadata: Some(""),
+            });
+        }
+        let request = OffsetCommitRequest {
+            group_id: group,
+            generation_id_or_member_epoch: -1,
+            retention_time_ms: -1,
+            topics,
+            ..OffsetCommitRequest::default()
         };
-        let request = OffsetFetchRequest {
-            groups: names.iter().copied().map(group).collect(),
-            ..OffsetFetchRequest::default()
-        };
-        let client = self.node(node)?;
-        let answer = client.call_up_to(ApiKey::OffsetFetch, OFFSET_FETCH_BY_NAME, &request)?;
-        let response: OffsetFetchResponse<'_> = answer.read()?;
-        for group in &response.groups {
-            let what = || format!("reading the offsets of the group {}", group.group_id);
-            check(group.error_code, what)?;
-            let offsets = committed.entry(group.group_id.to_owned()).or_default();
-            for topic in &group.topics {
-                for partition in topic
-                    .partitions
-                    .iter()
-                    .filter(|it| it.committed_offset >= 0)
-                {
-                    let place = (topic.name.to_owned(), partition.partition_index);
-                    offsets.insert(place, partition.committed_offset);
+        self.at_coordinator((Key::Group, group), None, |client| {
+            let answer =
+                client.call_up_to(ApiKey::OffsetCommit, OFFSET_COMMIT_BY_NAME, &request)?;
+            let response: OffsetCommitResponse<'_> = answer.read()?;
+            for topic in &response.topics {
+                for partition in &topic.partitions {
+                    let index = partition.partition_index;
+                    let what = || format!("committing the offset of {}-{index}", topic.name);
+                    check(partition.error_code, what)?;
                 }
             }
-        }
-        Ok(())
+            Ok(())
+        })
     }
+}
+
+fn groups_of(node: i32, client: &mut Client) -> Result<Vec<Group>, ClientError> {
+    let answer = client.call(ApiKey::ListGroups, &ListGroupsRequest::default())?;
+    let response: ListGroupsResponse<'_> = answer.read()?;
+    check(response.error_code, || {
+        format!("listing the groups of node {node}")
+    })?;
+    let groups = response.groups.iter().map(|group| Group {
+        name: group.group_id.to_owned(),
+        state: group.group_state.to_owned(),
+        kind: group.group_type.to_owned(),
+        node,
+    });
+    Ok(groups.collect())
+}
+
+fn fetch_committed(
+    client: &mut Client,
+    groups: &[&Group],
+    committed: &mut Committed,
+) -> Result<(), ClientError> {
+    let group = |name| OffsetFetchRequestGroup {
+        group_id: name,
+        member_id: None,
+        member_epoch: -1,
+        topics: None,
+    };
+    let request = OffsetFetchRequest {
+        groups: groups.iter().map(|it| group(&it.name)).collect(),
+        ..OffsetFetchRequest::default()
+    };
+    let answer = client.call_up_to(ApiKey::OffsetFetch, OFFSET_FETCH_BY_NAME, &request)?;
+    let response: OffsetFetchResponse<'_> = answer.read()?;
+    for group in &response.groups {
+        let what = || format!("reading the offsets of the group {}", group.group_id);
+        check(group.error_code, what)?;
+        let offsets = committed.entry(group.group_id.to_owned()).or_default();
+        for topic in &group.topics {
+            for partition in topic
+                .partitions
+                .iter()
+                .filter(|it| it.committed_offset >= 0)
+            {
+                let place = (topic.name.to_owned(), partition.partition_index);
+                offsets.insert(place, partition.committed_offset);
+            }
+        }
+    }
+    Ok(())
 }
 
 /// The number of records that a group has not read yet, in the partitions that still exist.

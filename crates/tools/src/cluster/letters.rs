@@ -7,8 +7,9 @@ use clap::Args;
 
 use super::CommandError;
 use super::config::{Resource, Setting, describe, describe_visible};
-use super::consume::{each_batch, fetch};
+use super::fetch::{each_batch, fetch_from};
 use super::nodes::{Cluster, EARLIEST, LATEST, Topic};
+use super::routes::leaderless;
 use super::topic::delete_before;
 use crate::limits::STORED_INFLATED_BYTES_MAX;
 use crate::net::client::{ClientError, check};
@@ -208,13 +209,13 @@ fn takes_letters(settings: &[Setting]) -> bool {
 /// The groups that name each dead-letter topic. A group may have settings before it has members.
 fn groups_by_topic(cluster: &mut Cluster) -> Result<BTreeMap<String, Vec<String>>, CommandError> {
     let mut found: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    if cluster.any().version_of(ApiKey::ListConfigResources)? == 0 {
+    if cluster.any()?.version_of(ApiKey::ListConfigResources)? == 0 {
         return Ok(found);
     }
     let request = ListConfigResourcesRequest {
         resource_types: vec![GROUP_RESOURCE],
     };
-    let answer = cluster.any().call(ApiKey::ListConfigResources, &request)?;
+    let answer = cluster.ask(ApiKey::ListConfigResources, &request)?;
     let response: ListConfigResourcesResponse<'_> = answer.read()?;
     check(response.error_code, || "listing groups".to_owned())?;
     let names = response.config_resources.iter().map(|it| it.resource_name);
@@ -295,8 +296,8 @@ pub fn plan_purge(cluster: &mut Cluster, name: &str) -> Result<Extent, CommandEr
 pub fn purge(cluster: &mut Cluster, name: &str, plan: &Extent) -> Result<(), CommandError> {
     let topic = dead_letter_topic(cluster, name)?;
     for (&partition, offsets) in &plan.offsets {
-        let leader = leader_of(&topic, partition)?;
-        delete_before(cluster, leader, name, partition, offsets.end)?;
+        leader_of(&topic, partition)?;
+        delete_before(cluster, &topic, partition, offsets.end)?;
     }
     Ok(())
 }
@@ -316,16 +317,12 @@ pub fn leader_of(topic: &Topic, partition: i32) -> Result<i32, ClientError> {
     let leader = topic.partition(partition).map(|it| it.leader);
     leader
         .filter(|it| *it >= 0)
-        .ok_or_else(|| ClientError::NotYet {
-            what: format!("using {}-{partition}", topic.name),
-            why: "it has no leader".to_owned(),
-        })
+        .ok_or_else(|| leaderless(&topic.name, partition))
 }
 
 /// True if the broker has answered with this error.
 pub fn is_refused_with(error: &CommandError, code: ErrorCode) -> bool {
-    matches!(error, CommandError::Client(ClientError::Refused { why, .. })
-        if why.split(':').next() == Some(code.name()))
+    matches!(error, CommandError::Client(error) if error.is(code))
 }
 
 /// Some records of a partition from an offset on, and the offset after them. `None` at the end of the partition.
@@ -335,8 +332,8 @@ pub fn read(
     partition: i32,
     from: i64,
 ) -> Result<Option<(Vec<Stored>, i64)>, CommandError> {
-    let progress = BTreeMap::from([(partition, (from, from))]);
-    let answer = fetch(cluster, topic, leader_of(topic, partition)?, &progress, 0)?;
+    leader_of(topic, partition)?;
+    let answer = fetch_from(cluster, topic, partition, from)?;
     let (mut records, mut end, mut bytes) = (Vec::new(), from, 0);
     let mut memory = 0;
     each_batch(&answer, |_, batch| {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::groups::Group;
 use super::nodes::{Cluster, Place};
 use crate::limits::{ASSIGNED_PARTITIONS_SHOWN_MAX, TOPIC_NAME_CHARS_MAX};
-use crate::net::client::{Answer, ClientError, check_with};
+use crate::net::client::{Answer, Client, ClientError, check_with};
 use crate::protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment,
     DescribeGroupsRequest, DescribeGroupsResponse, ShareGroupDescribeRequest,
@@ -59,7 +59,11 @@ impl Members {
 
 /// The members of a group. Each protocol has an API of its own.
 pub fn members(cluster: &mut Cluster, group: &Group) -> Result<Vec<Member>, ClientError> {
-    let (client, group_ids) = (cluster.node(group.node)?, vec![group.name.as_str()]);
+    cluster.at_group(group, |client| describe(client, group))
+}
+
+fn describe(client: &mut Client, group: &Group) -> Result<Vec<Member>, ClientError> {
+    let group_ids = vec![group.name.as_str()];
     match group.kind.to_lowercase().as_str() {
         "consumer" => {
             let request = ConsumerGroupDescribeRequest {

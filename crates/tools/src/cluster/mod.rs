@@ -2,36 +2,50 @@
 //!
 //! | to see | look at |
 //! | --- | --- |
-//! | requests to the right node | [`nodes`], [`groups`] |
+//! | connections, and requests to the right node | [`nodes`], [`routes`] |
+//! | what a cluster has | [`offsets`], [`sizes`], [`groups`], [`roster`], [`health`] |
+//! | records | [`reader`], [`writer`] |
 //! | sizes, times and settings as text | [`values`] |
 //! | tables and JSON | [`table`] |
 //! | the commands | one file each |
 
 pub mod acl;
+mod backup;
 pub mod config;
 pub mod consume;
 mod context;
 mod dlq;
 mod expiry;
+pub mod fetch;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;
 pub mod group;
 mod group_kinds;
 pub mod groups;
+pub mod health;
 pub mod letters;
 pub mod login;
 pub mod members;
 pub mod nodes;
+pub mod offsets;
+mod operate;
 mod originals;
 pub mod produce;
+mod quota;
+mod reader;
 pub mod redrive;
 mod redriven;
+pub mod roster;
+mod routes;
+pub mod sizes;
 pub mod status;
 pub(super) mod table;
 pub mod topic;
+mod txn;
 pub mod users;
 pub mod values;
+pub mod writer;
 
 use std::io;
 use std::path::PathBuf;
@@ -62,8 +76,18 @@ pub enum ClusterCommand {
     Dlq(dlq::DlqArgs),
     /// Show and change the settings of the brokers.
     Config(config::ConfigArgs),
-    /// Show the health of the cluster in a few lines. Fails if partitions are offline.
+    /// Show the health of the cluster in a few lines. Fails if it cannot serve all reads and writes, or has no active controller.
     Status(status::StatusArgs),
+    /// Show the nodes, wait for them, move partitions, elect leaders, and change the voters.
+    Cluster(operate::OperateArgs),
+    /// Show and change the limits of users, clients and addresses.
+    Quota(quota::QuotaArgs),
+    /// Show transactions, find those that hang, and abort them.
+    Txn(txn::TxnArgs),
+    /// Copy topics with their settings and the offsets of groups to a directory, or add what is new.
+    Backup(backup::BackupArgs),
+    /// Create topics from a backup, and set the offsets of their groups.
+    Restore(backup::RestoreArgs),
     /// Show, add and remove the rules for what users may do.
     Acl(Box<acl::AclArgs>),
     /// Give clusters names, for --on NAME.
@@ -143,6 +167,29 @@ impl ServerArgs {
         })
     }
 
+    /// Connects for some work, and then names the brokers that it had to do without.
+    fn on_cluster(
+        &self,
+        work: impl FnOnce(&mut Cluster) -> Result<ExitCode, CommandError>,
+    ) -> Result<ExitCode, CommandError> {
+        let mut cluster = self.connect()?;
+        let ended = work(&mut cluster);
+        for (node, why) in cluster.absences() {
+            terminal::note(format!(
+                "Broker {node} does not answer, so its part may be missing: {why}"
+            ));
+        }
+        ended
+    }
+
+    /// JSON has the same fields each time. People see the `optional` columns only if they tell something.
+    fn sparse(&self, table: Table, optional: &[&str]) -> Table {
+        match self.json {
+            true => table,
+            false => table.without_blank(optional),
+        }
+    }
+
     /// Prints a table, or the same as JSON.
     fn show(&self, table: &Table) -> Result<ExitCode, CommandError> {
         table.print(self.json)?;
@@ -152,10 +199,15 @@ impl ServerArgs {
     /// Prints a plan. Without `--yes`, nothing more happens, and the command fails.
     fn is_confirmed(&self, yes: bool, plan: &Table) -> Result<bool, CommandError> {
         self.show(plan)?;
+        Ok(self.confirms(yes))
+    }
+
+    /// The same for a plan that is printed already.
+    fn confirms(&self, yes: bool) -> bool {
         if !yes {
             terminal::note("Nothing was changed. Add --yes to do this.");
         }
-        Ok(yes)
+        yes
     }
 }
 
@@ -175,10 +227,15 @@ pub fn run(command: &ClusterCommand) -> Result<ExitCode, CommandError> {
         ClusterCommand::Topic(args) => topic::run(args),
         ClusterCommand::Group(args) => group::run(args),
         ClusterCommand::Produce(args) => produce::run(args),
-        ClusterCommand::Consume(args) => consume::run(args, group::commit),
+        ClusterCommand::Consume(args) => consume::run(args),
         ClusterCommand::Dlq(args) => dlq::run(args),
         ClusterCommand::Config(args) => config::run(args),
         ClusterCommand::Status(args) => status::run(args),
+        ClusterCommand::Cluster(args) => operate::run(args),
+        ClusterCommand::Quota(args) => quota::run(args),
+        ClusterCommand::Txn(args) => txn::run(args),
+        ClusterCommand::Backup(args) => backup::backup(args),
+        ClusterCommand::Restore(args) => backup::restore(args),
         ClusterCommand::Acl(args) => acl::run(args),
         ClusterCommand::Context(args) => context::run(args),
     }

@@ -1,41 +1,72 @@
-//! The nodes of a cluster, its topics, and the offsets and sizes of their partitions.
+//! The nodes of a cluster, the connections to them, and its topics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::limits::CORE_NODE_ID_STEP;
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::{Client, ClientError, check_with};
+use crate::net::client::{Client, ClientError};
 use crate::net::leaders::{self, unknown_topic};
-pub use crate::net::leaders::{EARLIEST, LATEST, Partition, Place, Topic};
-use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
-use crate::protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
-use crate::protocol::{ApiKey, ErrorCode};
+pub use crate::net::leaders::{EARLIEST, Isolation, LATEST, Partition, Place, Topic};
 
 const CLIENT_ID: &str = "ringlog-cli";
 
-/// The space of a node's data directories.
-#[derive(Clone, Debug)]
-pub struct Disk {
-    pub node: i32,
-    pub directory: String,
-    pub total_bytes: Option<u64>,
-    pub usable_bytes: Option<u64>,
-}
+/// While another node could answer instead, a new connection gets only this fraction of the time limit.
+const HASTE: u32 = 3;
 
 /// A cluster, with a connection to each node that was asked something.
 #[derive(Debug)]
 pub struct Cluster {
-    timeout: Duration,
-    security: PeerSecurity,
-    client_id: &'static str,
+    dialer: Dialer,
+    /// How long a request is repeated after its first failure.
+    pub(super) patience: Duration,
     /// No request begins after this time.
-    deadline: Option<Instant>,
+    pub(super) deadline: Option<Instant>,
+    /// The addresses that the user has named. Without any, `first` is the caller's, and is never replaced.
+    servers: Vec<String>,
     first: Client,
+    /// True if `first` may have old metadata, because its broker is cut off.
+    pub(super) doubts_first: bool,
     /// The nodes that `first` stands for, if they are known: a broker and its cores.
     first_nodes: Vec<i32>,
     id: String,
     nodes: BTreeMap<i32, String>,
     connections: BTreeMap<i32, Client>,
+    /// Topics whose leaders are newer than those that the caller knows.
+    pub(super) moved: BTreeMap<String, Topic>,
+    /// The nodes that overviews no longer ask, each with its failure.
+    pub(super) absent: BTreeMap<i32, String>,
+}
+
+#[derive(Debug)]
+struct Dialer {
+    client_id: &'static str,
+    timeout: Duration,
+    security: PeerSecurity,
+}
+
+impl Dialer {
+    fn dial(&self, address: &str, is_hasty: bool) -> Result<Client, ClientError> {
+        let limit = match is_hasty {
+            true => (self.timeout / HASTE).max(Duration::from_secs(1)),
+            false => self.timeout,
+        };
+        let mut client = Client::connect_with(address, self.client_id, limit, &self.security)?;
+        client.set_timeout(self.timeout);
+        Ok(client)
+    }
+
+    /// The first address that answers. A refused login says more than an absent broker, so that error is preferred.
+    fn dial_any(&self, addresses: &[String]) -> Result<Client, ClientError> {
+        let mut failure: Option<ClientError> = None;
+        for (at, address) in addresses.iter().enumerate() {
+            match self.dial(address, at + 1 < addresses.len()) {
+                Ok(client) => return Ok(client),
+                Err(error) => failure = failure.filter(|it| !it.is_absence()).or(Some(error)),
+            }
+        }
+        Err(failure.expect("a list of servers has an item"))
+    }
 }
 
 impl Cluster {
@@ -45,15 +76,21 @@ impl Cluster {
         timeout_s: u64,
         security: PeerSecurity,
     ) -> Result<Cluster, ClientError> {
-        let timeout = Duration::from_secs(timeout_s);
-        let connect =
-            |server: &str| Client::connect_with(server.trim(), CLIENT_ID, timeout, &security);
-        let mut servers = servers.split(',');
-        let mut first = connect(servers.next().unwrap_or_default());
-        while let (Err(_), Some(next)) = (&first, servers.next()) {
-            first = connect(next);
-        }
-        Cluster::around(first?, Vec::new(), CLIENT_ID, timeout, security)
+        let dialer = Dialer {
+            client_id: CLIENT_ID,
+            timeout: Duration::from_secs(timeout_s),
+            security,
+        };
+        let servers = Vec::from_iter(servers.split(',').map(|it| it.trim().to_owned()));
+        let first = dialer.dial_any(&servers)?;
+        let has_others = servers.len() > 1;
+        let mut cluster = Cluster::new(first, Vec::new(), dialer, servers);
+        // A listener that needs a login closes the connection here, and would do so again.
+        match cluster.describe(Some(&[])) {
+            Err(error) if error.is_absence() && has_others => cluster.describe(Some(&[]))?,
+            described => described?,
+        };
+        Ok(cluster)
     }
 
     /// The cluster of a broker that is connected already. The other arguments are for further connections.
@@ -64,38 +101,45 @@ impl Cluster {
         timeout: Duration,
         security: PeerSecurity,
     ) -> Result<Cluster, ClientError> {
-        let mut cluster = Cluster {
+        let dialer = Dialer {
+            client_id,
             timeout,
             security,
-            client_id,
+        };
+        let mut cluster = Cluster::new(first, first_nodes, dialer, Vec::new());
+        cluster.describe(Some(&[]))?;
+        Ok(cluster)
+    }
+
+    fn new(first: Client, first_nodes: Vec<i32>, dialer: Dialer, servers: Vec<String>) -> Cluster {
+        Cluster {
+            patience: dialer.timeout,
+            dialer,
             deadline: None,
+            servers,
             first,
+            doubts_first: false,
             first_nodes,
             id: String::new(),
             nodes: BTreeMap::new(),
             connections: BTreeMap::new(),
-        };
-        cluster.ask_metadata(Some(&[]))?;
-        Ok(cluster)
+            moved: BTreeMap::new(),
+            absent: BTreeMap::new(),
+        }
     }
 
-    /// Ends long work: after this time, [`Cluster::node`] fails.
+    /// Begins new work, for which all nodes are asked again. After this time, [`Cluster::node`] fails.
     pub fn end_at(&mut self, deadline: Instant) {
         self.deadline = Some(deadline);
+        self.absent.clear();
     }
 
-    /// Repeats a request while the cluster chooses leaders and coordinators, as it does for new topics.
-    pub fn patiently<T>(
-        &mut self,
-        mut request: impl FnMut(&mut Cluster) -> Result<T, ClientError>,
-    ) -> Result<T, ClientError> {
-        let deadline = Instant::now() + self.timeout;
-        let deadline = self.deadline.map_or(deadline, |end| end.min(deadline));
-        leaders::patiently(deadline, || request(self))
+    pub(super) fn timeout(&self) -> Duration {
+        self.dialer.timeout
     }
 
     pub fn timeout_ms(&self) -> i32 {
-        self.timeout.as_millis() as i32
+        i32::try_from(self.timeout().as_millis()).unwrap_or(i32::MAX)
     }
 
     pub fn id(&self) -> &str {
@@ -109,30 +153,75 @@ impl Cluster {
         ids.filter(|id| !same.contains(id)).collect()
     }
 
-    /// The connection for requests that every node answers.
-    pub fn any(&mut self) -> &mut Client {
-        &mut self.first
+    /// True unless a node is fenced, or has failed to answer.
+    pub fn is_up(&self, node: i32) -> bool {
+        self.nodes.contains_key(&node) && !self.absent.contains_key(&node)
+    }
+
+    /// True if only one host serves clients. Its cores may appear as nodes.
+    pub(super) fn is_one_host(&self) -> bool {
+        let first = self.nodes.keys().next().copied().unwrap_or(0);
+        let mut ids = self.nodes.keys();
+        ids.all(|it| it.wrapping_sub(first) % CORE_NODE_ID_STEP == 0)
+    }
+
+    /// True if the caller's own connection has failed. Only the caller can replace it.
+    pub(super) fn is_cut_off(&self) -> bool {
+        self.servers.is_empty() && self.first.is_broken()
+    }
+
+    /// The connection for requests that every node answers. After a failure, another node takes its place.
+    pub fn any(&mut self) -> Result<&mut Client, ClientError> {
+        let is_doubted = std::mem::take(&mut self.doubts_first) && !self.is_one_host();
+        if (is_doubted || self.first.is_broken()) && !self.servers.is_empty() {
+            let mut addresses = Vec::from_iter(self.nodes.values().chain(&self.servers).cloned());
+            addresses.sort_unstable();
+            addresses.dedup();
+            let passed = addresses.partition_point(|it| it.as_str() <= self.first.address());
+            addresses.rotate_left(passed);
+            let mut next = self.dialer.dial_any(&addresses)?;
+            let theirs = leaders::describe(&mut next, Some(&[]))?.cluster_id;
+            if !self.id.is_empty() && theirs != self.id {
+                return Err(ClientError::Protocol {
+                    address: next.address().to_owned(),
+                    what: "Metadata",
+                    why: format!("it belongs to the cluster {theirs}, not to {}", self.id),
+                });
+            }
+            self.first = next;
+        }
+        Ok(&mut self.first)
     }
 
     pub fn node(&mut self, id: i32) -> Result<&mut Client, ClientError> {
+        self.reach(id, false)
+    }
+
+    /// The same. If `is_dispensable`, the caller can do without this node, and does not wait as long for a connection.
+    pub(super) fn reach(
+        &mut self,
+        id: i32,
+        is_dispensable: bool,
+    ) -> Result<&mut Client, ClientError> {
         if self.deadline.is_some_and(|end| Instant::now() > end) {
             return Err(ClientError::Slow {
                 address: format!("node {id}"),
                 what: "all requests",
-                seconds: self.timeout.as_secs(),
+                seconds: self.timeout().as_secs(),
             });
         }
         if self.first_nodes.contains(&id) {
             return Ok(&mut self.first);
         }
-        if !self.connections.contains_key(&id) {
+        if self.connections.get(&id).is_none_or(Client::is_broken) {
             let address = self.nodes.get(&id).ok_or_else(|| ClientError::Unknown {
                 kind: "node",
                 name: id.to_string(),
                 hint: ", or it is offline",
             })?;
-            let client =
-                Client::connect_with(address, self.client_id, self.timeout, &self.security)?;
+            let client = self
+                .dialer
+                .dial(address, is_dispensable && !self.is_one_host())?;
             self.connections.insert(id, client);
         }
         Ok(self.connections.get_mut(&id).expect("just connected"))
@@ -140,148 +229,25 @@ impl Cluster {
 
     /// All topics, by name.
     pub fn topics(&mut self) -> Result<Vec<Topic>, ClientError> {
-        self.ask_metadata(None)
+        self.patiently(|cluster| cluster.describe(None))
     }
 
     pub fn topic(&mut self, name: &str) -> Result<Topic, ClientError> {
-        let mut found = self.ask_metadata(Some(&[name]))?;
+        let mut found = self.patiently(|cluster| cluster.describe(Some(&[name])))?;
         found.pop().ok_or_else(|| unknown_topic(name))
     }
 
-    /// Waits until a new or grown topic has this number of partitions. Kafka answers a change before its brokers know of it.
-    pub(super) fn await_partitions(&mut self, name: &str, count: i32) -> Result<(), ClientError> {
-        // Less than one is the broker's default.
-        let count = usize::try_from(count).unwrap_or(1);
-        self.patiently(|cluster| match cluster.topic(name) {
-            Ok(topic) if topic.partitions.len() >= count => Ok(()),
-            Ok(_) | Err(ClientError::Unknown { .. }) => Err(ClientError::NotYet {
-                what: format!("showing the topic {name}"),
-                why: "the change is made, but this broker does not know of it".to_owned(),
-            }),
-            Err(error) => Err(error),
-        })
-    }
-
-    fn ask_metadata(&mut self, names: Option<&[&str]>) -> Result<Vec<Topic>, ClientError> {
-        let metadata = leaders::describe(&mut self.first, names)?;
+    /// Asks once for the nodes, and for these topics or all.
+    pub(super) fn describe(&mut self, names: Option<&[&str]>) -> Result<Vec<Topic>, ClientError> {
+        let metadata = leaders::describe(self.any()?, names)?;
+        let is_there = |id: &i32| metadata.nodes.get(id) == self.nodes.get(id);
+        self.connections.retain(|id, _| is_there(id));
+        for topic in &metadata.topics {
+            if let Some(moved) = self.moved.get_mut(&topic.name) {
+                moved.clone_from(topic);
+            }
+        }
         (self.id, self.nodes) = (metadata.cluster_id, metadata.nodes);
         Ok(metadata.topics)
-    }
-
-    /// The first offsets with this timestamp or a later one. Partitions without a leader are missing, and the offset is
-    /// -1 if all records are older.
-    pub fn offsets<'t>(
-        &mut self,
-        topics: impl IntoIterator<Item = &'t Topic>,
-        timestamp: i64,
-    ) -> Result<BTreeMap<Place, i64>, ClientError> {
-        self.offsets_except(topics, timestamp, None)
-    }
-
-    /// The ends of the partitions, for an overview. Those that are offline lose their leader: a single node names itself even then.
-    pub fn ends(&mut self, topics: &mut [Topic]) -> Result<BTreeMap<Place, i64>, ClientError> {
-        let mut offline = BTreeSet::new();
-        let ends = self.offsets_except(&*topics, LATEST, Some(&mut offline))?;
-        for topic in topics.iter_mut().filter(|_| !offline.is_empty()) {
-            for partition in &mut topic.partitions {
-                if offline.contains(&(topic.name.clone(), partition.index)) {
-                    partition.leader = -1;
-                }
-            }
-        }
-        Ok(ends)
-    }
-
-    /// The same with their starts. Those are read first, so that none is after its end.
-    pub fn extents(
-        &mut self,
-        topics: &mut [Topic],
-    ) -> Result<[BTreeMap<Place, i64>; 2], ClientError> {
-        let starts = self.offsets_except(&*topics, EARLIEST, Some(&mut BTreeSet::new()))?;
-        Ok([starts, self.ends(topics)?])
-    }
-
-    /// With `offline`, partitions that are offline go there, and deleted ones are left out. Otherwise both are an error.
-    fn offsets_except<'t>(
-        &mut self,
-        topics: impl IntoIterator<Item = &'t Topic>,
-        timestamp: i64,
-        mut offline: Option<&mut BTreeSet<Place>>,
-    ) -> Result<BTreeMap<Place, i64>, ClientError> {
-        let mut by_leader: BTreeMap<i32, Vec<(&str, i32)>> = BTreeMap::new();
-        for topic in topics {
-            for partition in topic.partitions.iter().filter(|it| it.leader >= 0) {
-                let led = by_leader.entry(partition.leader).or_default();
-                led.push((&topic.name, partition.index));
-            }
-        }
-        let mut is_left_out = |place: &Place, error| match (&mut offline, error) {
-            (Some(offline), ErrorCode::KafkaStorageError) => {
-                offline.insert(place.clone());
-                true
-            }
-            (Some(_), ErrorCode::UnknownTopicOrPartition) => true,
-            _ => false,
-        };
-        let mut found = BTreeMap::new();
-        for (leader, led) in by_leader {
-            found.extend(self.patiently(|cluster| {
-                leaders::offsets(cluster.node(leader)?, &led, timestamp, &mut is_left_out)
-            })?);
-        }
-        Ok(found)
-    }
-
-    /// The sizes of the partitions, or none for a user who may not describe the cluster.
-    pub fn visible_sizes(&mut self) -> Result<BTreeMap<Place, u64>, ClientError> {
-        let denial = ErrorCode::ClusterAuthorizationFailed.name();
-        match self.sizes() {
-            Err(ClientError::Refused { why, .. }) if why == denial => Ok(BTreeMap::new()),
-            result => Ok(result?.0),
-        }
-    }
-
-    /// The size of each partition's largest replica, and the data directories.
-    pub fn sizes(&mut self) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
-        self.sizes_of(None)
-    }
-
-    /// The same for some topics, or for all.
-    pub fn sizes_of<'t>(
-        &mut self,
-        topics: Option<&'t [Topic]>,
-    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
-        let named = |topic: &'t Topic| DescribableLogDirTopic {
-            topic: &topic.name,
-            partitions: topic.partitions.iter().map(|it| it.index).collect(),
-        };
-        let request = DescribeLogDirsRequest {
-            topics: topics.map(|topics| topics.iter().map(named).collect()),
-        };
-        let (mut sizes, mut disks) = (BTreeMap::new(), Vec::new());
-        for node in self.nodes() {
-            let answer = self.node(node)?.call(ApiKey::DescribeLogDirs, &request)?;
-            let response: DescribeLogDirsResponse<'_> = answer.read()?;
-            check_with(response.error_code, None, || {
-                format!("reading the sizes on node {node}")
-            })?;
-            for directory in &response.results {
-                disks.push(Disk {
-                    node,
-                    directory: directory.log_dir.to_owned(),
-                    total_bytes: u64::try_from(directory.total_bytes).ok(),
-                    usable_bytes: u64::try_from(directory.usable_bytes).ok(),
-                });
-                for topic in &directory.topics {
-                    for partition in topic.partitions.iter().filter(|it| !it.is_future_key) {
-                        let place = (topic.name.to_owned(), partition.partition_index);
-                        let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
-                        let largest: &mut u64 = sizes.entry(place).or_default();
-                        *largest = bytes.max(*largest);
-                    }
-                }
-            }
-        }
-        Ok((sizes, disks))
     }
 }

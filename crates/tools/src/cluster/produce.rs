@@ -17,20 +17,15 @@ use clap::{Args, ValueEnum};
 use super::config::{Resource, describe_visible};
 use super::nodes::{Cluster, Topic};
 use super::values::now_ms;
+use super::writer::{Batch, Queues, Writer};
 use super::{CommandError, ServerArgs};
 use crate::base::{TimestampMs, text};
 use crate::io::terminal;
 use crate::limits::INPUT_NOTES_MAX;
-use crate::net::client::{ClientError, check_with};
+use crate::net::client::ClientError;
 use crate::progress::Bar;
-use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
-use crate::protocol::messages::{ProduceRequest, ProduceResponse};
 use crate::protocol::records::{BatchBuilder, Header};
-use crate::protocol::{ApiKey, Records};
 use lines::{Encoding, Lines};
-
-/// The newest version that names topics, and does not need their ids.
-const PRODUCE_BY_NAME: i16 = 12;
 
 /// Records are sent in batches of about this size.
 pub const BATCH_BYTES: usize = 256 << 10;
@@ -55,7 +50,8 @@ pub struct ProduceArgs {
     /// Write no record for an empty line. With --json or --key-separator, that is always so.
     #[arg(long)]
     skip_empty_lines: bool,
-    /// With --json, use these fields of each line. By default, the key decides the partition, and records get the current time.
+    /// With --json, use these fields of each line. Otherwise the key decides the partition, and a record gets the current time
+    /// [default for the lines of `consume --json`: time, and partition if both topics have as many].
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     keep: Vec<Kept>,
 }
@@ -65,6 +61,7 @@ pub struct ProduceArgs {
 enum Kept {
     Partition,
     Time,
+    None,
 }
 
 /// Each name with its value.
@@ -88,13 +85,13 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
     if !args.keep.is_empty() && !args.server.json {
         terminal::note("--keep has no effect without --json.");
     }
-    let keeps_time = args.server.json && args.keep.contains(&Kept::Time);
+    let keeps_time = args.server.json && (args.keep.is_empty() || args.keep.contains(&Kept::Time));
     let with_cure = |error| match error {
         CommandError::Client(ClientError::Refused { what, why })
             if keeps_time && why.starts_with("INVALID_TIMESTAMP") =>
         {
             let why = format!(
-                "{}. Omit --keep time, or raise the topic's message.timestamp.before.max.ms or message.timestamp.after.max.ms",
+                "{}. Give --keep partition or --keep none, or raise the topic's message.timestamp.before.max.ms or message.timestamp.after.max.ms",
                 why.trim_end_matches('.')
             );
             CommandError::Client(ClientError::Refused { what, why })
@@ -119,13 +116,26 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
     let mut reading = Reading {
         args,
         partitions: topic.partitions.len() as u32,
-        kept_ms: keeps_time.then(|| kept_ms(&mut cluster, &topic)).flatten(),
+        ages: keeps_time
+            .then(|| Ages::of(&mut cluster, &topic))
+            .flatten()
+            .unwrap_or_default(),
         bar: Bar::new(source.map_or(0, |it| it.len())),
         number: 0,
         noted: BTreeSet::new(),
     };
-    let (mut batches, mut written) = (Batches::new(), 0);
+    cluster.persist();
+    let (mut batches, mut writer) = (Batches::new(), Writer::default());
+    let mut send = |writer: &mut Writer, batches: Batches| {
+        let sent = queues(&batches).and_then(|it| writer.write(&mut cluster, &topic, it));
+        sent.map_err(with_cure).inspect_err(|_| {
+            if writer.written > 0 {
+                terminal::note(format!("{} records were written.", writer.written));
+            }
+        })
+    };
     loop {
+        let written = writer.written;
         reading.number += 1;
         let number = reading.number;
         let failed = |why: String| {
@@ -148,11 +158,11 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
         // Lines from a person are sent at once, those of a file together.
         let bytes: usize = batches.values().map(BatchBuilder::len_bytes).sum();
         if !input.has_more() || bytes > BATCH_BYTES {
-            written +=
-                send(&mut cluster, &topic, std::mem::take(&mut batches)).map_err(with_cure)?;
+            send(&mut writer, std::mem::take(&mut batches))?;
         }
     }
-    if written + send(&mut cluster, &topic, batches).map_err(with_cure)? == 0 {
+    send(&mut writer, batches)?;
+    if writer.written == 0 {
         terminal::note("The input has no records.");
     }
     Ok(ExitCode::SUCCESS)
@@ -162,8 +172,7 @@ pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
 struct Reading<'a> {
     args: &'a ProduceArgs,
     partitions: u32,
-    /// How long the topic keeps records, if their own times count for that.
-    kept_ms: Option<i64>,
+    ages: Ages,
     bar: Bar,
     /// The number of the current line.
     number: u64,
@@ -204,24 +213,31 @@ impl Reading<'_> {
 
     fn parse_json(&mut self, text: &[u8]) -> Result<Line, String> {
         let json::Parsed {
-            line,
+            mut line,
             left_out,
             unused,
-        } = json::parse(text, &self.args.keep)?;
+        } = json::parse(text, &self.args.keep, self.partitions)?;
+        let age_ms = line.time_ms.map(|it| now_ms().saturating_sub(it));
+        if self.args.keep.is_empty() && age_ms.is_some_and(|it| !self.ages.accepts(it)) {
+            self.note(
+                "the topic refuses the time of this record, so it gets the current one".into(),
+            );
+            line.time_ms = None;
+        }
         if !unused.is_empty() {
             self.note(format!(
-                "not used: {}. Each record gets a new offset, and only --keep partition,time keeps its partition and its time",
+                "not used: {}. Each record gets a new offset, and --keep partition,time always keeps its partition and its time",
                 unused.join(", ")
             ));
         }
         for (name, why) in left_out {
             self.note(format!("the field {name:?} is left out: {why}"));
         }
-        if let Some((time_ms, kept_ms)) = line.time_ms.zip(self.kept_ms)
+        if let Some((time_ms, kept_ms)) = line.time_ms.zip(self.ages.kept_ms)
             && now_ms().saturating_sub(time_ms) > kept_ms
         {
             self.note(format!(
-                "the record is older than the topic's retention of {}, and may be deleted soon. Without --keep time, records get the current time",
+                "the record is older than the topic's retention of {}, and may be deleted soon. With --keep partition or --keep none, records get the current time",
                 text::duration(kept_ms)
             ));
         }
@@ -254,17 +270,44 @@ fn split<'t>(text: &'t [u8], separator: &[u8]) -> Option<(&'t [u8], &'t [u8])> {
     Some((&text[..at], &text[at + separator.len()..]))
 }
 
-/// The time after which a topic deletes records by their own timestamps. A user who may write may lack the right to see it.
-fn kept_ms(cluster: &mut Cluster, topic: &Topic) -> Option<i64> {
-    let names = ["retention.ms", "cleanup.policy", "message.timestamp.type"];
-    let described = describe_visible(cluster, &[Resource::Topic(&topic.name)], Some(&names));
-    let settings = described.ok()?.pop()??;
-    let [ms, policy, times] = names.map(|name| {
-        let setting = settings.iter().find(|it| it.name == name);
-        setting.and_then(|it| it.value.as_deref())
-    });
-    let counts = policy?.contains("delete") && times? == "CreateTime";
-    ms?.parse().ok().filter(|ms| counts && *ms >= 0)
+/// The ages of records that matter to a topic, if their own times count there.
+#[derive(Default)]
+struct Ages {
+    /// After this time, it deletes them.
+    kept_ms: Option<i64>,
+    /// It refuses records from further in the past, or in the future.
+    before_max_ms: Option<i64>,
+    after_max_ms: Option<i64>,
+}
+
+impl Ages {
+    /// A user who may write may lack the right to see them.
+    fn of(cluster: &mut Cluster, topic: &Topic) -> Option<Ages> {
+        let names = [
+            "retention.ms",
+            "cleanup.policy",
+            "message.timestamp.type",
+            "message.timestamp.before.max.ms",
+            "message.timestamp.after.max.ms",
+        ];
+        let described = describe_visible(cluster, &[Resource::Topic(&topic.name)], Some(&names));
+        let settings = described.ok()?.pop()??;
+        let [kept, policy, times, before, after] = names.map(|name| {
+            let setting = settings.iter().find(|it| it.name == name);
+            setting.and_then(|it| it.value.as_deref())
+        });
+        let number = |text: Option<&str>| text?.parse().ok().filter(|ms| *ms >= 0);
+        (times? == "CreateTime").then(|| Ages {
+            kept_ms: number(kept).filter(|_| policy.is_some_and(|it| it.contains("delete"))),
+            before_max_ms: number(before),
+            after_max_ms: number(after),
+        })
+    }
+
+    fn accepts(&self, age_ms: i64) -> bool {
+        self.before_max_ms.is_none_or(|it| age_ms <= it)
+            && self.after_max_ms.is_none_or(|it| age_ms >= -it)
+    }
 }
 
 /// The file, or the standard input.
@@ -300,14 +343,10 @@ fn add(batches: &mut Batches, partition: i32, line: &Line) {
         .push(time, key, value, &headers);
 }
 
-/// Sends the batches, and waits until all replicas in sync have them. Returns the number of records.
-pub fn send(cluster: &mut Cluster, topic: &Topic, batches: Batches) -> Result<u64, CommandError> {
-    let mut written = 0;
-    for (index, batch) in batches {
-        send_batch(cluster, topic, index, &batch)?;
-        written += batch.record_count() as u64;
-    }
-    Ok(written)
+/// The finished batches, for a [`Writer`].
+pub fn queues(batches: &Batches) -> Result<Queues, CommandError> {
+    let queue = |(index, batch): (&i32, _)| Ok((*index, [Batch::build(batch)?].into()));
+    batches.iter().map(queue).collect()
 }
 
 /// Writes one record, by default to the partition of its key. Returns its partition and its offset.
@@ -331,46 +370,9 @@ pub fn write_one(
     }
     let mut batches = Batches::new();
     add(&mut batches, index, line);
-    Ok((index, send_batch(cluster, &topic, index, &batches[&index])?))
-}
-
-/// Returns the offset of the first record.
-fn send_batch(
-    cluster: &mut Cluster,
-    topic: &Topic,
-    index: i32,
-    batch: &BatchBuilder,
-) -> Result<i64, CommandError> {
-    let records = batch
-        .build()
-        .map_err(|why| CommandError::Usage(why.to_string()))?;
-    let partition = topic.partition(index);
-    let leader = partition.map_or(-1, |partition| partition.leader);
-    let request = ProduceRequest {
-        transactional_id: None,
-        acks: -1,
-        timeout_ms: cluster.timeout_ms(),
-        topic_data: vec![TopicProduceData {
-            name: &topic.name,
-            partition_data: vec![PartitionProduceData {
-                index,
-                records: Some(Records::Inline(&records)),
-            }],
-            ..TopicProduceData::default()
-        }],
-    };
-    Ok(cluster.patiently(|cluster| {
-        let client = cluster.node(leader)?;
-        let answer = client.call_up_to(ApiKey::Produce, PRODUCE_BY_NAME, &request)?;
-        let response: ProduceResponse<'_> = answer.read()?;
-        let (topics, mut offset) = (response.responses.iter(), -1);
-        for part in topics.flat_map(|topic| &topic.partition_responses) {
-            let what = || format!("writing to {}-{index}", topic.name);
-            check_with(part.error_code, part.error_message, what)?;
-            offset = part.base_offset;
-        }
-        Ok(offset)
-    })?)
+    let mut writer = Writer::default();
+    writer.write(cluster, &topic, queues(&batches)?)?;
+    Ok((index, writer.last_offset))
 }
 
 /// The partition of a key, as Kafka's clients choose it: Murmur2 without the sign.

@@ -16,9 +16,10 @@ use super::letters::{
 };
 use super::nodes::{Cluster, Place, Topic};
 use super::originals::Originals;
-use super::produce::{BATCH_BYTES, partition_of, send};
+use super::produce::{BATCH_BYTES, partition_of, queues};
 use super::redriven::{Redriven, Scope};
 use super::values::now_ms;
+use super::writer::Writer;
 use crate::base::TimestampMs;
 use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
@@ -115,6 +116,7 @@ pub fn redrive(
         redriven,
         originals: Originals::default(),
         step: Step::default(),
+        writer: Writer::of_whole_batches(),
         allowed: order.count.unwrap_or(u64::MAX),
         due: Instant::now(),
     };
@@ -169,6 +171,7 @@ struct Run<'a> {
     redriven: Option<Redriven>,
     originals: Originals,
     step: Step,
+    writer: Writer,
     report: Report,
     /// The number of letters that the run may still read.
     allowed: u64,
@@ -316,9 +319,9 @@ impl Run<'_> {
     ) -> Result<(), CommandError> {
         let mut attempt = |codec| {
             let batches = [(partition, batch_of(records, codec))].into();
-            match send(self.cluster, topic, batches) {
+            match self.writer.write(self.cluster, topic, queues(&batches)?) {
                 Err(error) if is_caused_by_records(&error) => Ok(Some(error)),
-                sent => sent.map(|_| None),
+                sent => sent.map(|()| None),
             }
         };
         let mut refusal = attempt(Codec::None)?;

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use super::CommandError;
-use super::group::commit;
 use super::groups::Group;
 use super::letters::{Letter, Position, Selection, Stored};
 use super::nodes::Cluster;
@@ -103,7 +102,7 @@ impl Redriven {
     /// Stores that the letters before a position are dealt with.
     pub(crate) fn store(&self, cluster: &mut Cluster, next: Position) -> Result<(), CommandError> {
         let offsets = [((self.topic.clone(), next.0), next.1)].into();
-        commit(cluster, &self.own.name(&self.topic), &offsets)
+        Ok(cluster.commit(&self.own.name(&self.topic), &offsets)?)
     }
 }
 

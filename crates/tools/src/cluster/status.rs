@@ -5,10 +5,12 @@ use std::process::ExitCode;
 use clap::Args;
 use serde_json::Value;
 
+use super::health::{Health, State};
+use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::limits::CORE_NODE_ID_STEP;
+use crate::net::client::ClientError;
 
 /// A disk with less free space needs attention.
 const FREE_PERCENT_MIN: u64 = 15;
@@ -24,21 +26,17 @@ pub fn is_nearly_full(free: u64, total: u64) -> bool {
 }
 
 pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
-    let mut cluster = args.server.connect()?;
+    args.server
+        .on_cluster(|cluster| show(&args.server, cluster))
+}
+
+fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
     // This may wait, so it comes before the readings that would be outdated by then.
-    let groups = cluster.groups()?;
-    let mut topics = cluster.topics()?;
-    // In a cluster, the controller takes the leader from an offline partition. The cores of one host may appear as nodes.
-    let nodes = cluster.nodes();
-    if (nodes.iter()).all(|it| (it - nodes[0]) % CORE_NODE_ID_STEP == 0) {
-        cluster.ends(&mut topics)?;
-    }
-    let partitions: Vec<_> = topics.iter().flat_map(|topic| &topic.partitions).collect();
-    let offline = partitions.iter().filter(|it| it.leader < 0).count();
-    let behind = partitions
-        .iter()
-        .filter(|it| it.isr.len() < it.replicas.len())
-        .count();
+    let groups = match cluster.groups() {
+        Err(ClientError::NotYet { .. }) => None,
+        groups => Some(groups?.len()),
+    };
+    let health = Health::read(cluster)?;
     let (sizes, disks) = cluster.sizes()?;
     let full = disks.iter().filter(|disk| {
         let free = disk.usable_bytes.zip(disk.total_bytes);
@@ -47,38 +45,77 @@ pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
     let full: Vec<_> = full
         .map(|disk| format!("{} of node {}", disk.directory, disk.node))
         .collect();
-    let health = match (offline, behind, full.is_empty()) {
-        (0, 0, true) => "healthy".to_owned(),
-        (0, 0, false) => format!("less than {FREE_PERCENT_MIN}% free: {}", full.join(", ")),
-        (0, _, _) => format!("{behind} partitions lack a replica"),
-        _ => format!("{offline} partitions are offline"),
-    };
+    let failures = health.failures();
+    let mut troubles = [failures.clone(), health.warnings()].concat();
+    troubles.extend(
+        groups
+            .is_none()
+            .then(|| "a coordinator is loading its groups".to_owned()),
+    );
+    troubles.extend(
+        (!full.is_empty())
+            .then(|| format!("less than {FREE_PERCENT_MIN}% free: {}", full.join(", "))),
+    );
     let free = disks.iter().filter_map(|disk| disk.usable_bytes).min();
-    let fields: [(&str, Cell); 8] = [
-        ("health", Cell::Text(health)),
-        ("brokers", Cell::Count(cluster.nodes().len() as i64)),
-        ("topics", Cell::Count(topics.len() as i64)),
-        ("partitions", Cell::Count(partitions.len() as i64)),
-        ("offline partitions", Cell::Count(offline as i64)),
-        ("groups", Cell::Count(groups.len() as i64)),
+    let count = |count: usize| Cell::Count(count as i64);
+    let quorum = health.control.quorum();
+    let always = [
+        (
+            "health",
+            Cell::Text(if troubles.is_empty() {
+                "healthy".to_owned()
+            } else {
+                troubles.join("; ")
+            }),
+        ),
+        ("brokers", count(health.brokers.len() - health.down.len())),
+        ("topics", count(health.topics.len())),
+        ("partitions", count(health.partitions().count())),
+        ("offline partitions", count(health.count(State::Offline))),
+        ("groups", groups.map_or(Cell::None, count)),
         ("size without replicas", Cell::Bytes(sizes.values().sum())),
         (
             "free on the fullest disk",
             free.map_or(Cell::None, Cell::Bytes),
         ),
     ];
-    if args.server.json {
-        let field = |(name, value): &(&str, Cell)| (name.replace(' ', "_"), value.json());
-        terminal::print_json(fields.iter().map(field).collect::<Value>())?;
+    let of_clusters = [
+        ("brokers down", Cell::Nodes(health.down.clone())),
+        (
+            "controllers",
+            quorum.map_or(Cell::None, |it| {
+                Cell::Nodes(it.voters.iter().map(|it| it.id).collect())
+            }),
+        ),
+        (
+            "controllers down",
+            quorum.map_or(Cell::None, |it| Cell::Nodes(it.silent_voters())),
+        ),
+        (
+            "active controller",
+            quorum.map_or(Cell::None, |it| Cell::Id(it.leader.into())),
+        ),
+        (
+            "partitions that refuse writes",
+            count(health.count(State::RefusesWrites)),
+        ),
+    ];
+    let is_alone = cluster.is_one_host()
+        && health.down.is_empty()
+        && quorum.is_some_and(|it| health.brokers.contains_key(&it.leader) && it.voters.len() == 1);
+    let fields = always
+        .into_iter()
+        .chain(of_clusters.into_iter().filter(|_| server.json || !is_alone));
+    if server.json {
+        let field = |(name, value): (&str, Cell)| (name.replace(' ', "_"), value.json());
+        terminal::print_json(fields.map(field).collect::<Value>())?;
     } else {
-        let rows = fields.map(|(name, value)| vec![Cell::text(name), value]);
-        args.server.show(&Table {
+        server.show(&Table {
             columns: &["cluster", "value"],
-            rows: rows.into(),
+            rows: fields
+                .map(|(name, value)| vec![Cell::text(name), value])
+                .collect(),
         })?;
     }
-    Ok(match offline {
-        0 => ExitCode::SUCCESS,
-        _ => ExitCode::FAILURE,
-    })
+    Ok(ExitCode::from(u8::from(!failures.is_empty())))
 }

@@ -14,9 +14,14 @@ use crate::io::terminal;
 pub enum Cell {
     Text(String),
     Count(i64),
+    /// A number that people copy into commands, so it has no commas.
+    Id(i64),
+    Number(f64),
     Bytes(u64),
     /// A duration in milliseconds.
     Duration(i64),
+    /// Node ids. JSON has them as an array.
+    Nodes(Vec<i32>),
     /// A value that does not exist or is not known.
     None,
 }
@@ -37,18 +42,31 @@ impl Cell {
             Cell::Text(text) => escaped(text).into_owned(),
             Cell::Count(number) if *number < 0 => number.to_string(),
             Cell::Count(number) => count(number.unsigned_abs()),
+            Cell::Id(id) => id.to_string(),
+            Cell::Number(number) => number.to_string(),
             Cell::Bytes(bytes) => values::size(*bytes),
             Cell::Duration(ms) => values::duration(*ms),
-            Cell::None => "-".to_owned(),
+            Cell::Nodes(ids) if !ids.is_empty() => Cell::list(ids).shown(),
+            Cell::Nodes(_) | Cell::None => "-".to_owned(),
         }
     }
 
     pub fn json(&self) -> Value {
         match self {
             Cell::Text(text) => Value::from(text.as_str()),
-            Cell::Count(number) | Cell::Duration(number) => Value::from(*number),
+            Cell::Count(number) | Cell::Id(number) | Cell::Duration(number) => Value::from(*number),
+            Cell::Number(number) => Value::from(*number),
             Cell::Bytes(bytes) => Value::from(*bytes),
+            Cell::Nodes(ids) => Value::from(ids.clone()),
             Cell::None => Value::Null,
+        }
+    }
+
+    /// True if it has nothing to tell.
+    pub fn is_blank(&self) -> bool {
+        match self {
+            Cell::Nodes(ids) => ids.is_empty(),
+            other => matches!(other, Cell::None),
         }
     }
 }
@@ -68,6 +86,20 @@ impl Table {
         }
     }
 
+    /// Leaves out the last columns that are blank in all rows, as far as they are `optional`.
+    pub fn without_blank(mut self, optional: &[&str]) -> Table {
+        while let [others @ .., last] = self.columns
+            && optional.contains(last)
+            && self.rows.iter().all(|row| row[others.len()].is_blank())
+        {
+            self.columns = others;
+            self.rows
+                .iter_mut()
+                .for_each(|row| row.truncate(others.len()));
+        }
+        self
+    }
+
     pub fn text(&self) -> String {
         let head = self
             .columns
@@ -84,7 +116,7 @@ impl Table {
         let is_number = |column: usize| {
             self.rows
                 .iter()
-                .all(|row| !matches!(row[column], Cell::Text(_)))
+                .all(|row| !matches!(row[column], Cell::Text(_) | Cell::Nodes(_)))
         };
         let mut text = String::new();
         for line in &lines {

@@ -7,7 +7,8 @@ use clap::{Args, Subcommand};
 
 use super::config::{Resource, Setting, alter, describe_visible, overrides};
 use super::groups::{Group, lag, lags_by_topic};
-use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
+use super::nodes::{Cluster, EARLIEST, Place, Topic};
+use super::offsets::{Offsets, places, records};
 use super::table::{Cell, Table};
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
@@ -35,6 +36,10 @@ pub struct TopicArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum TopicCommand {
+    /// Show all topics, as without a command.
+    List,
+    /// Show one topic, as with its name alone.
+    Describe { name: String },
     /// Create a topic.
     Create {
         name: String,
@@ -57,15 +62,7 @@ enum TopicCommand {
     /// Add partitions, up to this number.
     Grow { name: String, partitions: i32 },
     /// Delete the oldest records.
-    Trim {
-        name: String,
-        /// Delete the records before this offset or time, such as 2h-ago or latest.
-        #[arg(long, value_parser = Position::parse)]
-        before: Position,
-        /// Make the change. Without this, the command only shows its plan.
-        #[arg(long)]
-        yes: bool,
-    },
+    Trim(Trim),
     /// Delete a topic with its records.
     Delete {
         name: String,
@@ -75,23 +72,41 @@ enum TopicCommand {
     },
 }
 
-pub fn run(args: &TopicArgs) -> Result<ExitCode, CommandError> {
-    let server = &args.server;
-    let mut cluster = server.connect()?;
-    match (&args.command, &args.name) {
-        (None, None) => server.show(&all(&mut cluster)?),
-        (None, Some(name)) => one(server, &mut cluster, name),
-        (Some(command), None) => change(server, &mut cluster, command),
-        (Some(_), Some(name)) => Err(name_before_command(name)),
-    }
+#[derive(Clone, Debug, Args)]
+struct Trim {
+    name: String,
+    /// Only these partitions.
+    #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
+    partition: Vec<i32>,
+    /// Delete the records before this offset or time, such as 2h-ago or latest.
+    #[arg(long, value_parser = Position::parse, required_unless_present = "by")]
+    before: Option<Position>,
+    /// Move the start of each partition by this number of offsets.
+    #[arg(long, visible_alias = "shift-by", value_name = "N", value_parser = clap::value_parser!(i64).range(0..), conflicts_with = "before")]
+    by: Option<i64>,
+    /// Make the change. Without this, the command only shows its plan.
+    #[arg(long)]
+    yes: bool,
 }
 
-fn change(
+pub fn run(args: &TopicArgs) -> Result<ExitCode, CommandError> {
+    let server = &args.server;
+    server.on_cluster(|cluster| match (&args.command, &args.name) {
+        (None, None) => server.show(&all(cluster)?),
+        (None, Some(name)) => one(server, cluster, name),
+        (Some(command), None) => perform(server, cluster, command),
+        (Some(_), Some(name)) => Err(name_before_command(name)),
+    })
+}
+
+fn perform(
     server: &ServerArgs,
     cluster: &mut Cluster,
     command: &TopicCommand,
 ) -> Result<ExitCode, CommandError> {
     let name = match command {
+        TopicCommand::List => return server.show(&all(cluster)?),
+        TopicCommand::Describe { name } => name,
         TopicCommand::Create {
             name,
             partitions,
@@ -99,9 +114,8 @@ fn change(
             settings,
         } => {
             create(cluster, name, *partitions, *replicas, settings)?;
-            let denial = ErrorCode::TopicAuthorizationFailed.name();
             match cluster.await_partitions(name, *partitions) {
-                Err(ClientError::Refused { why, .. }) if why == denial => {
+                Err(error) if error.is(ErrorCode::TopicAuthorizationFailed) => {
                     terminal::note(format!("Created {name}. You may not describe it."));
                     return Ok(ExitCode::SUCCESS);
                 }
@@ -123,9 +137,7 @@ fn change(
             cluster.await_partitions(name, *partitions)?;
             name
         }
-        TopicCommand::Trim { name, before, yes } => {
-            return trim(server, cluster, name, *before, *yes);
-        }
+        TopicCommand::Trim(asked) => return trim(server, cluster, asked),
         TopicCommand::Delete { name, yes } => return delete(server, cluster, name, *yes),
     };
     one(server, cluster, name)
@@ -139,13 +151,10 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let kept = retention(cluster, &topics)?;
     let mut worst = worst_lags(cluster, &ends)?;
     let row = |topic: &Topic| {
-        let sum =
-            |offsets: &BTreeMap<Place, i64>| places(topic).filter_map(|it| offsets.get(&it)).sum();
-        let (start, end): (i64, i64) = (sum(&starts), sum(&ends));
         vec![
             Cell::text(&topic.name),
             Cell::Count(topic.partitions.len() as i64),
-            Cell::Count(end - start),
+            Cell::Count(records(topic, &starts, &ends).unwrap_or(0)),
             match sizes.is_empty() {
                 true => Cell::None,
                 false => Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),
@@ -166,11 +175,6 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
         ],
         rows,
     })
-}
-
-pub fn places(topic: &Topic) -> impl Iterator<Item = Place> {
-    let partitions = topic.partitions.iter();
-    partitions.map(|partition| (topic.name.clone(), partition.index))
 }
 
 /// The groups that read each topic, with their lag: the three that are furthest behind.
@@ -242,6 +246,14 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
             sizes
                 .get(&place)
                 .map_or(Cell::None, |bytes| Cell::Bytes(*bytes)),
+            Cell::Nodes(
+                partition
+                    .replicas
+                    .iter()
+                    .copied()
+                    .filter(|it| !cluster.is_up(*it))
+                    .collect(),
+            ),
         ]
     });
     let table = Table {
@@ -253,6 +265,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
             "start",
             "end",
             "size",
+            "down",
         ],
         rows: rows.collect(),
     };
@@ -262,7 +275,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
             terminal::print_line(setting.line())?;
         }
     }
-    server.show(&table)
+    server.show(&server.sparse(table, &["down"]))
 }
 
 pub fn create(
@@ -273,7 +286,21 @@ pub fn create(
     settings: &[String],
 ) -> Result<(), CommandError> {
     let settings: Result<Vec<_>, _> = settings.iter().map(|text| values::setting(text)).collect();
-    let settings = settings?;
+    Ok(create_with(
+        cluster,
+        name,
+        (partitions, replicas),
+        &settings?,
+    )?)
+}
+
+/// The same with settings as Kafka names them.
+pub(super) fn create_with(
+    cluster: &mut Cluster,
+    name: &str,
+    (partitions, replicas): (i32, i16),
+    settings: &[(String, String)],
+) -> Result<(), ClientError> {
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
             name,
@@ -291,13 +318,19 @@ pub fn create(
         timeout_ms: cluster.timeout_ms(),
         validate_only: false,
     };
-    let answer = cluster.any().call(ApiKey::CreateTopics, &request)?;
-    let response: CreateTopicsResponse<'_> = answer.read()?;
-    for topic in &response.topics {
-        let what = || format!("creating the topic {name}");
-        check_with(topic.error_code, topic.error_message, what)?;
-    }
-    Ok(())
+    cluster.change(
+        ApiKey::CreateTopics,
+        &request,
+        ErrorCode::TopicAlreadyExists,
+        |answer| {
+            let what = || format!("creating the topic {name}");
+            let mut topics = answer
+                .read::<CreateTopicsResponse<'_>>()?
+                .topics
+                .into_iter();
+            topics.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        },
+    )
 }
 
 pub fn grow(cluster: &mut Cluster, name: &str, partitions: i32) -> Result<(), CommandError> {
@@ -310,36 +343,64 @@ pub fn grow(cluster: &mut Cluster, name: &str, partitions: i32) -> Result<(), Co
         timeout_ms: cluster.timeout_ms(),
         validate_only: false,
     };
-    let answer = cluster.any().call(ApiKey::CreatePartitions, &request)?;
-    let response: CreatePartitionsResponse<'_> = answer.read()?;
-    for topic in &response.results {
-        let what = || format!("adding partitions to {name}");
-        check_with(topic.error_code, topic.error_message, what)?;
+    Ok(cluster.change(
+        ApiKey::CreatePartitions,
+        &request,
+        ErrorCode::InvalidPartitions,
+        |answer| {
+            let what = || format!("adding partitions to {name}");
+            let mut topics = answer
+                .read::<CreatePartitionsResponse<'_>>()?
+                .results
+                .into_iter();
+            topics.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        },
+    )?)
+}
+
+/// A topic with only these partitions, or with all if none is named.
+pub(super) fn narrow(mut topic: Topic, partitions: &[i32]) -> Result<Topic, CommandError> {
+    if let Some(index) = partitions.iter().find(|it| topic.partition(**it).is_none()) {
+        let (name, last) = (&topic.name, topic.partitions.len().saturating_sub(1));
+        return Err(CommandError::Usage(format!(
+            "{name} has no partition {index}: its last is {last}"
+        )));
     }
-    Ok(())
+    topic
+        .partitions
+        .retain(|it| partitions.is_empty() || partitions.contains(&it.index));
+    Ok(topic)
+}
+
+/// Fails unless these offsets have all partitions of a topic.
+pub(super) fn check_led(topic: &Topic, offsets: &Offsets) -> Result<(), CommandError> {
+    match places(topic).find(|it| !offsets.contains_key(it)) {
+        Some((name, index)) => Err(CommandError::Usage(format!(
+            "{name}-{index} has no leader: wait for one, or name the other partitions with --partition"
+        ))),
+        None => Ok(()),
+    }
 }
 
 fn trim(
     server: &ServerArgs,
     cluster: &mut Cluster,
-    name: &str,
-    before: Position,
-    yes: bool,
+    asked: &Trim,
 ) -> Result<ExitCode, CommandError> {
-    let topic = cluster.topic(name)?;
+    let (name, yes) = (&asked.name, asked.yes);
+    let topic = narrow(cluster.topic(name)?, &asked.partition)?;
     let starts = cluster.offsets([&topic], EARLIEST)?;
-    let wanted = positions(cluster, &topic, before)?;
-    let rows = wanted.iter().map(|((_, partition), offset)| {
-        let start = starts
-            .get(&(name.to_owned(), *partition))
-            .copied()
-            .unwrap_or(0);
-        vec![
-            Cell::Count((*partition).into()),
-            Cell::Count(start),
-            Cell::Count((*offset).max(start)),
-            Cell::Count((offset - start).max(0)),
-        ]
+    let mut wanted = cluster.positions(&topic, asked.before.unwrap_or(Position::Latest))?;
+    check_led(&topic, &starts).and(check_led(&topic, &wanted))?;
+    for (place, offset) in &mut wanted {
+        let shifted = asked.by.map(|by| starts[place].saturating_add(by));
+        *offset = shifted.unwrap_or(*offset).min(*offset).max(starts[place]);
+    }
+    let rows = wanted.iter().map(|(place, offset)| {
+        let start = starts[place];
+        [place.1.into(), start, *offset, offset - start]
+            .map(Cell::Count)
+            .into()
     });
     let plan = Table {
         columns: &["partition", "start", "new_start", "deleted_records"],
@@ -348,10 +409,8 @@ fn trim(
     if !server.is_confirmed(yes, &plan)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    for partition in topic.partitions.iter().filter(|it| it.leader >= 0) {
-        let place = (name.to_owned(), partition.index);
-        let offset = wanted[&place].max(starts[&place]);
-        delete_before(cluster, partition.leader, name, partition.index, offset)?;
+    for ((_, index), offset) in wanted {
+        delete_before(cluster, &topic, index, offset)?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -359,11 +418,11 @@ fn trim(
 /// Deletes the records of a partition before an offset.
 pub fn delete_before(
     cluster: &mut Cluster,
-    leader: i32,
-    name: &str,
+    topic: &Topic,
     partition_index: i32,
     offset: i64,
-) -> Result<(), CommandError> {
+) -> Result<(), ClientError> {
+    let name = &topic.name;
     let request = DeleteRecordsRequest {
         topics: vec![DeleteRecordsTopic {
             name,
@@ -374,42 +433,13 @@ pub fn delete_before(
         }],
         timeout_ms: cluster.timeout_ms(),
     };
-    let leader = cluster.node(leader)?;
-    let answer = leader.call(ApiKey::DeleteRecords, &request)?;
-    let response: DeleteRecordsResponse<'_> = answer.read()?;
-    for part in response.topics.iter().flat_map(|topic| &topic.partitions) {
+    cluster.at_leader(topic, partition_index, |leader| {
+        let answer = leader.call(ApiKey::DeleteRecords, &request)?;
+        let response: DeleteRecordsResponse<'_> = answer.read()?;
         let what = || format!("deleting records of {name}-{partition_index}");
-        check_with(part.error_code, None, what)?;
-    }
-    Ok(())
-}
-
-/// The offset of a position in each partition of a topic. It is never before the start or after the end.
-pub fn positions(
-    cluster: &mut Cluster,
-    topic: &Topic,
-    position: Position,
-) -> Result<BTreeMap<Place, i64>, CommandError> {
-    let mut ends = cluster.offsets([topic], LATEST)?;
-    let found = match position {
-        Position::Latest => return Ok(ends),
-        Position::Earliest => cluster.offsets([topic], EARLIEST)?,
-        // Negative timestamps have meanings of their own.
-        Position::Time(ms) => cluster.offsets([topic], ms.max(0))?,
-        Position::Offset(offset) => {
-            let starts = cluster.offsets([topic], EARLIEST)?.into_iter();
-            starts
-                .map(|(place, start)| (place, offset.max(start)))
-                .collect()
-        }
-    };
-    for (place, end) in &mut ends {
-        match found.get(place) {
-            Some(offset) if *offset >= 0 => *end = (*end).min(*offset),
-            _ => {}
-        }
-    }
-    Ok(ends)
+        let mut parts = response.topics.iter().flat_map(|topic| &topic.partitions);
+        parts.try_for_each(|it| check_with(it.error_code, None, what))
+    })
 }
 
 fn delete(
@@ -418,11 +448,8 @@ fn delete(
     name: &str,
     yes: bool,
 ) -> Result<ExitCode, CommandError> {
-    let topic = cluster.topic(name)?;
-    let (starts, ends) = (
-        cluster.offsets([&topic], EARLIEST)?,
-        cluster.offsets([&topic], LATEST)?,
-    );
+    let mut topic = cluster.topic(name)?;
+    let [starts, ends] = cluster.extents(std::slice::from_mut(&mut topic))?;
     let groups = cluster.groups()?;
     let committed = cluster.visible_committed(&groups)?;
     let reads = |group: &&Group| {
@@ -452,7 +479,7 @@ fn delete(
 
 pub fn remove(cluster: &mut Cluster, name: &str) -> Result<(), CommandError> {
     // Version 6 has the names in another field.
-    let by_state = cluster.any().version_of(ApiKey::DeleteTopics)? >= 6;
+    let by_state = cluster.any()?.version_of(ApiKey::DeleteTopics)? >= 6;
     let state = DeleteTopicState {
         name: Some(name),
         ..DeleteTopicState::default()
@@ -462,11 +489,17 @@ pub fn remove(cluster: &mut Cluster, name: &str) -> Result<(), CommandError> {
         topic_names: if by_state { Vec::new() } else { vec![name] },
         timeout_ms: cluster.timeout_ms(),
     };
-    let answer = cluster.any().call(ApiKey::DeleteTopics, &request)?;
-    let response: DeleteTopicsResponse<'_> = answer.read()?;
-    for topic in &response.responses {
-        let what = || format!("deleting the topic {name}");
-        check_with(topic.error_code, topic.error_message, what)?;
-    }
-    Ok(())
+    Ok(cluster.change(
+        ApiKey::DeleteTopics,
+        &request,
+        ErrorCode::UnknownTopicOrPartition,
+        |answer| {
+            let what = || format!("deleting the topic {name}");
+            let mut topics = answer
+                .read::<DeleteTopicsResponse<'_>>()?
+                .responses
+                .into_iter();
+            topics.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        },
+    )?)
 }

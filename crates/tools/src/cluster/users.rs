@@ -160,7 +160,7 @@ pub(super) fn describe_acls(cluster: &mut Cluster) -> Result<Option<Vec<Acl>>, C
         operation: ANY,
         permission_type: ANY,
     };
-    let answer = cluster.any().call(ApiKey::DescribeAcls, &request)?;
+    let answer = cluster.ask(ApiKey::DescribeAcls, &request)?;
     let response: DescribeAclsResponse<'_> = answer.read()?;
     if response.error_code == ErrorCode::SecurityDisabled.code() {
         return Ok(None);
@@ -188,7 +188,7 @@ pub(super) fn describe_acls(cluster: &mut Cluster) -> Result<Option<Vec<Acl>>, C
 fn credentials(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {
     let request = DescribeUserScramCredentialsRequest { users: None };
     let api = ApiKey::DescribeUserScramCredentials;
-    let answer = cluster.any().call(api, &request)?;
+    let answer = cluster.ask(api, &request)?;
     let response: DescribeUserScramCredentialsResponse<'_> = answer.read()?;
     let what = || "listing the users".to_owned();
     check_with(response.error_code, response.error_message, what)?;
@@ -209,7 +209,7 @@ fn alter(
     request: &AlterUserScramCredentialsRequest<'_>,
 ) -> Result<(), ClientError> {
     let api = ApiKey::AlterUserScramCredentials;
-    let answer = cluster.any().call(api, request)?;
+    let answer = cluster.ask(api, request)?;
     let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
     response.results.iter().try_for_each(|it| {
         let what = || format!("changing the password of {}", it.user);
@@ -230,7 +230,7 @@ pub(super) fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), Cli
     let request = CreateAclsRequest {
         creations: creations.collect(),
     };
-    let answer = cluster.any().call(ApiKey::CreateAcls, &request)?;
+    let answer = cluster.ask(ApiKey::CreateAcls, &request)?;
     let response: CreateAclsResponse<'_> = answer.read()?;
     response.results.iter().zip(acls).try_for_each(|(it, acl)| {
         let said = match it.error_code == ErrorCode::SecurityDisabled.code() {
@@ -255,7 +255,7 @@ pub(super) fn delete_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), Cli
     let request = DeleteAclsRequest {
         filters: filters.collect(),
     };
-    let answer = cluster.any().call(ApiKey::DeleteAcls, &request)?;
+    let answer = cluster.ask(ApiKey::DeleteAcls, &request)?;
     let response: DeleteAclsResponse<'_> = answer.read()?;
     for (result, acl) in response.filter_results.iter().zip(acls) {
         let what = || format!("removing the rule {}", rule(acl));

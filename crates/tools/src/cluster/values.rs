@@ -1,7 +1,8 @@
 //! Sizes, times and settings as people write and read them.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use crate::base::text::count;
 pub use crate::base::text::duration;
 use crate::cluster::CommandError;
 
@@ -48,6 +49,29 @@ fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<i64> {
     let (_, factor) = units.iter().find(|(name, _)| *name == unit)?;
     let value = number * *factor as f64;
     (value.is_finite() && value >= 0.0 && value < i64::MAX as f64).then_some(value as i64)
+}
+
+/// Reads a size such as `50MB`, or a number of bytes.
+pub(super) fn bytes(text: &str) -> Result<i64, String> {
+    let bytes = text
+        .parse()
+        .ok()
+        .or_else(|| with_unit(text.trim_end_matches("/s"), &SIZES));
+    bytes
+        .filter(|it| *it > 0)
+        .ok_or_else(|| "give a size such as 50MB".to_owned())
+}
+
+/// Reads a time such as `15min`.
+pub(super) fn span(text: &str) -> Result<Duration, String> {
+    let ms = with_unit(text, &TIMES).ok_or("give a time with its unit, such as 90s or 15min")?;
+    Ok(Duration::from_millis(ms.unsigned_abs()))
+}
+
+/// A number with its noun, such as `1 topic` or `2,000 topics`.
+pub fn some(number: usize, noun: &str) -> String {
+    let plural = if number == 1 { "" } else { "s" };
+    format!("{} {noun}{plural}", count(number as u64))
 }
 
 /// A setting from `name=value`. Short names and units work for the settings that have a time or a size.

@@ -1,6 +1,6 @@
 //! The part of the screen about the whole cluster. It needs only Kafka's protocol: rates come from two readings of offsets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use super::broker::Figures;
@@ -19,6 +19,8 @@ pub(crate) struct Snapshot {
     pub at: Instant,
     pub cluster_id: String,
     nodes: usize,
+    /// The brokers that have replicas, but are fenced or do not answer.
+    down: usize,
     topics: Vec<Topic>,
     ends: BTreeMap<Place, i64>,
     sizes: BTreeMap<Place, u64>,
@@ -32,8 +34,15 @@ impl Snapshot {
         // A wait for coordinators would freeze the screen.
         let groups = cluster.list_groups()?;
         let committed = cluster.visible_committed(&groups)?;
+        let ends = cluster.ends(&mut topics)?;
+        let replicas = topics
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .flat_map(|it| &it.replicas);
+        let down = BTreeSet::from_iter(replicas.filter(|it| !cluster.is_up(**it))).len();
         Ok(Snapshot {
-            ends: cluster.ends(&mut topics)?,
+            ends,
+            down,
             at: Instant::now(),
             sizes: cluster.visible_sizes()?,
             cluster_id: cluster.id().to_owned(),
@@ -57,6 +66,7 @@ impl Snapshot {
             title: "cluster".to_owned(),
             troubles: counts
                 .map(|(count, state)| format!("{} {state}", some(count, "partition")))
+                .chain((self.down > 0).then(|| format!("{} down", some(self.down, "broker"))))
                 .collect(),
             facts: vec![
                 [

@@ -18,6 +18,7 @@ use clap::Args;
 use super::admin::{Admin, AdminArgs, AdminError};
 use super::cluster::nodes::Cluster;
 use super::cluster::table::Cell;
+use super::cluster::values::some;
 use super::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
 use broker::Figures;
@@ -79,6 +80,9 @@ pub fn top(args: &TopArgs) -> Result<ExitCode, CommandError> {
     }
 }
 
+/// A longer wait for a broker would freeze the screen.
+const PATIENCE: Duration = Duration::from_secs(1);
+
 /// The reasons why the cluster and the admin port have not answered.
 type Failures = (Option<CommandError>, Option<AdminError>);
 
@@ -101,6 +105,8 @@ impl Watch<'_> {
         let mut snapshots = std::mem::take(&mut self.snapshots);
         let connection = self.connection.take();
         let mut connection = connection.map_or_else(|| self.server.connect(), Ok)?;
+        connection.set_patience(PATIENCE);
+        connection.forget_absences();
         snapshots.push_back(Snapshot::take(&mut connection)?);
         // Of the readings before the last two, one for each window is enough. They are large in a large cluster.
         if let Some(third) = snapshots.len().checked_sub(3).filter(|at| *at > 0)
@@ -172,11 +178,4 @@ fn name(text: &str) -> Cell {
 
 fn count(value: f64) -> Cell {
     Cell::Count(value.ceil() as i64)
-}
-
-/// A number with its noun, such as `1 topic` or `2,000 topics`.
-fn some(number: usize, noun: &str) -> String {
-    let plural = if number == 1 { "" } else { "s" };
-    let number = crate::base::text::count(number as u64);
-    format!("{number} {noun}{plural}")
 }

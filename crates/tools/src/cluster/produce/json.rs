@@ -12,7 +12,15 @@ use super::{Headers, Kept, Line};
 use crate::cluster::values::date_ms;
 
 /// The fields that `ringlog consume --json` prints.
-const FIELDS: [&str; 6] = ["key", "value", "headers", "partition", "time", "offset"];
+const FIELDS: [&str; 7] = [
+    "key",
+    "value",
+    "headers",
+    "partition",
+    "time",
+    "offset",
+    "partitions",
+];
 
 const FORM: &str = r#"--json needs lines such as {"key":"k","value":"v"}"#;
 
@@ -28,16 +36,20 @@ pub(super) struct Parsed {
     pub unused: Vec<&'static str>,
 }
 
-pub(super) fn parse(text: &[u8], kept: &[Kept]) -> Result<Parsed, String> {
+/// `partitions` is the number of those of the topic. In one of another size, a kept partition would split the records of a key.
+pub(super) fn parse(text: &[u8], kept: &[Kept], partitions: u32) -> Result<Parsed, String> {
     let Fields(fields) = serde_json::from_slice(text).map_err(not_an_object)?;
     // A record without a value deletes its key from a compacted topic, so the line must ask for that.
     if !fields.iter().any(|(name, _)| name == "value") {
         return Err(format!("{FORM}; omit --json to write the line as it is"));
     }
     let last = FIELDS.map(|known| fields.iter().rposition(|(name, _)| name == known));
+    let of_source = last[6].and_then(|at| fields[at].1.get().parse::<u32>().ok());
+    let is_copy = kept.is_empty() && of_source.is_some();
     let is_anew = |name: &str| match name {
+        "partition" if is_copy => of_source != Some(partitions),
         "partition" => !kept.contains(&Kept::Partition),
-        "time" => !kept.contains(&Kept::Time),
+        "time" => !is_copy && !kept.contains(&Kept::Time),
         _ => name == "offset",
     };
     let mut parsed = Parsed::default();
@@ -46,6 +58,9 @@ pub(super) fn parse(text: &[u8], kept: &[Kept]) -> Result<Parsed, String> {
             if last[known] != Some(at) {
                 let why = "it is there twice, and only the last one counts";
                 parsed.left_out.push((name.clone(), why.into()));
+                continue;
+            }
+            if of_source.is_some() && (name == "partitions" || is_copy && name == "offset") {
                 continue;
             }
             if is_anew(name) {
@@ -174,7 +189,7 @@ mod tests {
     use crate::base::testing::Random;
 
     fn line(text: &str) -> Result<Line, String> {
-        parse(text.as_bytes(), &[Kept::Partition, Kept::Time]).map(|it| it.line)
+        parse(text.as_bytes(), &[Kept::Partition, Kept::Time], 1).map(|it| it.line)
     }
 
     #[test]
@@ -220,7 +235,7 @@ mod tests {
             (r#""partition":"a""#, "no number"),
         ] {
             let text = format!(r#"{{{field},"value":1}}"#);
-            let parsed = parse(text.as_bytes(), &[Kept::Partition, Kept::Time]).unwrap();
+            let parsed = parse(text.as_bytes(), &[Kept::Partition, Kept::Time], 1).unwrap();
             assert_eq!(Ok(parsed.line), line(r#"{"value":1}"#));
             assert!(parsed.left_out[0].1.contains(cause), "{field}");
         }
@@ -229,10 +244,10 @@ mod tests {
     #[test]
     fn the_partition_and_the_time_count_only_if_they_are_kept() {
         let text = br#"{"partition":2,"offset":7,"time":"1970-01-02T00:00:00Z","value":null}"#;
-        let parsed = parse(text, &[]).unwrap();
+        let parsed = parse(text, &[], 1).unwrap();
         assert_eq!(parsed.line, Line::default());
         assert_eq!(parsed.unused, ["partition", "offset", "time"]);
-        let Parsed { line, .. } = parse(text, &[Kept::Partition]).unwrap();
+        let Parsed { line, .. } = parse(text, &[Kept::Partition], 1).unwrap();
         assert_eq!((line.partition, line.time_ms), (Some(2), None));
     }
 

@@ -1,0 +1,13 @@
+//! `ringlog backup` and `ringlog restore`.
+//!
+//! A backup is a directory with a [`manifest`], and one file of Kafka's record batches for each partition. [`save`] only appends
+//! to those files, so it continues an interrupted backup and extends a finished one in the same way. [`load`] keeps no state:
+//! the end of a restored partition says how far it has come.
+
+mod files;
+mod load;
+pub(super) mod manifest;
+mod save;
+
+pub(super) use load::{RestoreArgs, restore};
+pub(super) use save::{BackupArgs, backup};

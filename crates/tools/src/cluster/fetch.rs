@@ -1,0 +1,181 @@
+//! Fetch requests, and the batches in their answers.
+
+use std::collections::BTreeMap;
+
+use super::CommandError;
+use super::nodes::{Cluster, Isolation, Topic};
+use crate::net::client::{Answer, Client, ClientError, check};
+use crate::protocol::messages::fetch::{FetchPartition, FetchTopic};
+use crate::protocol::messages::{FetchRequest, FetchResponse};
+use crate::protocol::records::search::next_match;
+use crate::protocol::records::{BatchView, Batches};
+use crate::protocol::{ApiKey, Records};
+
+/// The newest version that names topics, and does not need their ids.
+const FETCH_BY_NAME: i16 = 12;
+
+/// The maximum number of bytes in an answer.
+const ANSWER_BYTES: i32 = 4 << 20;
+
+/// The next offset and the end of each partition.
+pub type Progress = BTreeMap<i32, (i64, i64)>;
+
+/// How to fetch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Fetch {
+    pub wait_ms: i32,
+    /// The first batch of the answer may be larger.
+    pub partition_bytes_max: i32,
+    pub isolation: Isolation,
+}
+
+impl Fetch {
+    pub(super) const AT_ONCE: Fetch = Fetch {
+        wait_ms: 0,
+        partition_bytes_max: ANSWER_BYTES,
+        isolation: Isolation::Uncommitted,
+    };
+
+    /// `from` has partitions of this leader, each with its offset.
+    pub(super) fn send(
+        self,
+        leader: &mut Client,
+        topic: &str,
+        from: &[(i32, i64)],
+    ) -> Result<Answer, ClientError> {
+        let partitions = from
+            .iter()
+            .map(|&(partition, fetch_offset)| FetchPartition {
+                partition,
+                fetch_offset,
+                partition_max_bytes: self.partition_bytes_max,
+                ..FetchPartition::default()
+            });
+        let request = FetchRequest {
+            max_wait_ms: self.wait_ms,
+            min_bytes: 1,
+            max_bytes: ANSWER_BYTES,
+            isolation_level: self.isolation as i8,
+            topics: vec![FetchTopic {
+                topic,
+                partitions: partitions.collect(),
+                ..FetchTopic::default()
+            }],
+            ..FetchRequest::default()
+        };
+        leader.call_up_to(ApiKey::Fetch, FETCH_BY_NAME, &request)
+    }
+}
+
+/// Fetches from one partition, at whichever broker leads it.
+pub fn fetch_from(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    index: i32,
+    offset: i64,
+) -> Result<Answer, ClientError> {
+    cluster.at_leader(topic, index, |leader| {
+        let answer = Fetch::AT_ONCE.send(leader, &topic.name, &[(index, offset)])?;
+        let response: FetchResponse<'_> = answer.read()?;
+        let mut parts = response.responses.iter().flat_map(|it| &it.partitions);
+        parts.try_for_each(|it| check(it.error_code, || format!("reading partition {index}")))?;
+        Ok(answer)
+    })
+}
+
+/// Fetches once from the partitions of one leader, with a limit for each. The first batch of the answer may be larger.
+pub fn fetch_up_to(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    leader: i32,
+    progress: &Progress,
+    partition_bytes_max: i32,
+) -> Result<Answer, ClientError> {
+    let led = topic.partitions.iter().filter(|it| it.leader == leader);
+    let from = Vec::from_iter(led.filter_map(|it| Some((it.index, progress.get(&it.index)?.0))));
+    let fetch = Fetch {
+        partition_bytes_max,
+        ..Fetch::AT_ONCE
+    };
+    fetch.send(cluster.owner(leader, false)?, &topic.name, &from)
+}
+
+/// Calls `on_batch` for each batch of an answer, with its partition.
+pub fn each_batch(
+    answer: &Answer,
+    mut on_batch: impl FnMut(i32, &BatchView<'_>) -> Result<(), CommandError>,
+) -> Result<(), CommandError> {
+    let response: FetchResponse<'_> = answer.read()?;
+    check(response.error_code, || "reading records".to_owned())?;
+    for part in response
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partitions)
+    {
+        let index = part.partition_index;
+        check(part.error_code, || format!("reading partition {index}"))?;
+        for batch in intact_batches(index, part.records.as_ref())? {
+            on_batch(index, &batch)?;
+        }
+    }
+    Ok(())
+}
+
+/// The batches of a partition up to the first that is incomplete or damaged. Whoever wants more asks again from there.
+pub(super) fn intact_batches<'a>(
+    index: i32,
+    records: Option<&Records<'a>>,
+) -> Result<Vec<BatchView<'a>>, CommandError> {
+    let Some(Records::Inline(bytes)) = records else {
+        return Ok(Vec::new());
+    };
+    let mut intact = Vec::new();
+    for batch in Batches::new(bytes).map_while(Result::ok) {
+        // A broker sends old records without reading them. A copy of damaged ones would get a valid checksum.
+        match batch.verify_checksum() {
+            Ok(()) => intact.push(batch),
+            Err(_) if !intact.is_empty() => break,
+            Err(why) => {
+                let at = batch.header().base_offset;
+                let message = format!("the batch {index}/{at} is damaged: {why}");
+                return Err(CommandError::Usage(message));
+            }
+        }
+    }
+    Ok(intact)
+}
+
+/// The timestamp of the first record at an offset or after it.
+pub fn time_of_record(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    partition: i32,
+    offset: i64,
+) -> Result<Option<i64>, CommandError> {
+    let partition = topic.partition(partition);
+    let Some(partition) = partition.filter(|it| cluster.is_up(it.leader)) else {
+        return Ok(None);
+    };
+    let progress = BTreeMap::from([(partition.index, (offset, offset))]);
+    let answer = match fetch_up_to(cluster, topic, partition.leader, &progress, 1) {
+        Err(error) if cluster.may_pass(&error) => return Ok(None),
+        answer => answer?,
+    };
+    let mut time = None;
+    // The oldest records may be deleted, so an error is no reason to fail.
+    let _ = each_batch(&answer, |_, batch| {
+        time.get_or_insert_with(|| {
+            time_in(batch, offset).unwrap_or(batch.header().max_timestamp.0)
+        });
+        Ok(())
+    });
+    Ok(time)
+}
+
+/// The timestamp of the first record of a batch at an offset or after it, unless the batch is very large.
+fn time_in(batch: &BatchView<'_>, offset: i64) -> Option<i64> {
+    let inflated = batch.inflate(ANSWER_BYTES as usize).ok()?;
+    let (mut records, wanted) = (batch.records(&inflated), offset..i64::MAX);
+    let record = next_match(batch, &mut records, &wanted, &|_| true, &mut 0).ok()??;
+    Some(batch.timestamp_of(&record).0)
+}

@@ -1,0 +1,182 @@
+//! Judges a cluster by what its brokers and its active controller say now.
+
+use std::collections::BTreeMap;
+
+use super::CommandError;
+use super::config::{Resource, describe_each};
+use super::nodes::{Cluster, Partition, Topic};
+use super::roster::{Broker, Control};
+use crate::net::leaders;
+
+#[derive(Debug)]
+pub struct Health {
+    pub topics: Vec<Topic>,
+    pub brokers: BTreeMap<i32, Broker>,
+    /// The brokers that are fenced, or do not answer.
+    pub down: Vec<i32>,
+    pub control: Control,
+    /// `min.insync.replicas` of the topics that lack a replica, as far as the user may read it.
+    min_in_sync: BTreeMap<String, usize>,
+}
+
+/// The states of a partition, the worst one first.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum State {
+    Offline,
+    /// The controllers have not replaced a leader that does not answer.
+    Unreachable,
+    /// It has fewer replicas in sync than `min.insync.replicas`.
+    RefusesWrites,
+    LacksReplica,
+    Whole,
+}
+
+impl Health {
+    pub fn read(cluster: &mut Cluster) -> Result<Health, CommandError> {
+        // These may wait, so they come before the readings that would be outdated by then.
+        let control = cluster.control()?;
+        cluster.patiently(|it| it.describe(Some(&[])))?;
+        cluster.at_each_node(|_, client| leaders::ask(client, Some(&[])).map(drop))?;
+        let mut topics = cluster.topics()?;
+        // In a cluster, the controller takes the leader from an offline partition.
+        if cluster.is_one_host() {
+            cluster.ends(&mut topics)?;
+        }
+        let brokers = cluster.brokers(&topics)?;
+        let down = brokers
+            .iter()
+            .filter(|(id, it)| it.is_fenced || cluster.absences().contains_key(id));
+        let down = Vec::from_iter(down.map(|it| *it.0));
+        let is_short = |it: &Partition| {
+            it.isr.len() < it.replicas.len() || it.isr.iter().any(|it| down.contains(it))
+        };
+        let short = Vec::from_iter(
+            topics
+                .iter()
+                .filter(|it| it.partitions.iter().any(is_short)),
+        );
+        let min_in_sync = min_in_sync(cluster, &short)?;
+        Ok(Health {
+            topics,
+            brokers,
+            down,
+            control,
+            min_in_sync,
+        })
+    }
+
+    /// The replicas in sync. One whose broker is down is about to leave them.
+    pub fn in_sync(&self, partition: &Partition) -> usize {
+        partition
+            .isr
+            .iter()
+            .filter(|it| !self.down.contains(it))
+            .count()
+    }
+
+    /// The replicas that a write with `acks=all` needs.
+    pub fn needed(&self, topic: &Topic, partition: &Partition) -> usize {
+        let wanted = self.min_in_sync.get(&topic.name).copied().unwrap_or(1);
+        wanted.min(partition.replicas.len())
+    }
+
+    pub fn state(&self, topic: &Topic, partition: &Partition) -> State {
+        match self.in_sync(partition) {
+            _ if partition.leader < 0 => State::Offline,
+            _ if self.down.contains(&partition.leader) => State::Unreachable,
+            count if count >= partition.replicas.len() => State::Whole,
+            count if count < self.needed(topic, partition) => State::RefusesWrites,
+            _ => State::LacksReplica,
+        }
+    }
+
+    pub fn partitions(&self) -> impl Iterator<Item = (&Topic, &Partition)> {
+        self.topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
+    }
+
+    pub fn count(&self, state: State) -> usize {
+        self.partitions()
+            .filter(|it| self.state(it.0, it.1) == state)
+            .count()
+    }
+
+    /// The reasons why the cluster cannot do all its work, as sentences.
+    pub fn failures(&self) -> Vec<String> {
+        let mut failures = Vec::new();
+        match &self.control {
+            Control::Lost(_) => failures
+                .push("no active controller answers, so no leader can be replaced".to_owned()),
+            Control::Led(quorum)
+                if 2 * quorum.silent_voters().len() >= quorum.voters.len().max(1) =>
+            {
+                failures.push(
+                    "the controllers have no majority, so no leader can be replaced".to_owned(),
+                );
+            }
+            _ => {}
+        }
+        let states = [
+            (State::Offline, "are offline"),
+            (State::Unreachable, "have a leader that does not answer"),
+            (State::RefusesWrites, "refuse acks=all for lack of replicas"),
+        ];
+        failures.extend(
+            states
+                .into_iter()
+                .filter_map(|(state, told)| self.tell(state, told)),
+        );
+        failures
+    }
+
+    /// The reasons why the next failure may stop it.
+    pub fn warnings(&self) -> Vec<String> {
+        let silent = self
+            .control
+            .quorum()
+            .map(|it| it.silent_voters())
+            .unwrap_or_default();
+        let warnings = [
+            self.tell(State::LacksReplica, "lack a replica"),
+            are_down("broker", &self.down),
+            are_down("controller", &silent),
+        ];
+        warnings.into_iter().flatten().collect()
+    }
+
+    /// Programs read these sentences, so the number has no commas, and the words do not depend on it.
+    fn tell(&self, state: State, told: &str) -> Option<String> {
+        let count = self.count(state);
+        (count > 0).then(|| format!("{count} partitions {told}"))
+    }
+}
+
+pub(super) fn are_down(kind: &str, ids: &[i32]) -> Option<String> {
+    let listed = Vec::from_iter(ids.iter().map(i32::to_string)).join(", ");
+    match ids.len() {
+        0 => None,
+        1 => Some(format!("{kind} {listed} is down")),
+        _ => Some(format!("{kind}s {listed} are down")),
+    }
+}
+
+/// `min.insync.replicas` of these topics, as far as the user may read it.
+pub(super) fn min_in_sync(
+    cluster: &mut Cluster,
+    topics: &[&Topic],
+) -> Result<BTreeMap<String, usize>, CommandError> {
+    if topics.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let resources = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
+    let described = describe_each(cluster, &resources, Some(&["min.insync.replicas"]))?;
+    let values = topics
+        .iter()
+        .zip(described)
+        .filter_map(|(topic, settings)| {
+            let value = settings.ok()?.pop()?.value?.parse().ok()?;
+            Some((topic.name.clone(), value))
+        });
+    Ok(values.collect())
+}

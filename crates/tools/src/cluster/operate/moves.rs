@@ -1,0 +1,410 @@
+//! Carries out reassignments, a few at a time, and shows those that are under way.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+use std::thread;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::elect::{self, PARTITIONS_PER_REQUEST};
+use super::layout::{Goal, Layout, Targets};
+use super::throttles;
+use crate::cluster::config::{Resource, store};
+use crate::cluster::nodes::{Cluster, Place};
+use crate::cluster::table::{Cell, Table};
+use crate::cluster::values::{self, some};
+use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
+use crate::io::terminal;
+use crate::metadata::balance::pauses_writes;
+use crate::net::client::{ClientError, check_with};
+use crate::progress::Bar;
+use crate::protocol::messages::alter_partition_reassignments::{
+    ReassignablePartition, ReassignableTopic,
+};
+use crate::protocol::messages::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
+    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// The first and the longest pause between two looks at the moves.
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// How moves are carried out.
+#[derive(Clone, Debug, Args)]
+pub(super) struct Pace {
+    /// The partitions that are copied at a time.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
+    parallel: u32,
+    /// The most that a broker sends, and that it copies, for these moves in a second, such as 50MB [default: no limit].
+    #[arg(long, value_name = "SIZE", value_parser = values::bytes)]
+    throttle: Option<i64>,
+    /// Begin all moves at once, and do not wait for their end.
+    #[arg(long, conflicts_with_all = ["parallel", "throttle"])]
+    no_wait: bool,
+    /// Make the change. Without this, the command only shows its plan.
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Clone, Debug, Args)]
+pub(super) struct MovesArgs {
+    /// Wait until all have ended.
+    #[arg(long, conflicts_with_all = ["cancel", "unthrottle"])]
+    wait: bool,
+    /// Return their partitions to the old replicas.
+    #[arg(long, conflicts_with = "unthrottle")]
+    cancel: bool,
+    /// Remove all throttles of replication, such as those of a command that was interrupted.
+    #[arg(long)]
+    unthrottle: bool,
+    /// Make the change. Without this, the command only shows its plan.
+    #[arg(long)]
+    yes: bool,
+}
+
+/// A reassignment that is under way.
+pub(super) struct Moving {
+    /// The old replicas and the new ones.
+    replicas: Vec<i32>,
+    pub adding: Vec<i32>,
+    removing: Vec<i32>,
+}
+
+pub(super) fn run(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    asked: &MovesArgs,
+) -> Result<ExitCode, CommandError> {
+    if asked.unthrottle {
+        return throttles::remove_all(server, cluster, asked.yes);
+    }
+    let moves = under_way(cluster)?;
+    let sizes = if moves.is_empty() {
+        BTreeMap::new()
+    } else {
+        cluster.visible_sizes()?
+    };
+    let rows = moves.iter().map(|(place, it)| {
+        let without = |others: &[i32]| {
+            Vec::from_iter(
+                it.replicas
+                    .iter()
+                    .copied()
+                    .filter(|id| !others.contains(id)),
+            )
+        };
+        row(
+            place,
+            without(&it.adding),
+            without(&it.removing),
+            sizes.get(place).copied(),
+        )
+    });
+    let table = Table {
+        columns: COLUMNS,
+        rows: rows.collect(),
+    };
+    if asked.cancel && !moves.is_empty() {
+        if !server.is_confirmed(asked.yes, &table)? {
+            return Ok(ExitCode::from(NOT_CONFIRMED));
+        }
+        reassign(cluster, &Vec::from_iter(moves.keys().map(|it| (it, None))))?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    server.show(&table)?;
+    cluster.persist();
+    let (mut bar, mut left) = (Bar::new(moves.len() as u64), moves.len());
+    while asked.wait && left > 0 {
+        bar.show(moves.len().saturating_sub(left) as u64);
+        thread::sleep(PAUSE_MAX);
+        left = under_way(cluster)?.len();
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+const COLUMNS: &[&str] = &["topic", "partition", "replicas", "new_replicas", "copied"];
+
+fn row(place: &Place, old: Vec<i32>, new: Vec<i32>, bytes: Option<u64>) -> Vec<Cell> {
+    let copied = bytes.map(|it| it.saturating_mul(added(&old, &new) as u64));
+    vec![
+        Cell::text(&place.0),
+        Cell::Count(place.1.into()),
+        Cell::Nodes(old),
+        Cell::Nodes(new),
+        copied.map_or(Cell::None, Cell::Bytes),
+    ]
+}
+
+fn added(old: &[i32], new: &[i32]) -> usize {
+    new.iter().filter(|it| !old.contains(it)).count()
+}
+
+/// Shows the plan for a goal, and carries it out if it is confirmed.
+pub(super) fn carry_out(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    layout: &Layout,
+    goal: Goal<'_>,
+    pace: &Pace,
+) -> Result<ExitCode, CommandError> {
+    // The replicas of a partition that moves are the old and the new ones together.
+    let is_meant = |place: &&Place| match goal {
+        Goal::Place { topic, .. } | Goal::Replicas { topic, .. } => place.0 == topic,
+        Goal::Balance | Goal::Drain(_) => true,
+    };
+    if let Some((name, index)) = under_way(cluster)?.keys().find(is_meant) {
+        let why = format!(
+            "{name}-{index} is moving: give `ringlog cluster moves` either --wait or --cancel first"
+        );
+        return Err(CommandError::Usage(why));
+    }
+    let targets = layout.targets(goal)?;
+    let rows = targets.iter().map(|(place, new)| {
+        row(
+            place,
+            layout.partition(place).replicas.clone(),
+            new.clone(),
+            layout.sizes.get(place).copied(),
+        )
+    });
+    let plan = Table {
+        columns: COLUMNS,
+        rows: rows.collect(),
+    };
+    let cordoned = match goal {
+        Goal::Drain(id) => layout
+            .broker(id)
+            .ok()
+            .filter(|it| it.is_running && !it.is_cordoned)
+            .map(|_| id),
+        _ => None,
+    };
+    server.show(&plan)?;
+    if targets.is_empty() && cordoned.is_none() {
+        terminal::note("Nothing needs to move.");
+        return Ok(ExitCode::SUCCESS);
+    }
+    warn(layout, &targets);
+    if let Some(id) = cordoned {
+        terminal::note(format!(
+            "Broker {id} gets no new replicas until `ringlog config set --node {id} cordoned.log.dirs=`."
+        ));
+    }
+    if !server.confirms(pace.yes) {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    cluster.persist();
+    if let Some(id) = cordoned
+        && let Err(why) = store(
+            cluster,
+            Resource::Node(id),
+            &[("cordoned.log.dirs".to_owned(), "*".to_owned())],
+        )
+    {
+        terminal::note(format!(
+            "Broker {id} is not cordoned, so new topics may use it: {why}"
+        ));
+    }
+    if pace.no_wait {
+        reassign(
+            cluster,
+            &Vec::from_iter(targets.iter().map(|it| (it.0, Some(it.1)))),
+        )?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let undo = pace
+        .throttle
+        .map(|rate| throttles::set(cluster, layout, &targets, rate))
+        .transpose()?;
+    let moved = follow(cluster, layout, &targets, pace.parallel as usize);
+    let undone = undo.map_or(Ok(()), |it| it.undo(cluster));
+    moved.and(undone)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Says how much is copied, and where writes suffer.
+fn warn(layout: &Layout, targets: &Targets) {
+    let (mut bytes, mut pausing, mut weaker) = (0_u64, 0, 0);
+    for (place, new) in targets {
+        let (old, min) = (
+            layout.partition(place),
+            layout.min_in_sync.get(&place.0).copied().unwrap_or(1),
+        );
+        let added = added(&old.replicas, new);
+        bytes = bytes.saturating_add(
+            layout
+                .sizes
+                .get(place)
+                .map_or(0, |it| it.saturating_mul(added as u64)),
+        );
+        pausing += usize::from(pauses_writes(min, old.isr.len(), old.replicas.len(), added));
+        weaker += usize::from(new.len() < old.replicas.len() && new.len() <= min);
+    }
+    terminal::note(format!(
+        "This moves {}, and copies {}.",
+        some(targets.len(), "partition"),
+        values::size(bytes)
+    ));
+    if pausing > 0 {
+        terminal::note(format!(
+            "acks=all is refused in {} until a new replica is in sync. Lower min.insync.replicas first to avoid that.",
+            some(pausing, "partition")
+        ));
+    }
+    if weaker > 0 {
+        terminal::note(format!(
+            "acks=all will need every replica in {}, so a restart of one stops those writes.",
+            some(weaker, "partition")
+        ));
+    }
+}
+
+/// Begins the next move whenever one has ended.
+fn follow(
+    cluster: &mut Cluster,
+    layout: &Layout,
+    targets: &Targets,
+    parallel: usize,
+) -> Result<(), CommandError> {
+    let copies =
+        |(place, new): &(&Place, &Vec<i32>)| added(&layout.partition(place).replicas, new) > 0;
+    let weight = |place: &Place| layout.sizes.get(place).map_or(1, |it| it.saturating_add(1));
+    let (mut waiting, mut running): (Vec<_>, Vec<_>) = targets.iter().rev().partition(copies);
+    let (mut bar, mut done) = (Bar::new(targets.keys().map(weight).sum()), 0);
+    let (mut begun, mut pause) = (0, PAUSE_MIN);
+    while !running.is_empty() || !waiting.is_empty() {
+        let room = parallel.saturating_sub(running.iter().filter(|it| copies(it)).count());
+        running.extend(waiting.drain(waiting.len().saturating_sub(room)..));
+        reassign(
+            cluster,
+            &Vec::from_iter(running[begun..].iter().map(|it| (it.0, Some(it.1)))),
+        )?;
+        pause = if begun < running.len() {
+            PAUSE_MIN
+        } else {
+            (2 * pause).min(PAUSE_MAX)
+        };
+        thread::sleep(pause);
+        let moving = under_way(cluster)?;
+        let ended = Vec::from_iter(running.extract_if(.., |it| !moving.contains_key(it.0)));
+        // The user may have cancelled the moves, and would not expect the next ones.
+        check_result(cluster, &ended)?;
+        done += ended.iter().map(|it| weight(it.0)).sum::<u64>();
+        bar.show(done);
+        begun = running.len();
+    }
+    Ok(())
+}
+
+/// Waits until a broker shows these replicas, and gives the partitions their preferred leaders.
+fn check_result(cluster: &mut Cluster, ended: &[(&Place, &Vec<i32>)]) -> Result<(), CommandError> {
+    if ended.is_empty() {
+        return Ok(());
+    }
+    let mut names = Vec::from_iter(ended.iter().map(|it| it.0.0.as_str()));
+    names.sort_unstable();
+    names.dedup();
+    let patience = cluster.patience;
+    cluster.set_patience(cluster.timeout());
+    let misled = cluster.patiently(|cluster| {
+        let topics = cluster.describe(Some(&names))?;
+        let topics = BTreeMap::from_iter(topics.iter().map(|it| (&it.name, it)));
+        let mut misled = Vec::new();
+        for (place @ (name, index), wanted) in ended {
+            match topics.get(name).and_then(|it| it.partition(*index)) {
+                Some(now) if now.replicas == **wanted => {
+                    misled.extend(elect::has_other_leader(now).then(|| (*place).clone()))
+                }
+                _ => {
+                    return Err(ClientError::NotYet {
+                        what: format!("ending the move of {name}-{index}"),
+                        why: "it has other replicas than planned. Someone may have cancelled it"
+                            .to_owned(),
+                    });
+                }
+            }
+        }
+        Ok(misled)
+    });
+    cluster.set_patience(patience);
+    // The controllers do that later if it fails now.
+    let _ = elect::elect(cluster, &misled?, false);
+    Ok(())
+}
+
+pub(super) fn under_way(cluster: &mut Cluster) -> Result<BTreeMap<Place, Moving>, ClientError> {
+    let request = ListPartitionReassignmentsRequest {
+        timeout_ms: cluster.timeout_ms(),
+        topics: None,
+    };
+    cluster.patiently(|cluster| {
+        let answer = cluster
+            .any()?
+            .call(ApiKey::ListPartitionReassignments, &request)?;
+        let response: ListPartitionReassignmentsResponse<'_> = answer.read()?;
+        check_with(response.error_code, response.error_message, || {
+            "listing the moves".to_owned()
+        })?;
+        let moves = response.topics.into_iter().flat_map(|topic| {
+            topic.partitions.into_iter().map(move |it| {
+                let moving = Moving {
+                    replicas: it.replicas,
+                    adding: it.adding_replicas,
+                    removing: it.removing_replicas,
+                };
+                ((topic.name.to_owned(), it.partition_index), moving)
+            })
+        });
+        Ok(moves.collect())
+    })
+}
+
+/// Begins moves, or cancels those without replicas.
+fn reassign(
+    cluster: &mut Cluster,
+    moves: &[(&Place, Option<&Vec<i32>>)],
+) -> Result<(), ClientError> {
+    for moves in moves.chunks(PARTITIONS_PER_REQUEST) {
+        let mut topics = BTreeMap::<&str, Vec<_>>::new();
+        for ((name, partition_index), replicas) in moves {
+            let partition = ReassignablePartition {
+                partition_index: *partition_index,
+                replicas: replicas.cloned(),
+            };
+            topics.entry(name).or_default().push(partition);
+        }
+        let request = AlterPartitionReassignmentsRequest {
+            timeout_ms: cluster.timeout_ms(),
+            topics: topics
+                .into_iter()
+                .map(|(name, partitions)| ReassignableTopic { name, partitions })
+                .collect(),
+            ..AlterPartitionReassignmentsRequest::default()
+        };
+        cluster.patiently(|cluster| {
+            let answer = cluster
+                .any()?
+                .call(ApiKey::AlterPartitionReassignments, &request)?;
+            let response: AlterPartitionReassignmentsResponse<'_> = answer.read()?;
+            check_with(response.error_code, response.error_message, || {
+                "moving partitions".to_owned()
+            })?;
+            for topic in &response.responses {
+                for it in topic
+                    .partitions
+                    .iter()
+                    .filter(|it| it.error_code != ErrorCode::NoReassignmentInProgress.code())
+                {
+                    check_with(it.error_code, it.error_message, || {
+                        format!("moving {}-{}", topic.name, it.partition_index)
+                    })?;
+                }
+            }
+            Ok(())
+        })?;
+    }
+    Ok(())
+}

@@ -1,0 +1,208 @@
+//! The table of all nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::process::ExitCode;
+
+use crate::cluster::health::Health;
+use crate::cluster::nodes::Cluster;
+use crate::cluster::roster::Quorum;
+use crate::cluster::sizes::Disk;
+use crate::cluster::table::{Cell, Table};
+use crate::cluster::{CommandError, ServerArgs};
+use crate::io::terminal;
+use crate::net::client::{Client, ClientError};
+use crate::protocol::messages::describe_configs::DescribeConfigsResource;
+use crate::protocol::messages::{
+    ApiVersionsRequest, ApiVersionsResponse, DescribeConfigsRequest, DescribeConfigsResponse,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// The first level of `metadata.version` that each release of Kafka has added. Later levels belong to the last one or a newer one.
+const RELEASES: [(i16, &str); 12] = [
+    (4, "3.3"),
+    (8, "3.4"),
+    (9, "3.5"),
+    (12, "3.6"),
+    (15, "3.7"),
+    (20, "3.8"),
+    (21, "3.9"),
+    (22, "4.0"),
+    (26, "4.1"),
+    (28, "4.2"),
+    (30, "4.3"),
+    (31, "4.4"),
+];
+
+/// A setting that every broker of Ringlog describes, and the type of a broker in that request.
+const OWN_SETTING: &str = "ringlog.durability";
+const BROKER_RESOURCE: i8 = 4;
+
+/// The newest version of ApiVersions that names no broker.
+const VERSIONS_OF_ANY: i16 = 4;
+
+pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
+    let health = Health::read(cluster)?;
+    let mut versions = BTreeMap::new();
+    cluster.at_each_node(|node, client| {
+        versions.insert(node, [software(client, node)?, protocol(client)?]);
+        Ok(())
+    })?;
+    let disks = match cluster.sizes() {
+        Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => Vec::new(),
+        sizes => sizes?.1,
+    };
+    let mut loads = BTreeMap::<i32, [i64; 2]>::new();
+    for (_, partition) in health.partitions() {
+        partition
+            .replicas
+            .iter()
+            .for_each(|it| loads.entry(*it).or_default()[0] += 1);
+        loads.entry(partition.leader).or_default()[1] += 1;
+    }
+    let quorum = health.control.quorum();
+    let followers = quorum.iter().flat_map(|it| {
+        it.voters
+            .iter()
+            .chain(it.observers.iter().filter(|node| !it.is_silent(node)))
+    });
+    let ids = BTreeSet::from_iter(
+        health
+            .brokers
+            .keys()
+            .copied()
+            .chain(followers.map(|it| it.id).filter(|it| *it >= 0)),
+    );
+    let rows = ids.into_iter().map(|id| {
+        let (broker, own) = (
+            health.brokers.get(&id),
+            Vec::from_iter(disks.iter().filter(|it| it.node == id)),
+        );
+        let of_controller = quorum.and_then(|it| it.listeners.get(&id)).map(|it| &it.1);
+        let text = |text: Option<&String>| text.map_or(Cell::None, Cell::text);
+        let bytes = |of: fn(&Disk) -> Option<u64>| {
+            own.iter()
+                .filter_map(|it| of(it))
+                .reduce(u64::saturating_add)
+                .map_or(Cell::None, Cell::Bytes)
+        };
+        let mut row = vec![
+            Cell::Id(id.into()),
+            Cell::text(roles(&health, id)),
+            Cell::text(state(&health, cluster, id, &own)),
+            text(broker.and_then(|it| it.address.as_ref()).or(of_controller)),
+        ];
+        row.extend(versions.remove(&id).unwrap_or([Cell::None, Cell::None]));
+        row.extend(
+            loads
+                .get(&id)
+                .copied()
+                .unwrap_or_default()
+                .map(|it| broker.map_or(Cell::None, |_| Cell::Count(it))),
+        );
+        row.extend([
+            bytes(|it| Some(it.replica_bytes)),
+            bytes(|it| it.usable_bytes),
+        ]);
+        row.extend(part_in(quorum, id));
+        row.push(text(broker.and_then(|it| it.rack.as_ref())));
+        row
+    });
+    let table = Table {
+        columns: &[
+            "node", "roles", "state", "address", "software", "protocol", "replicas", "leaders",
+            "size", "free", "quorum", "lag", "rack",
+        ],
+        rows: rows.collect(),
+    };
+    let shown = server.show(&server.sparse(table, &["rack"]));
+    health
+        .failures()
+        .iter()
+        .for_each(|it| terminal::note(format!("Warning: {it}.")));
+    shown
+}
+
+fn roles(health: &Health, id: i32) -> &'static str {
+    let is_voter = health
+        .control
+        .quorum()
+        .is_some_and(|it| it.voter(id).is_some());
+    match (health.brokers.contains_key(&id), is_voter) {
+        (true, true) => "broker,controller",
+        (true, false) => "broker",
+        (false, _) => "controller",
+    }
+}
+
+fn state(health: &Health, cluster: &Cluster, id: i32, disks: &[&Disk]) -> &'static str {
+    let is_silent = health
+        .control
+        .quorum()
+        .is_some_and(|it| it.silent_voters().contains(&id));
+    match health.brokers.contains_key(&id) {
+        true if health.down.contains(&id) || cluster.absences().contains_key(&id) => "down",
+        false if is_silent => "down",
+        _ if !disks.is_empty() && disks.iter().all(|it| it.is_cordoned) => "cordoned",
+        _ => "up",
+    }
+}
+
+/// The node's part in the quorum, and the records of the metadata log that it lacks.
+fn part_in(quorum: Option<&Quorum>, id: i32) -> [Cell; 2] {
+    let part = quorum.and_then(|quorum| {
+        let observer = || {
+            quorum
+                .observers
+                .iter()
+                .filter(|it| it.id == id)
+                .max_by_key(|it| it.heard_ms)
+        };
+        Some(match quorum.voter(id) {
+            Some(voter) if id == quorum.leader => ("leader", voter.lag),
+            Some(voter) if quorum.is_silent(voter) => ("silent voter", voter.lag),
+            Some(voter) => ("voter", voter.lag),
+            None => ("observer", observer()?.lag),
+        })
+    });
+    part.map_or([Cell::None, Cell::None], |(part, lag)| {
+        [Cell::text(part), lag.map_or(Cell::None, Cell::Count)]
+    })
+}
+
+/// No request tells the make of a broker, but its settings do.
+fn software(client: &mut Client, node: i32) -> Result<Cell, ClientError> {
+    let name = node.to_string();
+    let request = DescribeConfigsRequest {
+        resources: vec![DescribeConfigsResource {
+            resource_type: BROKER_RESOURCE,
+            resource_name: &name,
+            configuration_keys: Some(vec![OWN_SETTING]),
+        }],
+        ..DescribeConfigsRequest::default()
+    };
+    let answer = client.call(ApiKey::DescribeConfigs, &request)?;
+    let results = answer.read::<DescribeConfigsResponse<'_>>()?.results;
+    Ok(match results.first().filter(|it| it.error_code == 0) {
+        // Kafka lists such a line of its settings, but hides the value.
+        Some(it) if it.configs.iter().any(|it| it.value.is_some()) => Cell::text("Ringlog"),
+        Some(_) => Cell::text("Kafka"),
+        None => Cell::None,
+    })
+}
+
+/// The newest release of Kafka whose metadata the broker reads.
+fn protocol(client: &mut Client) -> Result<Cell, ClientError> {
+    let request = ApiVersionsRequest {
+        client_software_name: "ringlog",
+        client_software_version: env!("CARGO_PKG_VERSION"),
+        ..ApiVersionsRequest::default()
+    };
+    let answer = client.call_up_to(ApiKey::ApiVersions, VERSIONS_OF_ANY, &request)?;
+    let features = answer.read::<ApiVersionsResponse<'_>>()?.supported_features;
+    let level = features
+        .iter()
+        .find(|it| it.name == "metadata.version")
+        .map_or(0, |it| it.max_version);
+    let release = RELEASES.iter().rfind(|it| it.0 <= level);
+    Ok(release.map_or(Cell::None, |it| Cell::text(it.1)))
+}

@@ -1,0 +1,127 @@
+//! `ringlog cluster wait`.
+
+use std::process::ExitCode;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+
+use super::moves::under_way;
+use crate::cluster::health::{Health, State, are_down};
+use crate::cluster::nodes::{Cluster, Partition, Topic};
+use crate::cluster::roster::{Control, Follower};
+use crate::cluster::values::some;
+use crate::cluster::{CommandError, ServerArgs};
+use crate::io::terminal;
+use crate::net::client::ClientError;
+use crate::protocol::ErrorCode;
+
+/// The pause between two looks. It is longer than a fetch of an idle voter.
+const PAUSE: Duration = Duration::from_millis(600);
+
+/// A node that has just gone may still look well. So one look is not enough, and voters count only if they call after the first.
+pub(super) fn wait(server: &ServerArgs, within: Duration) -> Result<ExitCode, CommandError> {
+    let (began, mut connection) = (Instant::now(), None);
+    let (mut was_well, mut since_ms, mut told) = (false, None, Vec::new());
+    let reasons = loop {
+        let looked = connection
+            .take()
+            .map_or_else(|| server.connect(), Ok)
+            .and_then(|mut cluster| {
+                cluster.forget_absences();
+                let reasons = reasons_to_wait(&mut cluster, &mut since_ms)?;
+                connection = Some(cluster);
+                Ok(reasons)
+            });
+        let reasons = match looked {
+            Err(CommandError::NoServer(error)) => vec![error.to_string()],
+            Err(CommandError::Client(error))
+                if error.is_absence()
+                    || matches!(error, ClientError::NotYet { .. })
+                    || error.is(ErrorCode::RequestTimedOut) =>
+            {
+                vec![error.to_string()]
+            }
+            reasons => reasons?,
+        };
+        let is_well = reasons.is_empty();
+        if std::mem::replace(&mut was_well, is_well) && is_well
+            || !is_well && began.elapsed() >= within
+        {
+            break reasons;
+        }
+        if !is_well && reasons != told {
+            terminal::note(format!("Waiting: {}.", reasons.join("; ")));
+            told = reasons;
+        }
+        thread::sleep(PAUSE);
+    };
+    match (server.json, reasons.is_empty()) {
+        (true, is_ready) => terminal::print_json(json!({ "ready": is_ready, "reasons": reasons })),
+        (false, true) => terminal::print_line("The next node may be restarted."),
+        (false, false) => terminal::print_line(format!("Restart no node: {}.", reasons.join("; "))),
+    }?;
+    Ok(ExitCode::from(u8::from(!reasons.is_empty())))
+}
+
+/// `since_ms` is the time of the active controller at the first look.
+fn reasons_to_wait(
+    cluster: &mut Cluster,
+    since_ms: &mut Option<i64>,
+) -> Result<Vec<String>, CommandError> {
+    let health = Health::read(cluster)?;
+    let mut reasons = health.failures();
+    // A broker that is gone for good, and has no replicas, holds up nothing.
+    let is_needed = |id: &i32| {
+        !health.brokers[id].is_fenced || health.partitions().any(|it| it.1.replicas.contains(id))
+    };
+    reasons.extend(are_down(
+        "broker",
+        &Vec::from_iter(health.down.iter().copied().filter(is_needed)),
+    ));
+    if let Control::Led(quorum) = &health.control {
+        let first_ms = since_ms.replace(since_ms.unwrap_or(i64::MAX).min(quorum.now_ms()));
+        let is_late = |it: &&Follower| {
+            quorum.is_silent(it) || first_ms.is_some_and(|first| it.caught_up_ms < first)
+        };
+        reasons.extend(
+            quorum
+                .voters
+                .iter()
+                .filter(is_late)
+                .map(|it| format!("controller {} has not caught up", it.id)),
+        );
+        if health.count(State::LacksReplica) > 0 {
+            let moves = under_way(cluster)?;
+            // The copy of a new replica may take days. It counts only if writes would depend on it.
+            let lacks = |(topic, it): &(&Topic, &Partition)| {
+                let adding = moves
+                    .get(&(topic.name.clone(), it.index))
+                    .map_or(&[][..], |it| &it.adding);
+                let has_old = it
+                    .replicas
+                    .iter()
+                    .all(|id| it.isr.contains(id) || adding.contains(id));
+                !has_old || health.in_sync(it) <= health.needed(topic, it)
+            };
+            let short = health
+                .partitions()
+                .filter(|it| health.state(it.0, it.1) == State::LacksReplica);
+            let mut short = short.filter(lacks).peekable();
+            if let Some(first) = short
+                .peek()
+                .map(|(topic, it)| format!("{}-{}", topic.name, it.index))
+            {
+                reasons.push(format!(
+                    "not all replicas are in sync in {}, such as {first}",
+                    some(short.count(), "partition")
+                ));
+            }
+        }
+    }
+    // Without a look at the quorum, the answer would be a guess.
+    if let Control::Unknown(error) = health.control {
+        return Err(error.into());
+    }
+    Ok(reasons)
+}

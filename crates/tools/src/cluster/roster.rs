@@ -1,0 +1,229 @@
+//! The brokers and the controllers of a cluster, also those that are down.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::nodes::{Cluster, Topic};
+use crate::base::TopicId;
+use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::net::client::{Client, ClientError, check_with};
+use crate::protocol::messages::describe_quorum::{AskedPartition, AskedTopic};
+use crate::protocol::messages::{
+    DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumRequest, DescribeQuorumResponse,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// The active controller hears each voter at least twice a second.
+const SILENCE_MS_MAX: i64 = 3_000;
+
+/// The first version of DescribeCluster that lists fenced brokers (KIP-1073).
+const FENCED_SINCE: i16 = 2;
+
+#[derive(Clone, Debug, Default)]
+pub struct Broker {
+    /// `None` for one that is known only from its replicas.
+    pub address: Option<String>,
+    pub rack: Option<String>,
+    pub is_fenced: bool,
+}
+
+/// A node that copies the metadata log.
+#[derive(Clone, Debug)]
+pub struct Follower {
+    pub id: i32,
+    pub directory: TopicId,
+    /// The committed records that it lacks, if the leader knows.
+    pub lag: Option<i64>,
+    /// When the leader has last heard it, and when it has last had all records. Both are by the leader's clock, or -1.
+    pub heard_ms: i64,
+    pub caught_up_ms: i64,
+}
+
+/// The controllers, as the active one sees them.
+#[derive(Clone, Debug)]
+pub struct Quorum {
+    pub leader: i32,
+    pub voters: Vec<Follower>,
+    pub observers: Vec<Follower>,
+    /// The name and the address of each voter's first listener.
+    pub listeners: BTreeMap<i32, (String, String)>,
+}
+
+impl Quorum {
+    pub fn voter(&self, id: i32) -> Option<&Follower> {
+        self.voters.iter().find(|it| it.id == id)
+    }
+
+    /// The leader's time. Before Kafka 3.3, it is -1 like all others.
+    pub fn now_ms(&self) -> i64 {
+        self.voters.iter().map(|it| it.heard_ms).max().unwrap_or(-1)
+    }
+
+    pub fn is_silent(&self, node: &Follower) -> bool {
+        self.now_ms().saturating_sub(node.heard_ms) > SILENCE_MS_MAX
+    }
+
+    pub fn silent_voters(&self) -> Vec<i32> {
+        self.voters
+            .iter()
+            .filter(|it| self.is_silent(it))
+            .map(|it| it.id)
+            .collect()
+    }
+}
+
+#[derive(Debug)]
+pub enum Control {
+    Led(Quorum),
+    /// No active controller answers.
+    Lost(ClientError),
+    /// The user may not ask, or the cluster has ZooKeeper.
+    Unknown(ClientError),
+}
+
+impl Control {
+    pub fn quorum(&self) -> Option<&Quorum> {
+        match self {
+            Control::Led(quorum) => Some(quorum),
+            _ => None,
+        }
+    }
+
+    pub(super) fn into_quorum(self) -> Result<Quorum, ClientError> {
+        match self {
+            Control::Led(quorum) => Ok(quorum),
+            Control::Lost(error) | Control::Unknown(error) => Err(error),
+        }
+    }
+}
+
+impl Cluster {
+    /// The registered brokers, and those on which these topics have replicas.
+    pub fn brokers(&mut self, topics: &[Topic]) -> Result<BTreeMap<i32, Broker>, ClientError> {
+        let answer = self.patiently(|cluster| {
+            let client = cluster.any()?;
+            let request = DescribeClusterRequest {
+                include_fenced_brokers: client.version_of(ApiKey::DescribeCluster)? >= FENCED_SINCE,
+                ..DescribeClusterRequest::default()
+            };
+            client.call(ApiKey::DescribeCluster, &request)
+        })?;
+        let response: DescribeClusterResponse<'_> = answer.read()?;
+        check_with(response.error_code, response.error_message, || {
+            "listing the brokers".to_owned()
+        })?;
+        let replicas = topics
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .flat_map(|it| &it.replicas);
+        let unknown = Broker {
+            is_fenced: true,
+            ..Broker::default()
+        };
+        let replicas = BTreeSet::from_iter(replicas).into_iter();
+        let mut brokers = BTreeMap::from_iter(replicas.map(|id| (*id, unknown.clone())));
+        brokers.extend(response.brokers.iter().map(|it| {
+            let broker = Broker {
+                address: Some(format!("{}:{}", it.host, it.port)),
+                rack: it.rack.map(str::to_owned),
+                is_fenced: it.is_fenced,
+            };
+            (it.broker_id, broker)
+        }));
+        Ok(brokers)
+    }
+
+    /// Asks the active controller through a broker. That one holds the request during an election.
+    pub fn control(&mut self) -> Result<Control, ClientError> {
+        let (timeout, mut lost) = (self.timeout(), None);
+        let limit = if self.is_one_host() {
+            timeout
+        } else {
+            timeout / 2
+        };
+        let asked = self.patiently(|cluster| {
+            let client = cluster.any()?;
+            client.set_timeout(limit);
+            let described = describe_quorum(client);
+            client.set_timeout(timeout);
+            match described {
+                Err(error @ ClientError::Slow { .. }) => Ok(Control::Lost(error)),
+                Err(error @ ClientError::Unsupported { .. }) => Ok(Control::Unknown(error)),
+                Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => {
+                    Ok(Control::Unknown(error))
+                }
+                Err(error) => {
+                    lost = Some(!error.is_absence());
+                    Err(error)
+                }
+                Ok(quorum) => Ok(Control::Led(quorum)),
+            }
+        });
+        match asked {
+            Err(error) if lost == Some(true) && self.may_pass(&error) => Ok(Control::Lost(error)),
+            asked => asked,
+        }
+    }
+}
+
+fn describe_quorum(client: &mut Client) -> Result<Quorum, ClientError> {
+    let request = DescribeQuorumRequest {
+        topics: vec![AskedTopic {
+            topic_name: CLUSTER_METADATA,
+            partitions: vec![AskedPartition { partition_index: 0 }],
+        }],
+    };
+    let answer = client.call(ApiKey::DescribeQuorum, &request)?;
+    let response: DescribeQuorumResponse<'_> = answer.read()?;
+    let what = || "asking the active controller".to_owned();
+    check_with(response.error_code, response.error_message, what)?;
+    let Some(log) = response.topics.iter().flat_map(|it| &it.partitions).next() else {
+        return Err(ClientError::NotYet {
+            what: what(),
+            why: "its answer is empty".to_owned(),
+        });
+    };
+    check_with(log.error_code, log.error_message, what)?;
+    let follower = |id, directory, end: i64, heard_ms, caught_up_ms| Follower {
+        id,
+        directory,
+        lag: (end >= 0).then(|| log.high_watermark.saturating_sub(end).max(0)),
+        heard_ms,
+        caught_up_ms,
+    };
+    let voters = log.current_voters.iter().map(|it| {
+        follower(
+            it.replica_id,
+            it.replica_directory_id,
+            it.log_end_offset,
+            it.last_fetch_timestamp,
+            it.last_caught_up_timestamp,
+        )
+    });
+    let observers = log.observers.iter().map(|it| {
+        follower(
+            it.replica_id,
+            it.replica_directory_id,
+            it.log_end_offset,
+            it.last_fetch_timestamp,
+            it.last_caught_up_timestamp,
+        )
+    });
+    let listeners = response.nodes.iter().filter_map(|node| {
+        let first = node.listeners.first()?;
+        Some((
+            node.node_id,
+            (
+                first.name.to_owned(),
+                format!("{}:{}", first.host, first.port),
+            ),
+        ))
+    });
+    let mut voters = Vec::from_iter(voters);
+    voters.sort_by_key(|it| it.id);
+    Ok(Quorum {
+        leader: log.leader_id,
+        voters,
+        observers: observers.collect(),
+        listeners: listeners.collect(),
+    })
+}

@@ -1,0 +1,82 @@
+//! The sizes of partitions, and the space of data directories.
+
+use std::collections::BTreeMap;
+
+use super::nodes::{Cluster, Place, Topic};
+use crate::net::client::{ClientError, check_with};
+use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
+use crate::protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// A data directory of a node.
+#[derive(Clone, Debug)]
+pub struct Disk {
+    pub node: i32,
+    pub directory: String,
+    /// The size of the replicas that were asked for.
+    pub replica_bytes: u64,
+    pub total_bytes: Option<u64>,
+    pub usable_bytes: Option<u64>,
+    /// True if it takes no new replicas.
+    pub is_cordoned: bool,
+}
+
+impl Cluster {
+    /// The sizes of the partitions, or none for a user who may not describe the cluster.
+    pub fn visible_sizes(&mut self) -> Result<BTreeMap<Place, u64>, ClientError> {
+        match self.sizes() {
+            Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => Ok(BTreeMap::new()),
+            result => Ok(result?.0),
+        }
+    }
+
+    /// The size of each partition's largest replica, and the data directories.
+    pub fn sizes(&mut self) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        self.sizes_of(None)
+    }
+
+    /// The same for some topics, or for all.
+    pub fn sizes_of<'t>(
+        &mut self,
+        topics: Option<&'t [Topic]>,
+    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        let named = |topic: &'t Topic| DescribableLogDirTopic {
+            topic: &topic.name,
+            partitions: topic.partitions.iter().map(|it| it.index).collect(),
+        };
+        let request = DescribeLogDirsRequest {
+            topics: topics.map(|topics| topics.iter().map(named).collect()),
+        };
+        let (mut sizes, mut disks) = (BTreeMap::new(), Vec::new());
+        self.at_each_node(|node, client| {
+            let answer = client.call(ApiKey::DescribeLogDirs, &request)?;
+            let response: DescribeLogDirsResponse<'_> = answer.read()?;
+            check_with(response.error_code, None, || {
+                format!("reading the sizes on node {node}")
+            })?;
+            for directory in &response.results {
+                let replicas = directory.topics.iter().flat_map(|it| &it.partitions);
+                disks.push(Disk {
+                    replica_bytes: replicas
+                        .map(|it| u64::try_from(it.partition_size).unwrap_or(0))
+                        .fold(0, u64::saturating_add),
+                    is_cordoned: directory.is_cordoned,
+                    node,
+                    directory: directory.log_dir.to_owned(),
+                    total_bytes: u64::try_from(directory.total_bytes).ok(),
+                    usable_bytes: u64::try_from(directory.usable_bytes).ok(),
+                });
+                for topic in &directory.topics {
+                    for partition in topic.partitions.iter().filter(|it| !it.is_future_key) {
+                        let place = (topic.name.to_owned(), partition.partition_index);
+                        let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
+                        let largest: &mut u64 = sizes.entry(place).or_default();
+                        *largest = bytes.max(*largest);
+                    }
+                }
+            }
+            Ok(())
+        })?;
+        Ok((sizes, disks))
+    }
+}

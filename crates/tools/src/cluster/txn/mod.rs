@@ -1,0 +1,297 @@
+//! `ringlog txn`.
+
+mod requests;
+
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+
+use super::nodes::{Cluster, LATEST, Topic};
+use super::table::{Cell, Table};
+use super::topic::narrow;
+use super::values::{self, now_ms};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
+use crate::io::terminal;
+use crate::metadata::topic_name::TRANSACTION_STATE;
+use requests::{Transaction, Unended};
+
+#[derive(Clone, Debug, Args)]
+pub struct TxnArgs {
+    #[command(flatten)]
+    server: ServerArgs,
+    /// Show this transactional id instead of all.
+    name: Option<String>,
+    #[command(subcommand)]
+    command: Option<TxnCommand>,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+enum TxnCommand {
+    /// Show all transactional ids, as without a command.
+    List {
+        /// Only those with an open transaction.
+        #[arg(long)]
+        open: bool,
+    },
+    /// Show one transactional id, as with its name alone.
+    Describe { name: String },
+    /// Find the transactions that no coordinator will end. They stop consumers with read_committed.
+    Hanging {
+        /// Only in this topic.
+        #[arg(long)]
+        topic: Option<String>,
+        /// Only those whose last record is older than this.
+        #[arg(long, value_name = "TIME", value_parser = values::span)]
+        older_than: Option<Duration>,
+    },
+    /// Abort the open transaction of an id, and fence its producer. With --topic, abort one that hangs.
+    Abort {
+        #[arg(required_unless_present = "topic", conflicts_with = "topic")]
+        name: Option<String>,
+        /// The topic of a transaction that hangs.
+        #[arg(long, requires_all = ["partition", "offset"])]
+        topic: Option<String>,
+        /// Its partition.
+        #[arg(short, long, requires = "topic")]
+        partition: Option<i32>,
+        /// Its first offset there.
+        #[arg(long, visible_alias = "start-offset", requires = "topic")]
+        offset: Option<i64>,
+        /// Make the change. Without this, the command only shows its plan.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
+    let server = &args.server;
+    server.on_cluster(|cluster| match (&args.command, &args.name) {
+        (Some(_), Some(name)) => Err(name_before_command(name)),
+        (None, None) => server.show(&listed(&requests::list(cluster, &[])?)),
+        (Some(TxnCommand::List { open }), None) => {
+            let mut all = requests::list(cluster, &[])?;
+            all.retain(|it| !open || it.is_open());
+            server.show(&listed(&all))
+        }
+        (None, Some(name)) | (Some(TxnCommand::Describe { name }), None) => {
+            server.show(&listed(&[requests::one(cluster, name)?]))
+        }
+        (Some(TxnCommand::Hanging { topic, older_than }), None) => {
+            let topics = match topic {
+                Some(name) => vec![cluster.topic(name)?],
+                None => cluster.topics()?,
+            };
+            let before_ms = older_than.map_or(i64::MAX, |it| {
+                now_ms().saturating_sub(it.as_millis() as i64)
+            });
+            let mut found = hanging(cluster, &topics)?;
+            found.retain(|it| it.written_ms <= before_ms);
+            server.show(&listed_hanging(cluster, &topics, &found)?)
+        }
+        (
+            Some(TxnCommand::Abort {
+                name: Some(name),
+                yes,
+                ..
+            }),
+            None,
+        ) => abort(server, cluster, name, *yes),
+        (
+            Some(TxnCommand::Abort {
+                topic,
+                partition,
+                offset,
+                yes,
+                ..
+            }),
+            None,
+        ) => {
+            let topic = cluster.topic(topic.as_deref().unwrap_or_default())?;
+            abort_hanging(
+                server,
+                cluster,
+                narrow(topic, partition.as_slice())?,
+                offset.unwrap_or(-1),
+                *yes,
+            )
+        }
+    })
+}
+
+fn listed(transactions: &[Transaction]) -> Table {
+    let row = |it: &Transaction| {
+        let places = Vec::from_iter(
+            it.places
+                .iter()
+                .map(|(topic, index)| format!("{topic}-{index}")),
+        );
+        vec![
+            Cell::text(&it.id),
+            Cell::text(&it.state),
+            Cell::Id(it.producer),
+            Cell::Id(it.epoch.into()),
+            Cell::Id(it.coordinator.into()),
+            if it.is_open() {
+                age(it.began_ms)
+            } else {
+                Cell::None
+            },
+            Cell::Duration(it.timeout_ms.into()),
+            if places.is_empty() {
+                Cell::None
+            } else {
+                Cell::Text(places.join(" "))
+            },
+        ]
+    };
+    Table {
+        columns: &[
+            "transaction",
+            "state",
+            "producer",
+            "epoch",
+            "coordinator",
+            "open_for",
+            "timeout",
+            "partitions",
+        ],
+        rows: transactions.iter().map(row).collect(),
+    }
+}
+
+fn age(since_ms: i64) -> Cell {
+    match since_ms {
+        ..0 => Cell::None,
+        _ => Cell::Duration(now_ms().saturating_sub(since_ms).max(0)),
+    }
+}
+
+/// The transactions in these topics that no coordinator has.
+fn hanging(cluster: &mut Cluster, topics: &[Topic]) -> Result<Vec<Unended>, CommandError> {
+    let mut open = requests::unended(cluster, &Vec::from_iter(topics))?;
+    if open.is_empty() {
+        return Ok(open);
+    }
+    let producers = Vec::from_iter(BTreeSet::from_iter(open.iter().map(|it| it.producer)));
+    let before = coordinators(cluster)?;
+    let known = requests::list(cluster, &producers)?;
+    if coordinators(cluster)? != before {
+        return Err(CommandError::Usage(
+            "a coordinator of transactions has moved during the search: try again".to_owned(),
+        ));
+    }
+    let known = known
+        .iter()
+        .flat_map(|it| it.places.iter().map(|place| (it.producer, place)));
+    let known = BTreeSet::from_iter(known);
+    open.retain(|it| !known.contains(&(it.producer, &it.place)));
+    // A transaction that has ended meanwhile is unknown to its coordinator, too.
+    let names = BTreeSet::from_iter(open.iter().map(|it| &it.place.0));
+    let again = requests::unended(
+        cluster,
+        &Vec::from_iter(topics.iter().filter(|it| names.contains(&it.name))),
+    )?;
+    let again = BTreeSet::from_iter(again.into_iter().map(|it| (it.place, it.first_offset)));
+    open.retain(|it| again.contains(&(it.place.clone(), it.first_offset)));
+    Ok(open)
+}
+
+/// The leaders of the coordinators' partitions. Fails unless all answer: the transactions of a missing one would seem to hang.
+fn coordinators(cluster: &mut Cluster) -> Result<Vec<i32>, CommandError> {
+    let states = cluster
+        .topics()?
+        .into_iter()
+        .find(|it| it.name == TRANSACTION_STATE);
+    let leaders = Vec::from_iter(
+        states
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .map(|it| it.leader),
+    );
+    match cluster.absences().is_empty() && leaders.iter().all(|it| cluster.is_up(*it)) {
+        true => Ok(leaders),
+        false => Err(CommandError::Usage("a coordinator of transactions is down, so open ones cannot be told from those that hang".to_owned())),
+    }
+}
+
+fn listed_hanging(
+    cluster: &mut Cluster,
+    topics: &[Topic],
+    found: &[Unended],
+) -> Result<Table, CommandError> {
+    let names = BTreeSet::from_iter(found.iter().map(|it| &it.place.0));
+    let ends = cluster.offsets(topics.iter().filter(|it| names.contains(&it.name)), LATEST)?;
+    let row = |it: &Unended| {
+        vec![
+            Cell::text(&it.place.0),
+            Cell::Count(it.place.1.into()),
+            Cell::Id(it.first_offset),
+            Cell::Id(it.producer),
+            Cell::Id(it.epoch.into()),
+            age(it.written_ms),
+            ends.get(&it.place).map_or(Cell::None, |end| {
+                Cell::Count((end - it.first_offset).max(0))
+            }),
+        ]
+    };
+    Ok(Table {
+        columns: &[
+            "topic",
+            "partition",
+            "offset",
+            "producer",
+            "epoch",
+            "idle_for",
+            "held_back",
+        ],
+        rows: found.iter().map(row).collect(),
+    })
+}
+
+fn abort(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    name: &str,
+    yes: bool,
+) -> Result<ExitCode, CommandError> {
+    let transaction = requests::one(cluster, name)?;
+    if transaction.state != "Ongoing" {
+        let why = format!(
+            "{name} has no transaction to abort: its state is {}",
+            transaction.state
+        );
+        return Err(CommandError::Usage(why));
+    }
+    terminal::note("Its producer is fenced, and must be started again.");
+    if !server.is_confirmed(yes, &listed(std::slice::from_ref(&transaction)))? {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    requests::fence(cluster, &transaction)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// `topic` has only the partition that is meant.
+fn abort_hanging(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    topic: Topic,
+    offset: i64,
+    yes: bool,
+) -> Result<ExitCode, CommandError> {
+    let topics = [topic];
+    let mut found = hanging(cluster, &topics)?;
+    found.retain(|it| it.first_offset == offset);
+    let Some(transaction) = found.first() else {
+        return Err(CommandError::Usage(format!(
+            "no transaction hangs at offset {offset} there: `ringlog txn hanging` lists those that do, and `ringlog txn abort NAME` \
+             ends one that its coordinator knows"
+        )));
+    };
+    if !server.is_confirmed(yes, &listed_hanging(cluster, &topics, &found)?)? {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    requests::write_abort(cluster, &topics[0], transaction)?;
+    Ok(ExitCode::SUCCESS)
+}

@@ -1,0 +1,247 @@
+//! What coordinators and leaders know of transactions, and the two ways to end one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::cluster::nodes::{Cluster, Place, Topic};
+use crate::cluster::routes::{Key, Reach, Refusals, accepts, by_topic, partitions_of};
+use crate::net::client::{Client, ClientError, check};
+use crate::protocol::messages::describe_producers::TopicRequest;
+use crate::protocol::messages::write_txn_markers::{WritableTxnMarker, WritableTxnMarkerTopic};
+use crate::protocol::messages::{
+    DescribeProducersRequest, DescribeProducersResponse, DescribeTransactionsRequest,
+    DescribeTransactionsResponse, InitProducerIdRequest, InitProducerIdResponse,
+    ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersRequest,
+    WriteTxnMarkersResponse,
+};
+use crate::protocol::{ApiKey, ErrorCode};
+
+/// The number of transactional ids in one request.
+const IDS_PER_REQUEST: usize = 1000;
+
+/// The newest versions without the fields for two phases, and for the version of a transaction.
+const INIT_PLAIN: i16 = 5;
+const MARKER_PLAIN: i16 = 1;
+
+/// A transactional id, as its coordinator knows it.
+#[derive(Clone, Debug)]
+pub(super) struct Transaction {
+    pub id: String,
+    pub state: String,
+    pub producer: i64,
+    pub epoch: i16,
+    pub timeout_ms: i32,
+    /// -1 before its first transaction.
+    pub began_ms: i64,
+    /// The partitions that lack its marker.
+    pub places: BTreeSet<Place>,
+    pub coordinator: i32,
+}
+
+impl Transaction {
+    pub(super) fn is_open(&self) -> bool {
+        self.state == "Ongoing" || self.state.starts_with("Prepare")
+    }
+}
+
+/// A transaction without a marker, as the leader of a partition knows it.
+#[derive(Clone, Debug)]
+pub(super) struct Unended {
+    pub place: Place,
+    pub first_offset: i64,
+    pub producer: i64,
+    pub epoch: i32,
+    pub coordinator_epoch: i32,
+    /// The time of its last record.
+    pub written_ms: i64,
+}
+
+/// The transactional ids of all coordinators that answer, by name. With `producers`, only those that have one of these.
+pub(super) fn list(
+    cluster: &mut Cluster,
+    producers: &[i64],
+) -> Result<Vec<Transaction>, ClientError> {
+    let request = ListTransactionsRequest {
+        producer_id_filters: producers.to_vec(),
+        ..ListTransactionsRequest::default()
+    };
+    cluster.patiently(|cluster| {
+        let mut all = BTreeMap::new();
+        cluster.at_each_node(|node, client| {
+            let answer = client.call(ApiKey::ListTransactions, &request)?;
+            let response: ListTransactionsResponse<'_> = answer.read()?;
+            check(response.error_code, || {
+                format!("listing the transactions of node {node}")
+            })?;
+            let ids = Vec::from_iter(
+                response
+                    .transaction_states
+                    .iter()
+                    .map(|it| it.transactional_id),
+            );
+            for ids in ids.chunks(IDS_PER_REQUEST) {
+                all.extend(
+                    describe(client, node, ids)?
+                        .into_iter()
+                        .map(|it| (it.id.clone(), it)),
+                );
+            }
+            Ok(())
+        })?;
+        Ok(all.into_values().collect())
+    })
+}
+
+pub(super) fn one(cluster: &mut Cluster, id: &str) -> Result<Transaction, ClientError> {
+    let mut found = cluster.patiently(|cluster| {
+        let node = cluster.find_coordinator(Key::Transaction, id)?;
+        describe(cluster.owner(node, false)?, node, &[id])
+    })?;
+    found.pop().ok_or_else(|| ClientError::Unknown {
+        kind: "transactional id",
+        name: id.to_owned(),
+        hint: ": `ringlog txn` lists all",
+    })
+}
+
+/// Leaves out the ids that do not exist.
+fn describe(
+    client: &mut Client,
+    coordinator: i32,
+    ids: &[&str],
+) -> Result<Vec<Transaction>, ClientError> {
+    let request = DescribeTransactionsRequest {
+        transactional_ids: ids.to_vec(),
+    };
+    let answer = client.call(ApiKey::DescribeTransactions, &request)?;
+    let states = answer
+        .read::<DescribeTransactionsResponse<'_>>()?
+        .transaction_states
+        .into_iter();
+    let known = states.filter(|it| it.error_code != ErrorCode::TransactionalIdNotFound.code());
+    let transactions = known.map(|it| {
+        check(it.error_code, || {
+            format!("describing the transaction {}", it.transactional_id)
+        })?;
+        let places = it.topics.iter().flat_map(|it| {
+            it.partitions
+                .iter()
+                .map(|index| (it.topic.to_owned(), *index))
+        });
+        Ok(Transaction {
+            id: it.transactional_id.to_owned(),
+            state: it.transaction_state.to_owned(),
+            producer: it.producer_id,
+            epoch: it.producer_epoch,
+            timeout_ms: it.transaction_timeout_ms,
+            began_ms: it.transaction_start_time_ms,
+            places: places.collect(),
+            coordinator,
+        })
+    });
+    transactions.collect()
+}
+
+/// The transactions without a marker in the partitions of these topics that have a leader.
+pub(super) fn unended(
+    cluster: &mut Cluster,
+    topics: &[&Topic],
+) -> Result<Vec<Unended>, ClientError> {
+    let mut found = Vec::new();
+    cluster.at_leaders(
+        topics,
+        partitions_of(topics),
+        Reach::Led,
+        &mut |leader, led| {
+            let topics = by_topic(led).map(|(name, partition_indexes)| TopicRequest {
+                name,
+                partition_indexes,
+            });
+            let answer = leader.call(
+                ApiKey::DescribeProducers,
+                &DescribeProducersRequest {
+                    topics: topics.collect(),
+                },
+            )?;
+            let mut refused = Refusals::new();
+            for topic in answer.read::<DescribeProducersResponse<'_>>()?.topics {
+                for part in &topic.partitions {
+                    let (place, said) = (
+                        (topic.name, part.partition_index),
+                        (part.error_code, part.error_message),
+                    );
+                    if !accepts(&mut refused, place, said, "describing the producers of") {
+                        continue;
+                    }
+                    let open = part
+                        .active_producers
+                        .iter()
+                        .filter(|it| it.current_txn_start_offset >= 0);
+                    found.extend(open.map(|it| Unended {
+                        place: (place.0.to_owned(), place.1),
+                        first_offset: it.current_txn_start_offset,
+                        producer: it.producer_id,
+                        epoch: it.producer_epoch,
+                        coordinator_epoch: it.coordinator_epoch,
+                        written_ms: it.last_timestamp,
+                    }));
+                }
+            }
+            Ok(refused)
+        },
+    )?;
+    found.sort_by(|a, b| (&a.place, a.first_offset).cmp(&(&b.place, b.first_offset)));
+    Ok(found)
+}
+
+/// Has the coordinator abort a transaction. It fences the producer, as a new one with that id would.
+pub(super) fn fence(cluster: &mut Cluster, it: &Transaction) -> Result<(), ClientError> {
+    let request = InitProducerIdRequest {
+        transactional_id: Some(&it.id),
+        transaction_timeout_ms: it.timeout_ms,
+        ..InitProducerIdRequest::default()
+    };
+    cluster.at_coordinator((Key::Transaction, &it.id), Some(it.coordinator), |client| {
+        let answer = client.call_up_to(ApiKey::InitProducerId, INIT_PLAIN, &request)?;
+        let response: InitProducerIdResponse = answer.read()?;
+        check(response.error_code, || {
+            format!("aborting the transaction {}", it.id)
+        })
+    })
+}
+
+/// Writes the marker that no coordinator will write.
+pub(super) fn write_abort(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    it: &Unended,
+) -> Result<(), ClientError> {
+    let (name, index) = &it.place;
+    let request = WriteTxnMarkersRequest {
+        markers: vec![WritableTxnMarker {
+            producer_id: it.producer,
+            producer_epoch: it.epoch as i16,
+            transaction_result: false,
+            topics: vec![WritableTxnMarkerTopic {
+                name,
+                partition_indexes: vec![*index],
+            }],
+            // It is -1 before a producer's first marker.
+            coordinator_epoch: it.coordinator_epoch.max(0),
+            ..WritableTxnMarker::default()
+        }],
+    };
+    cluster.at_leader(topic, *index, |leader| {
+        let answer = leader.call_up_to(ApiKey::WriteTxnMarkers, MARKER_PLAIN, &request)?;
+        let response: WriteTxnMarkersResponse<'_> = answer.read()?;
+        let mut parts = response
+            .markers
+            .iter()
+            .flat_map(|it| &it.topics)
+            .flat_map(|it| &it.partitions);
+        parts.try_for_each(|it| {
+            check(it.error_code, || {
+                format!("aborting the transaction in {name}-{index}")
+            })
+        })
+    })
+}
