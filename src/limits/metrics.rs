@@ -17,3 +17,7 @@ pub const BIGGEST_PARTITIONS_MAX: usize = 32;
 
 /// Log lines that wait for a slow reader of stderr; further ones are dropped. The queue takes 32 bytes for each from the start.
 pub(crate) const LOG_QUEUED_LINES_MAX: usize = 32_768;
+
+/// A transaction counts as late this long after `transaction.max.timeout.ms`. By default, its coordinator looks every ten seconds.
+#[doc(hidden)]
+pub const LATE_TRANSACTION_MS: u64 = 15_000;

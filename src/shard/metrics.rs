@@ -1,15 +1,16 @@
 //! The metrics of one shard, and the choice of a shard for new connections.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::base::{ShardId, TopicId};
+use crate::base::{MonoMs, ShardId, TopicId};
 use crate::io::socket::SocketCounters;
-use crate::metrics::{Library, Timeline, TopicFigures};
+use crate::limits::METRICS_THROTTLED_MAX;
+use crate::metrics::{Library, Throttled, Throttling, Timeline, TopicFigures};
 use crate::node::metrics::ShardMetrics;
 
 /// The cells that this shard writes.
@@ -25,8 +26,11 @@ pub struct Metrics {
 struct Tallies {
     /// The traffic of each topic. It does not fall when a partition leaves.
     traffic: HashMap<TopicId, TopicFigures>,
+    /// That of the topics that are deleted.
+    past_traffic: TopicFigures,
     /// The open connections of each library.
     libraries: HashMap<Library, u64>,
+    throttled: BTreeMap<Throttled, Throttling>,
 }
 
 /// The measurements of one partition.
@@ -35,6 +39,8 @@ pub struct Meter {
     /// The records and the bytes that it has appended as the leader since the last survey.
     appended: Cell<(u64, u64)>,
     pub timeline: RefCell<Timeline>,
+    /// The high watermark that its leader has told last.
+    pub(crate) leaders_end: Cell<i64>,
 }
 
 impl Meter {
@@ -128,8 +134,41 @@ impl Metrics {
 
     /// Keeps only the traffic of topics that still exist.
     pub fn keep_topics(&self, exists: impl Fn(TopicId) -> bool) {
-        let traffic = &mut self.tallies.borrow_mut().traffic;
-        traffic.retain(|topic, _| exists(*topic));
+        let tallies = &mut *self.tallies.borrow_mut();
+        for (_, figures) in tallies.traffic.extract_if(|topic, _| !exists(*topic)) {
+            tallies.past_traffic += figures;
+        }
+    }
+
+    /// The sum of all topics that there have been, so it never falls.
+    pub(crate) fn all_traffic(&self) -> TopicFigures {
+        let tallies = self.tallies.borrow();
+        let mut sum = tallies.past_traffic;
+        tallies.traffic.values().for_each(|it| sum += *it);
+        sum
+    }
+
+    /// Notes whom a quota has throttled. A new client replaces the one that has been left alone longest.
+    pub(crate) fn note_throttled(&self, who: Throttled, last_ms: u64, at: MonoMs) {
+        let all = &mut self.tallies.borrow_mut().throttled;
+        let total_ms = all.get(&who).map_or(0, |it| it.total_ms) + last_ms;
+        all.insert(
+            who,
+            Throttling {
+                total_ms,
+                last_ms,
+                at,
+            },
+        );
+        if all.len() > METRICS_THROTTLED_MAX
+            && let Some(oldest) = all.iter().min_by_key(|it| it.1.at).map(|it| it.0.clone())
+        {
+            all.remove(&oldest);
+        }
+    }
+
+    pub(crate) fn throttled_clients(&self) -> Vec<(Throttled, Throttling)> {
+        Vec::from_iter(self.tallies.borrow().throttled.clone())
     }
 
     /// A client has named its library.

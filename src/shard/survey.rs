@@ -5,12 +5,18 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::TopicId;
+use crate::io::cpu_clock;
 use crate::io::event::EventWaiter;
 use crate::io::executor::yield_to_io;
-use crate::limits::{METRICS_GROUP_ID_BYTES_MAX, SURVEY_ITEMS_MAX, SURVEY_STEP};
+use crate::limits::{
+    LATE_TRANSACTION_MS, METRICS_GROUP_ID_BYTES_MAX, SURVEY_ITEMS_MAX, SURVEY_STEP,
+};
 use crate::metadata::ClusterImage;
-use crate::metrics::{Lag, Position, Survey, TopicFigures};
+use crate::metrics::{
+    Commits, Details, GroupFigures, Lag, Position, ReplicaFigures, Survey, TopicFigures,
+};
 use crate::node::mailbox::Question;
+use crate::shard::hosted::Hosted;
 use crate::shard::{Shard, census};
 
 /// Runs until the shard ends.
@@ -45,8 +51,10 @@ impl Shard {
 async fn survey(shard: &Shard) -> Survey {
     let mut survey = Survey::default();
     let mut topics = HashMap::<TopicId, TopicFigures>::new();
+    let has_replicas = shard.config().jmx_naming().is_some();
     for step in shard.partitions.all().chunks(SURVEY_STEP) {
         for hosted in step {
+            add_details(shard, hosted, has_replicas, &mut survey.details);
             let state = hosted.state.borrow();
             let figures = topics.entry(hosted.id.topic).or_default();
             figures.partitions += 1;
@@ -60,9 +68,102 @@ async fn survey(shard: &Shard) -> Survey {
     survey.topics = topics.into_iter().chain(shard.metrics.traffic()).collect();
     survey.libraries = shard.metrics.libraries();
     survey.disk_wait_us = shard.partitions.storage.disk_wait_us();
+    survey.traffic = shard.metrics.all_traffic();
+    survey.details.throttled = shard.metrics.throttled_clients();
+    add_listeners(shard, &mut survey.details).await;
     add_groups(shard, &image, &mut survey).await;
+    add_shares(shard, &image, &mut survey).await;
+    survey.cpu_us = cpu_clock::of_this_thread().map_or(0, |it| it.as_micros() as u64);
     survey.image = Some(image);
     survey
+}
+
+fn add_details(shard: &Shard, hosted: &Hosted, has_replicas: bool, details: &mut Details) {
+    if hosted.is_closed() {
+        return;
+    }
+    let state = hosted.state.borrow();
+    let (log, stable) = (state.log(), state.last_stable_offset());
+    if !state.leads() {
+        let behind = hosted.meter.leaders_end.get() - log.log_end_offset().get();
+        details.follower_lag_records = details
+            .follower_lag_records
+            .max(u64::try_from(behind).unwrap_or(0));
+    } else if stable < state.high_watermark() {
+        let age_ms = hosted
+            .meter
+            .timeline
+            .borrow()
+            .age_ms(shard.now().wall, log, stable);
+        let allowed_ms = u64::from(shard.config().transaction_max_timeout_ms.unsigned_abs());
+        details.oldest_transaction_ms = details.oldest_transaction_ms.max(age_ms);
+        details.late_transactions += u64::from(age_ms > allowed_ms + LATE_TRANSACTION_MS);
+    }
+    details
+        .replicas
+        .extend(has_replicas.then(|| ReplicaFigures {
+            topic: hosted.topic.borrow().clone(),
+            partition: hosted.id.partition,
+            size_bytes: log.size_bytes(),
+            start: log.log_start_offset(),
+            end: log.log_end_offset(),
+            leads: state.leads(),
+        }));
+}
+
+async fn add_listeners(shard: &Shard, details: &mut Details) {
+    let names = shard
+        .config()
+        .listeners
+        .iter()
+        .map(|it| (it.name.as_str().into(), 0))
+        .collect();
+    details.listeners = names;
+    for step in shard.clients.connections.all().chunks(SURVEY_STEP) {
+        for peer in step.iter().filter_map(|it| it.1.peer()) {
+            *details.listeners.entry(peer.listener.clone()).or_default() += 1;
+        }
+        yield_to_io().await;
+    }
+}
+
+async fn add_shares(shard: &Shard, image: &ClusterImage, survey: &mut Survey) {
+    let mut items = 0;
+    for host in shard.coordinators.of_shares() {
+        let mut after = None;
+        while items < SURVEY_ITEMS_MAX {
+            let step = host.read(|states| {
+                let step = states.progress_after(after.as_ref()).take(SURVEY_STEP);
+                Vec::from_iter(step.map(|(key, offset)| (key.clone(), offset)))
+            });
+            let step = step.unwrap_or_default();
+            let Some((last, _)) = step.last() else { break };
+            (after, items) = (Some(last.clone()), items + step.len());
+            for same in step.chunk_by(|a, b| {
+                (&a.0.group, a.0.partition.topic) == (&b.0.group, b.0.partition.topic)
+            }) {
+                let key = &same[0].0;
+                let topic = image
+                    .topic_by_id(key.partition.topic)
+                    .filter(|_| key.group.len() <= METRICS_GROUP_ID_BYTES_MAX);
+                let offsets = same
+                    .iter()
+                    .map(|it| (it.0.partition.partition, it.1))
+                    .collect();
+                survey.shares.extend(topic.map(|topic| GroupFigures {
+                    id: key.group.clone(),
+                    state: "",
+                    members: 0,
+                    epoch: 0,
+                    commits: vec![Commits {
+                        topic: topic.clone(),
+                        offsets,
+                    }],
+                }));
+            }
+            yield_to_io().await;
+        }
+    }
 }
 
 async fn add_groups(shard: &Shard, image: &ClusterImage, survey: &mut Survey) {

@@ -105,7 +105,13 @@ pub(super) async fn overview(
     census.offline = census
         .offline
         .max(if image.is_alone() { failed } else { 0 });
-    let (level, text) = health(&census, failed, &findings);
+    let fenced = image.fenced_brokers();
+    let (level, text) = match console.pages.surveyor.vitals().read().trouble() {
+        Some(why) => ("critical", format!("This page may be outdated: {why}.")),
+        None => health(&census, failed, &findings),
+    };
+    let mut brokers = Vec::from_iter(image.brokers().chain(&fenced));
+    brokers.sort_by_key(|it| it.id);
     let node = |broker: &Broker| {
         let (leaders, replicas) = census.nodes.get(&broker.id).copied().unwrap_or_default();
         json!({
@@ -113,6 +119,7 @@ pub(super) async fn overview(
             "address": address(&console, image, broker),
             "rack": broker.rack,
             "is_this": broker.id == image.settings().node_id,
+            "is_down": fenced.iter().any(|it| it.id == broker.id),
             "leaders": leaders,
             "replicas": replicas,
         })
@@ -131,7 +138,7 @@ pub(super) async fn overview(
         "partitions": census.partitions,
         "offline_partitions": census.offline,
         "under_replicated_partitions": census.under_replicated,
-        "nodes": image.brokers().map(node).collect::<Value>(),
+        "nodes": brokers.into_iter().map(node).collect::<Value>(),
         "connections": total(shards, |it| &it.connections),
         "size": findings.summary.size_bytes,
         "counters": {"in_bytes": now.in_bytes, "out_bytes": now.out_bytes, "in_records": now.in_records},
@@ -176,7 +183,11 @@ impl Census {
 /// The level and the sentence of the worst problem.
 fn health(census: &Census, failed: usize, findings: &Findings) -> (&'static str, String) {
     let hanging = findings.responsive.iter().filter(|it| !**it).count();
-    let full = findings.summary.out_of_space as usize;
+    let (full, cluster) = (
+        findings.summary.out_of_space as usize,
+        &findings.summary.cluster,
+    );
+    let silent = findings.contact.voter.map_or(0, |it| it.silent_voters);
     for (level, count, noun, one, many) in [
         (
             "critical",
@@ -184,6 +195,13 @@ fn health(census: &Census, failed: usize, findings: &Findings) -> (&'static str,
             "partition",
             "is offline",
             "are offline",
+        ),
+        (
+            "critical",
+            cluster.under_min_isr,
+            "partition",
+            "refuses acks=all for lack of replicas",
+            "refuse acks=all for lack of replicas",
         ),
         (
             "critical",
@@ -206,6 +224,14 @@ fn health(census: &Census, failed: usize, findings: &Findings) -> (&'static str,
             "does not answer",
             "do not answer",
         ),
+        (
+            "warning",
+            cluster.fenced_brokers,
+            "broker",
+            "is down",
+            "are down",
+        ),
+        ("warning", silent, "controller", "is down", "are down"),
         (
             "warning",
             census.under_replicated,

@@ -174,6 +174,14 @@ pub const METRICS_LAGS_MAX: usize = 5_000;
 /// Client libraries on the page. Clients choose the names. Beyond that, it shows those with the most connections.
 pub const METRICS_LIBRARIES_MAX: usize = 100;
 
+/// Throttled clients that a shard remembers, and that the page shows. Clients choose their ids. The most recent ones stay.
+#[doc(hidden)]
+pub const METRICS_THROTTLED_MAX: usize = 200;
+
+/// Replicas on the page under Kafka's names, with eight series each. Beyond that, it shows those in trouble, then the largest.
+#[doc(hidden)]
+pub const METRICS_REPLICAS_MAX: usize = 5_000;
+
 /// Spans of time in which a partition remembers when its records arrived. Each needs 24 bytes. With 32, a span is
 /// shorter than its age, even after a month.
 pub const TIMELINE_SPANS_MAX: usize = 32;

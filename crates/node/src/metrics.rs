@@ -179,6 +179,24 @@ impl Apis {
     }
 }
 
+/// The Fetch requests of consumers and of followers. Each also counts for its API.
+#[derive(Debug, Default)]
+#[doc(hidden)]
+pub struct Fetches([OnceLock<Box<ApiMetrics>>; 2]);
+
+impl Fetches {
+    #[doc(hidden)]
+    pub fn of(&self, is_follower: bool) -> &ApiMetrics {
+        self.0[usize::from(is_follower)].get_or_init(ApiMetrics::new)
+    }
+
+    /// Counts a request with a version that is served.
+    #[doc(hidden)]
+    pub fn count(&self, is_follower: bool, version: i16) {
+        self.of(is_follower).versions[version as usize].increment();
+    }
+}
+
 /// A cell for each quota.
 #[derive(Debug, Default)]
 pub struct QuotaCells([Cell; Quota::ALL.len()]);
@@ -223,6 +241,13 @@ pub struct ShardMetrics {
     /// Connections that were accepted or adopted since the start.
     pub connections_total: Cell,
     pub apis: Apis,
+    #[doc(hidden)]
+    pub fetches: Fetches,
+    /// Changes of led partitions that have taken replicas out of the ISR, and that have added some.
+    #[doc(hidden)]
+    pub isr_shrinks: Cell,
+    #[doc(hidden)]
+    pub isr_expands: Cell,
     /// The questions of scrapes.
     pub mailbox: Mailbox,
     /// Requests that ended their connection: malformed, of a version that is not served, or failed with `acks=0`.

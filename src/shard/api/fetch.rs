@@ -41,10 +41,13 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
             if let Err(close) = request.check_named(topics.chain(forgotten)) {
                 return close;
             }
+            let is_follower = follower(&fetch).is_some();
+            request.peer.is_follower.set(is_follower);
+            shard.metrics.fetches.count(is_follower, header.api_version);
             // Quotas of clients do not hold up replication, as in Kafka.
-            let bytes_max = match follower(&fetch) {
-                Some(_) => usize::MAX,
-                None => shard.fetch_bytes_max(&request.peer),
+            let bytes_max = match is_follower {
+                true => usize::MAX,
+                false => shard.fetch_bytes_max(&request.peer),
             };
             begin(&shard, &request, &fetch, bytes_max)
         }

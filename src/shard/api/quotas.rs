@@ -13,8 +13,10 @@ use std::time::Duration;
 
 use crate::base::MonoMs;
 use crate::io::clock::mono_us;
+use crate::limits::METRICS_GROUP_ID_BYTES_MAX;
 use crate::limits::REFUSED_CONNECTION_MS_MAX;
 use crate::metadata::controller::Mutations;
+use crate::metrics::Throttled;
 use crate::quota::{BucketKey, Limits, Quota};
 use crate::shard::Shard;
 use crate::shard::api::request::Header;
@@ -149,6 +151,22 @@ impl Shard {
     fn throttle(&self, peer: &Peer, quota: Quota, ms: i32) -> i32 {
         if ms > 0 {
             self.metrics.throttled(quota, ms);
+            let buckets = peer.allowance.buckets.borrow().clone();
+            let client_id = buckets.as_ref().and_then(|it| it.client_id.as_deref());
+            let short = |name: &str| {
+                name[..name.floor_char_boundary(METRICS_GROUP_ID_BYTES_MAX)].to_owned()
+            };
+            let (user, client_id) = (
+                short(&peer.principal().name),
+                short(client_id.unwrap_or_default()),
+            );
+            let who = Throttled {
+                quota,
+                user,
+                client_id,
+            };
+            self.metrics
+                .note_throttled(who, ms.unsigned_abs().into(), self.now().mono);
             self.mute(peer, ms.into());
         }
         ms

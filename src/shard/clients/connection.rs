@@ -509,7 +509,7 @@ impl Connection {
         let api = dispatch::api_of(&self.peer, &frame);
         let held = Held::new(&self.shard, &self.peer, frame.len());
         let state = State::start(&self.shard, &self.peer, frame, held, cx);
-        let timing = self.timings.handled(api);
+        let timing = self.timings.handled(api, self.peer.is_follower.get());
         self.in_flight.push_back(InFlight {
             waits,
             state,

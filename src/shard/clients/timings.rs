@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use crate::io::clock::mono_us;
-use crate::node::metrics::{ShardMetrics, Stage};
+use crate::node::metrics::{ApiMetrics, ShardMetrics, Stage};
 use crate::protocol::ApiKey;
 
 /// The times of a request that has begun.
@@ -14,6 +14,7 @@ use crate::protocol::ApiKey;
 pub(super) struct Timing {
     /// `None` for a frame that is no request of a known API.
     pub api: Option<ApiKey>,
+    is_of_follower: bool,
     began_us: u64,
     handled_us: u64,
 }
@@ -40,9 +41,10 @@ impl Timings {
     }
 
     /// A handler has returned for the first time, with its response or to wait.
-    pub(super) fn handled(&mut self, api: Option<ApiKey>) -> Timing {
+    pub(super) fn handled(&mut self, api: Option<ApiKey>, is_of_follower: bool) -> Timing {
         Timing {
             api,
+            is_of_follower,
             began_us: self.now_us,
             handled_us: self.lap(),
         }
@@ -77,9 +79,15 @@ impl Timings {
 
 impl Unsent {
     fn count(&self, metrics: &ShardMetrics, now_us: u64) {
+        let Some(api) = self.timing.api else { return };
+        self.observe(metrics.apis.of(api), now_us);
+        if api == ApiKey::Fetch {
+            self.observe(metrics.fetches.of(self.timing.is_of_follower), now_us);
+        }
+    }
+
+    fn observe(&self, of_api: &ApiMetrics, now_us: u64) {
         let timing = self.timing;
-        let Some(api) = timing.api else { return };
-        let of_api = metrics.apis.of(api);
         of_api.time.observe(now_us - timing.began_us);
         let observe =
             |stage, from_us: u64, to_us: u64| of_api.stage(stage).observe(to_us - from_us);
@@ -97,7 +105,7 @@ mod tests {
     fn a_request_counts_when_its_last_byte_is_sent() {
         let (metrics, mut timings) = (ShardMetrics::default(), Timings::default());
         for bytes in [10, 0, 20, 30] {
-            let timing = timings.handled(Some(ApiKey::Produce));
+            let timing = timings.handled(Some(ApiKey::Produce), false);
             timings.answered(&metrics, timing, bytes);
         }
         let counts = &metrics.apis.of(ApiKey::Produce).time.counts;

@@ -80,6 +80,11 @@ impl Coordinators {
         hosts
     }
 
+    /// The same for its share coordinators.
+    pub(crate) fn of_shares(&self) -> Vec<Rc<Host<shares::Coordinator>>> {
+        self.shares.borrow().values().cloned().collect()
+    }
+
     /// Passes a request to the group coordinator of a partition. Its changes are complete when this returns.
     pub fn ask(
         &self,

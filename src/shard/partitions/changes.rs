@@ -89,7 +89,18 @@ impl Partitions {
         topic: &Arc<Topic>,
         info: &PartitionInfo,
     ) {
-        hosted.topic.replace(topic.clone());
+        let before = hosted.topic.replace(topic.clone());
+        let before = before.partition(hosted.id.partition);
+        if let Some(before) = before.filter(|_| info.leader == self.config().node_id) {
+            let lacks = |one: &[_], other: &[_]| other.iter().any(|it| !one.contains(it));
+            let metrics = &self.metrics;
+            metrics
+                .isr_shrinks
+                .add(lacks(&info.isr, &before.isr).into());
+            metrics
+                .isr_expands
+                .add(lacks(&before.isr, &info.isr).into());
+        }
         let config = log_config(hosted.id, &topic.name, &topic.config, &self.config());
         self.storage.change(hosted, |state, effects| {
             let before = state.log().config().retention();

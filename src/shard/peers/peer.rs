@@ -45,6 +45,8 @@ pub struct Peer {
     pub is_exclusive: Cell<bool>,
     /// The id of the connection's newest fetch session, or 0. The session ends with the connection.
     pub fetch_session: Cell<i32>,
+    /// True if its last Fetch was that of a follower.
+    pub(crate) is_follower: Cell<bool>,
     pub share_sessions: ShareSessions,
     pub allowance: Allowance,
     /// The client instance of the last telemetry request. It is forgotten with the connection.
@@ -83,6 +85,7 @@ impl Peer {
             in_flight_bytes: Cell::new(0),
             is_exclusive: Cell::new(false),
             fetch_session: Cell::new(0),
+            is_follower: Cell::new(false),
             share_sessions: Default::default(),
             allowance: Allowance::default(),
             telemetry: Cell::new(None),

@@ -80,6 +80,7 @@ impl Hosted {
         let mut state = self.state.borrow_mut();
         state.take_over(fetched.high_watermark, fetched.log_start, &mut effects);
         state.when_safe(token, &mut effects);
+        self.meter.leaders_end.set(fetched.high_watermark.get());
         if state.log().log_end_offset() >= fetched.high_watermark {
             self.health.is_refilling.set(false);
             self.health.copying_whole.set(None);

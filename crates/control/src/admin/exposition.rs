@@ -10,6 +10,8 @@ use prometheus_client::registry::Registry;
 
 use super::client_metrics::OfClients;
 use super::families::{OfBroker, Page};
+use super::jmx::OfKafka;
+use super::membership::OfMember;
 use super::surveyor::Findings;
 use crate::io::memory::resident_bytes;
 use crate::node::metrics::{Cell, ShardMetrics};
@@ -230,6 +232,16 @@ const COUNTERS: &[Row] = &[
         "Small appends for which no journal had room",
         |m| &m.journal_misses,
     ),
+    (
+        "ringlog_isr_shrinks",
+        "Changes that have taken replicas out of the ISR of a led partition",
+        |m| &m.isr_shrinks,
+    ),
+    (
+        "ringlog_isr_expands",
+        "Changes that have added replicas to the ISR of a led partition",
+        |m| &m.isr_expands,
+    ),
     ("ringlog_compactions", "Logs compacted", |m| &m.compactions),
     (
         "ringlog_compaction_read_bytes",
@@ -268,8 +280,13 @@ pub(crate) fn page(
 ) -> Result<String, fmt::Error> {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Cells(shards.clone())));
-    let shards = shards.clone();
-    registry.register_collector(Box::new(OfBroker { shards, findings }));
+    let of_broker = OfBroker {
+        shards: shards.clone(),
+        findings,
+    };
+    registry.register_collector(Box::new(of_broker.clone()));
+    registry.register_collector(Box::new(OfMember(of_broker.clone())));
+    registry.register_collector(Box::new(OfKafka(of_broker)));
     registry.register_collector(Box::new(OfClients(telemetry.clone())));
     let mut text = String::new();
     encode(&mut text, &registry)?;
@@ -291,6 +308,7 @@ fn older_format(page: &str) -> String {
             let (suffix, kind) = match kind {
                 "counter" => ("_total", kind),
                 "info" => ("_info", "gauge"),
+                "unknown" => ("", "untyped"),
                 _ => ("", kind),
             };
             text += &format!("# HELP {name}{suffix} {help}# TYPE {name}{suffix} {kind}\n");

@@ -21,7 +21,7 @@ use crate::protocol::{ApiKey, ErrorCode};
 use crate::quota::limit::Limit;
 
 /// The sums of all shards, and the findings of a survey.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct OfBroker {
     pub shards: Arc<[ShardMetrics]>,
     pub findings: Arc<Findings>,
@@ -254,6 +254,9 @@ fn cluster(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
     page.gauges("ringlog_library_connections", help, libraries)?;
     let omitted = summary
         .omitted
+        .iter()
+        .chain(&summary.more_omitted)
+        .copied()
         .map(|(kind, count)| ([("kind", kind)], count));
     let help = "Items that are not on this page, because they are too many";
     page.gauges("ringlog_metrics_omitted", help, omitted)
@@ -290,6 +293,15 @@ impl Page<'_> {
         Ok(())
     }
 
+    pub(super) fn counter(&mut self, name: &str, help: &str, value: u64) -> fmt::Result {
+        ConstCounter::new(value).encode(self.0.encode_descriptor(
+            name,
+            help,
+            None,
+            MetricType::Counter,
+        )?)
+    }
+
     pub(super) fn counters(
         &mut self,
         name: &str,
@@ -305,7 +317,7 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn histograms<'s>(
+    pub(super) fn histograms<'s>(
         &'s mut self,
         name: &'s str,
         help: &str,
@@ -316,7 +328,7 @@ impl Page<'_> {
 }
 
 /// Writes the sum of histograms.
-fn histogram<'a>(
+pub(super) fn histogram<'a>(
     mut series: MetricEncoder<'_>,
     parts: impl Iterator<Item = &'a Histogram>,
 ) -> fmt::Result {

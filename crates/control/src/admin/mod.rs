@@ -3,12 +3,17 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | the server, and who may use it | [`web`], [`gate`] |
-//! | the text of a scrape | [`exposition`], [`families`], [`client_metrics`] |
-//! | the figures that a scrape asks the shards for | [`surveyor`] |
+//! | the text of a scrape | [`exposition`], [`families`], [`membership`], [`client_metrics`], [`jmx`] |
+//! | the figures that a scrape asks the shards for | [`surveyor`], [`recent`] |
+//! | the contact with the controllers | [`vitals`] |
 
 pub(crate) mod client_metrics;
 pub(crate) mod exposition;
 mod families;
 pub mod gate;
+mod jmx;
+mod membership;
+mod recent;
 pub mod surveyor;
+pub mod vitals;
 pub mod web;

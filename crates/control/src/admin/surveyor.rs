@@ -9,12 +9,15 @@ use tokio::sync::{Mutex, oneshot};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout_at};
 
+use super::recent::{Recent, Sums};
+use super::vitals::{Contact, Vitals};
 use crate::io::clock;
 use crate::io::volume::{Volume, volume_of};
 use crate::limits::{SURVEY_REST_FACTOR, SURVEY_REST_MS_MAX, SURVEY_WAIT_MS_MAX};
 use crate::metadata::ClusterImage;
-use crate::metrics::{GroupLag, LagSheet, Summary, Survey};
-use crate::node::log_dirs::LogDirs;
+use crate::metadata::config::JmxNaming;
+use crate::metrics::{GroupFigures, GroupLag, LagSheet, Summary, Survey};
+use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::node::mailbox::Question;
 use crate::node::metrics::ShardMetrics;
 
@@ -29,6 +32,16 @@ pub struct Findings {
     pub responsive: Vec<bool>,
     /// The directories whose disks have answered in time.
     pub volumes: Vec<(String, Volume)>,
+    #[doc(hidden)]
+    pub contact: Contact,
+    /// The CPU time of each shard.
+    #[doc(hidden)]
+    pub cpu_us: Vec<u64>,
+    #[doc(hidden)]
+    pub failed_directories: usize,
+    /// The further names of the page, if it has any, and the figures that only those have.
+    #[doc(hidden)]
+    pub jmx: Option<(JmxNaming, Sums)>,
 }
 
 /// The facts about this broker that never change.
@@ -42,12 +55,14 @@ pub struct Node {
 
 /// Makes one survey at a time. Scrapes that come meanwhile, or soon after it, share its result.
 #[derive(Clone, Debug, Default)]
-pub struct Surveyor(Arc<Mutex<State>>);
+pub struct Surveyor(Arc<Mutex<State>>, Arc<Vitals>);
 
 #[derive(Debug, Default)]
 struct State {
     node: Node,
     disks: Vec<Disk>,
+    log_dirs: Vec<Arc<LogDir>>,
+    recent: Recent,
     /// The last answer of each shard. Counters that fell would look like a restart.
     surveys: Vec<Survey>,
     /// The last result, and the time until which it is used again.
@@ -63,14 +78,27 @@ struct Disk {
 
 impl Surveyor {
     pub fn new(image: &ClusterImage, log_dirs: &LogDirs) -> Surveyor {
-        Surveyor::of(
-            image,
-            log_dirs.iter().map(|it| it.absolute_path()).collect(),
-        )
+        let paths = log_dirs.iter().map(|it| it.absolute_path()).collect();
+        Surveyor::of(image, paths, log_dirs.iter().cloned().collect())
+    }
+
+    /// The same surveyor on a node of a cluster.
+    pub(crate) fn with(self, vitals: Arc<Vitals>) -> Surveyor {
+        Surveyor(self.0, vitals)
+    }
+
+    /// They need no survey, so they are always current.
+    #[doc(hidden)]
+    pub fn vitals(&self) -> &Vitals {
+        &self.1
     }
 
     /// The same with absolute paths, for a node that may have no partitions.
-    pub(crate) fn of(image: &ClusterImage, mut directories: Vec<PathBuf>) -> Surveyor {
+    pub(crate) fn of(
+        image: &ClusterImage,
+        mut directories: Vec<PathBuf>,
+        log_dirs: Vec<Arc<LogDir>>,
+    ) -> Surveyor {
         let (settings, now) = (image.settings(), clock::now());
         let of_metadata = settings.metadata_log_dir.as_deref().map(Path::new);
         directories.extend(of_metadata.and_then(|path| absolute(path).ok()));
@@ -80,7 +108,8 @@ impl Surveyor {
             directory,
             measuring: None,
         };
-        Surveyor(Arc::new(Mutex::new(State {
+        let state = State {
+            log_dirs,
             node: Node {
                 id: settings.node_id.get(),
                 cluster_id: image.cluster_id().to_owned(),
@@ -88,7 +117,8 @@ impl Surveyor {
             },
             disks: directories.into_iter().map(disk).collect(),
             ..State::default()
-        })))
+        };
+        Surveyor(Arc::new(Mutex::new(state)), Arc::default())
     }
 
     /// The disks that answer in time. This does not disturb the shards.
@@ -106,8 +136,9 @@ impl Surveyor {
             return findings.clone();
         }
         // A task of its own, so that a client that disconnects cannot begin one survey after the other.
+        let vitals = self.1.clone();
         let survey = tokio::spawn(async move {
-            let findings = Arc::new(state.survey(&shards).await);
+            let findings = Arc::new(state.survey(&shards, &vitals).await);
             let rest = began.elapsed() * SURVEY_REST_FACTOR;
             let rest = rest.min(Duration::from_millis(SURVEY_REST_MS_MAX));
             state.last = Some((findings.clone(), Instant::now() + rest));
@@ -118,7 +149,7 @@ impl Surveyor {
 }
 
 impl State {
-    async fn survey(&mut self, shards: &[ShardMetrics]) -> Findings {
+    async fn survey(&mut self, shards: &[ShardMetrics], vitals: &Vitals) -> Findings {
         let deadline = Instant::now() + WAIT;
         self.disks.iter_mut().for_each(Disk::begin);
         let ask = |shard| ask(shard, Question::Survey);
@@ -132,11 +163,39 @@ impl State {
                 *last = survey;
             }
         }
-        let lags = lags(&self.surveys, shards, &responsive).await;
+        let shares = Vec::from_iter(
+            self.surveys
+                .iter_mut()
+                .flat_map(|it| std::mem::take(&mut it.shares)),
+        );
+        let share_lags = lags(Vec::from_iter(&shares), shards, &responsive).await;
+        let lags = lags(
+            self.surveys.iter().flat_map(|it| &it.groups).collect(),
+            shards,
+            &responsive,
+        )
+        .await;
         let volumes = self.volumes(deadline).await;
+        let cpu_us = Vec::from_iter(self.surveys.iter().map(|it| it.cpu_us));
+        let image = vitals.image();
+        let naming = image.as_ref().and_then(|it| it.settings().jmx_naming());
+        let summary = match shards.is_empty() {
+            true => Summary::of(
+                &mut [Survey {
+                    image,
+                    ..Survey::default()
+                }],
+                lags,
+            ),
+            false => Summary::of(&mut self.surveys, lags),
+        };
         Findings {
             node: self.node.clone(),
-            summary: Summary::of(&mut self.surveys, lags),
+            summary: summary.with_shares(share_lags),
+            contact: vitals.read(),
+            failed_directories: self.log_dirs.iter().filter(|it| it.has_failed()).count(),
+            jmx: naming.map(|it| (it, self.recent.read(clock::now().mono, shards, &cpu_us))),
+            cpu_us,
             responsive,
             volumes,
         }
@@ -152,9 +211,12 @@ impl State {
     }
 }
 
-async fn lags(surveys: &[Survey], shards: &[ShardMetrics], responsive: &[bool]) -> Vec<GroupLag> {
-    let groups = surveys.iter().flat_map(|survey| &survey.groups);
-    let (mut sheet, questions) = LagSheet::new(groups, shards.len());
+async fn lags(
+    groups: Vec<&GroupFigures>,
+    shards: &[ShardMetrics],
+    responsive: &[bool],
+) -> Vec<GroupLag> {
+    let (mut sheet, questions) = LagSheet::new(groups.into_iter(), shards.len());
     let mut answers = Vec::new();
     for (index, positions) in questions.into_iter().enumerate() {
         if responsive[index] && !positions.is_empty() {

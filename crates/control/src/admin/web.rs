@@ -1,4 +1,4 @@
-//! The admin server: /metrics, /health/live, /health/ready and the console. The number of connections and their
+//! The admin server: /metrics, the pages under /health, and the console. The number of connections and their
 //! duration are bounded. Beyond the limit, a new connection replaces the oldest one. So idle or slow clients never block
 //! a health probe.
 //!
@@ -33,6 +33,7 @@ use tokio_rustls::TlsAcceptor;
 use super::exposition::{self, Format};
 use super::gate::{self, Gate, Origin};
 use super::surveyor::Surveyor;
+use super::vitals::FENCED;
 use crate::io::supervisor;
 use crate::io::tls::faults::explained;
 use crate::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
@@ -108,6 +109,7 @@ pub fn spawn(
     let gate = Arc::new(Gate::new(image.clone(), audit).map_err(io::Error::other)?);
     listener.set_nonblocking(true)?;
     let runtime = runtime()?;
+    pages.surveyor.vitals().follow(image.clone());
     let serve = async move {
         let console = console(pages.clone(), image);
         let served = match TcpListener::from_std(listener) {
@@ -177,6 +179,7 @@ fn routes(pages: Pages) -> Router {
         .route_layer(from_fn(gate::describes_cluster))
         .route("/health/live", get(|| async { LIVE }))
         .route("/health/ready", get(ready))
+        .route("/health/cluster", get(in_cluster))
         .with_state(pages)
 }
 
@@ -252,9 +255,25 @@ async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> impl IntoRes
 }
 
 async fn ready(State(pages): State<Pages>) -> impl IntoResponse {
+    // A broker without controllers still serves its partitions, so clients must keep finding it.
     match pages.ready.load(Ordering::Relaxed) {
+        true if pages.surveyor.vitals().read().is_fenced => (
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("not ready: {FENCED}\n"),
+        ),
         true => (StatusCode::OK, "ready\n".to_owned()),
         false => not_ready(),
+    }
+}
+
+async fn in_cluster(State(pages): State<Pages>) -> impl IntoResponse {
+    match pages.surveyor.vitals().read().trouble() {
+        _ if !pages.ready.load(Ordering::Relaxed) => not_ready(),
+        Some(why) => (
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("not in the cluster: {why}\n"),
+        ),
+        None => (StatusCode::OK, "in the cluster\n".to_owned()),
     }
 }
 

@@ -116,10 +116,14 @@ async fn serve(start: ControlStart) -> Result<(), ControlError> {
     let mut signals = Signals::new()?;
     let (sender, receiver) = start.mesh.open_on_tokio()?;
     let ready = Arc::new(AtomicBool::new(false));
+    let vitals = match &start.leader {
+        MetadataLeader::Own(_) => Arc::default(),
+        MetadataLeader::Cluster(member) => member.cluster().vitals.clone(),
+    };
     let pages = Pages {
         listeners: start.listeners,
         metrics: start.metrics,
-        surveyor: Surveyor::new(start.controller.image(), &start.log_dirs),
+        surveyor: Surveyor::new(start.controller.image(), &start.log_dirs).with(vitals),
         telemetry: start.telemetry,
         ready: ready.clone(),
         launch: Arc::new(start.launch),

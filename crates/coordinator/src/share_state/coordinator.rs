@@ -14,7 +14,7 @@ use super::records::{self, Record};
 use super::sizes::batches_max;
 use super::state::{ShareKey, ShareState};
 use crate::access::Principal;
-use crate::base::{MonoMs, Now};
+use crate::base::{MonoMs, Now, Offset};
 use crate::coordinator::{AppendId, Effect, Machine, ReplyToken, TopicIds};
 use crate::limits::{
     GROUP_CLEANUP_INTERVAL_MS, SHARE_PARTITIONS_BUDGET_BYTES, SHARE_STATE_STEP_BYTES,
@@ -66,6 +66,27 @@ pub struct Coordinator {
     failed: (AppendId, ErrorCode),
     /// The time and the start of the next step that removes the state of deleted topics.
     cleanup: Option<(MonoMs, Bound<ShareKey>)>,
+}
+
+impl Coordinator {
+    /// The share-partitions after this one that have begun. Each has the offset that its group would have if it finished records in order.
+    #[doc(hidden)]
+    pub fn progress_after(
+        &self,
+        after: Option<&ShareKey>,
+    ) -> impl Iterator<Item = (&ShareKey, Offset)> {
+        let later = self
+            .stored
+            .range((after.map_or(Unbounded, Excluded), Unbounded));
+        let begun = later.filter(|it| it.1.state.start_offset.get() >= 0);
+        begun.map(|(key, it)| {
+            let done = i64::from(it.state.delivery_complete_count.max(0));
+            (
+                key,
+                Offset(it.state.start_offset.get().saturating_add(done)),
+            )
+        })
+    }
 }
 
 impl Machine for Coordinator {

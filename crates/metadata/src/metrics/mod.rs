@@ -5,6 +5,8 @@
 //! sums, with a bounded number of series.
 
 mod census;
+mod cluster;
+mod details;
 mod lag;
 mod refusals;
 mod summary;
@@ -17,6 +19,10 @@ use crate::base::{Offset, PartitionIndex, TopicId};
 use crate::metadata::{ClusterImage, Topic};
 
 pub use census::{ClientCensus, OpenConnection, PartitionCensus, PartitionSize};
+#[doc(hidden)]
+pub use cluster::ClusterFigures;
+#[doc(hidden)]
+pub use details::{Details, IsrFigures, ReplicaFigures, Throttled, Throttling};
 pub use lag::{GroupLag, Lag, LagSheet, Position};
 pub use refusals::{Cause, Identity, Refusal, Refusals, Repeats, is_refusal};
 pub use summary::Summary;
@@ -37,6 +43,17 @@ pub struct Survey {
     pub out_of_space: u64,
     /// The age of the oldest write or sync that has not ended.
     pub disk_wait_us: u64,
+    /// The CPU time of the shard's thread.
+    #[doc(hidden)]
+    pub cpu_us: u64,
+    /// The traffic of all topics, also of deleted ones.
+    #[doc(hidden)]
+    pub traffic: TopicFigures,
+    /// The share groups whose states are here. Each offset is the start offset plus the later records that are done.
+    #[doc(hidden)]
+    pub shares: Vec<GroupFigures>,
+    #[doc(hidden)]
+    pub details: Details,
 }
 
 /// The share of a shard or a broker in a topic.

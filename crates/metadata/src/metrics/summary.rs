@@ -4,10 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{GroupFigures, GroupLag, Library, Survey, TopicFigures};
+use super::{
+    ClusterFigures, Details, GroupFigures, GroupLag, Library, ReplicaFigures, Survey, TopicFigures,
+};
 use crate::base::TopicId;
 use crate::limits::{
-    METRICS_GROUPS_MAX, METRICS_LAGS_MAX, METRICS_LIBRARIES_MAX, METRICS_TOPICS_MAX,
+    METRICS_GROUPS_MAX, METRICS_LAGS_MAX, METRICS_LIBRARIES_MAX, METRICS_REPLICAS_MAX,
+    METRICS_THROTTLED_MAX, METRICS_TOPICS_MAX,
 };
 use crate::metadata::ClusterImage;
 
@@ -30,6 +33,19 @@ pub struct Summary {
     pub all_topics: usize,
     /// The partitions of the cluster without a leader.
     pub leaderless: usize,
+    #[doc(hidden)]
+    pub cluster: ClusterFigures,
+    /// The traffic of all topics, also of those that are omitted or deleted.
+    #[doc(hidden)]
+    pub traffic: TopicFigures,
+    #[doc(hidden)]
+    pub details: Details,
+    /// The lags of share groups, as far as their states are on this broker.
+    #[doc(hidden)]
+    pub share_lags: Vec<GroupLag>,
+    /// As `omitted`, for these.
+    #[doc(hidden)]
+    pub more_omitted: Vec<(&'static str, usize)>,
 }
 
 impl Summary {
@@ -68,7 +84,30 @@ impl Summary {
         for group in &mut groups {
             group.commits = Vec::new();
         }
+        let cluster = image.map(ClusterFigures::of).unwrap_or_default();
+        let mut details = Details::sum(surveys.iter().map(|it| &it.details));
+        let by_trouble = |it: &ReplicaFigures| {
+            let isr = it.isr().filter(|it| it.in_sync < it.replicas);
+            (isr.map(|it| -it.spare), it.size_bytes)
+        };
+        let more_omitted = vec![
+            (
+                "throttled",
+                keep(&mut details.throttled, METRICS_THROTTLED_MAX, |it| it.1.at),
+            ),
+            (
+                "replicas",
+                keep(&mut details.replicas, METRICS_REPLICAS_MAX, by_trouble),
+            ),
+        ];
+        let mut traffic = TopicFigures::default();
+        surveys.iter().for_each(|it| traffic += it.traffic);
         Summary {
+            cluster,
+            traffic,
+            details,
+            share_lags: Vec::new(),
+            more_omitted,
             topics,
             size_bytes,
             groups,
@@ -79,7 +118,31 @@ impl Summary {
             disk_wait_us: surveys.iter().map(|it| it.disk_wait_us).max().unwrap_or(0),
             brokers: image.map_or(0, |image| image.brokers().len()),
             all_topics: image.map_or(0, |image| image.topics().len()),
-            leaderless: image.map_or(0, leaderless),
+            leaderless: cluster.leaderless,
+        }
+    }
+
+    /// Adds up the lags of share groups. The partitions of one topic have their states on several shards.
+    #[doc(hidden)]
+    pub fn with_shares(mut self, mut lags: Vec<GroupLag>) -> Summary {
+        lags.sort_by(|a, b| (&a.group, &a.topic).cmp(&(&b.group, &b.topic)));
+        lags.dedup_by(|next, sum| {
+            let is_same = (&next.group, &next.topic) == (&sum.group, &sum.topic);
+            if is_same {
+                sum.unknown_partitions += next.unknown_partitions;
+                if let Some(lag) = next.lag {
+                    sum.lag.get_or_insert_default().records += lag.records;
+                }
+            }
+            is_same
+        });
+        let omitted = keep(&mut lags, METRICS_LAGS_MAX, |it| {
+            it.lag.map(|it| it.records)
+        });
+        self.more_omitted.push(("share_lags", omitted));
+        Summary {
+            share_lags: lags,
+            ..self
         }
     }
 }
@@ -91,11 +154,6 @@ fn topics(surveys: &[Survey], image: &ClusterImage) -> Vec<(Arc<str>, TopicFigur
     }
     let named = |(id, figures)| Some((image.topic_by_id(id)?.name.clone(), figures));
     sums.into_iter().filter_map(named).collect()
-}
-
-fn leaderless(image: &ClusterImage) -> usize {
-    let partitions = image.topics().flat_map(|topic| &topic.partitions);
-    partitions.filter(|info| info.leader.get() < 0).count()
 }
 
 /// Keeps the items with the largest keys, and returns the number of the others. Of equal ones, the first ones stay.

@@ -17,7 +17,7 @@ pub const CLIENT_ID: &str = "client-id";
 pub const IP: &str = "ip";
 
 /// The quantity that a quota limits.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Quota {
     /// Bytes of Produce requests.
     Produce,

@@ -66,7 +66,11 @@ function Summary(overview) {
 }
 
 const NODE_COLUMNS = [
-  { title: "Node", cell: (node) => html`${node.id} ${node.is_this && html`<${Badge}>this one<//>`}` },
+  {
+    title: "Node",
+    cell: (node) =>
+      html`${node.id} ${node.is_this && html`<${Badge}>this one<//>`} ${node.is_down && html`<${Badge} tone="bad">down<//>`}`,
+  },
   { title: "Address", cell: (node) => html`<${Name} text=${node.address} />` },
   { title: "Rack", kind: "minor", cell: (node) => html`<${Name} text=${node.rack} />` },
   { title: "Leaders", kind: "number", cell: (node) => count(node.leaders) },

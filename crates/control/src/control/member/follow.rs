@@ -8,6 +8,7 @@ use super::connection::{Connection, SOON};
 use super::link::Cluster;
 use super::{MemberError, News};
 use crate::base::LeaderEpoch;
+use crate::io::clock;
 use crate::io::worker::sleep;
 use crate::kraft::{Heard, ObserveError, Observer, SnapshotName};
 use crate::limits::METADATA_SNAPSHOT_BYTES_MAX;
@@ -153,6 +154,9 @@ async fn step(
             if records.is_empty() && !is_current {
                 sleep(UNCOMMITTED_PAUSE).await;
                 return Ok(());
+            }
+            if is_current {
+                cluster.vitals.hear(clock::now().mono);
             }
             News::Records {
                 records,

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
@@ -10,6 +10,7 @@ use tokio::sync::watch;
 
 use super::connection::{Answer, Connection, is_ringlog};
 use super::{MemberError, News, client_name};
+use crate::admin::vitals::Vitals;
 use crate::base::{NodeId, Offset, TopicId};
 use crate::io::worker::{sleep, within};
 use crate::limits::{
@@ -47,6 +48,7 @@ pub struct Cluster {
     /// The offset after the last record that the broker has applied.
     applied: AtomicI64,
     news: UnboundedSender<News>,
+    pub(crate) vitals: Arc<Vitals>,
 }
 
 impl Cluster {
@@ -66,6 +68,7 @@ impl Cluster {
             broker_epoch: AtomicI64::new(-1),
             applied: AtomicI64::new(0),
             news,
+            vitals: Arc::default(),
         }
     }
 

@@ -1,8 +1,12 @@
-//! DescribeQuorum and DescribeCluster, as a controller answers them.
+//! DescribeQuorum and DescribeCluster, as a controller answers them, and the same facts for the metrics.
+
+use std::sync::atomic::Ordering;
 
 use super::apis::Api;
+use super::limits::REPLACEMENT_MS;
 use super::machine::Machine;
 use super::shared::{Asked, Frame};
+use crate::admin::vitals::VoterFigures;
 use crate::base::{NodeId, Offset, TopicId};
 use crate::control::member::link::CONTROLLERS;
 use crate::metadata::topic_name::CLUSTER_METADATA;
@@ -17,6 +21,43 @@ use crate::protocol::{ApiKey, ErrorCode};
 use crate::quorum::message::Peer;
 
 impl Machine {
+    pub(super) fn note_vitals(&mut self) {
+        let unclean = self
+            .active
+            .as_mut()
+            .map_or(0, |it| std::mem::take(&mut it.office.unclean_elections));
+        let vitals = self
+            .broker
+            .as_ref()
+            .map_or(&self.shared.vitals, |it| &it.vitals);
+        vitals
+            .unclean_elections
+            .fetch_add(unclean, Ordering::Relaxed);
+        let (voters, leader) = (self.replica.voters(), self.replica.leader());
+        let is_silent =
+            |node| self.progress(node, Offset::ZERO).1 < self.now.wall.0 - REPLACEMENT_MS;
+        let silent = voters
+            .iter()
+            .filter(|it| self.active.is_some() && is_silent(it.node));
+        vitals.note_voter(
+            self.now.mono,
+            VoterFigures {
+                leader: leader.map(NodeId::get),
+                epoch: self.replica.epoch().get(),
+                is_active: self.active.is_some(),
+                has_vote: self.replica.is_voter(),
+                voters: voters.len(),
+                silent_voters: silent.count(),
+                committed: self.state.end().get(),
+                end: self.replica.log().end().get(),
+            },
+        );
+        // A broker in this process follows the log by itself, and its copy is the one that clients see.
+        if self.broker.is_none() && leader.is_some() {
+            vitals.hear(self.now.mono);
+        }
+    }
+
     pub(super) fn describe_cluster(&self, asked: &Asked) -> Frame {
         let request: DescribeClusterRequest = asked.decode()?;
         if request.endpoint_type != CONTROLLERS {

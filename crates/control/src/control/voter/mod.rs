@@ -174,7 +174,8 @@ impl Voter {
         let directories = launch.data_dirs.iter().flat_map(std::path::absolute);
         let pages = Pages {
             metrics: Arc::default(),
-            surveyor: Surveyor::of(&image.borrow().clone(), directories.collect()),
+            surveyor: Surveyor::of(&image.borrow().clone(), directories.collect(), Vec::new())
+                .with(self.shared.vitals.clone()),
             listeners: Arc::default(),
             telemetry: Arc::default(),
             ready: ready.clone(),

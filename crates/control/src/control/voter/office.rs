@@ -16,6 +16,9 @@ use crate::metadata::controller::cluster::Decider;
 use crate::quorum::log::Stored;
 use crate::quota::Buckets;
 
+/// The state of a leader after an unclean election.
+const RECOVERING: i8 = 1;
+
 pub(super) struct Office {
     pub epoch: LeaderEpoch,
     /// The state after all decisions. Its version is the offset of the next record.
@@ -29,6 +32,8 @@ pub(super) struct Office {
     pub changed: MonoMs,
     /// The clients' use of `controller_mutation_rate`. As in Kafka, the next controller counts anew.
     pub buckets: Buckets,
+    /// The unclean elections since the caller has last taken this number.
+    pub unclean_elections: u64,
     unproposed: Vec<Stored>,
     /// The states at the ends of the proposals.
     proposed: VecDeque<Arc<ClusterImage>>,
@@ -45,6 +50,7 @@ impl Office {
             voters_end: Offset::ZERO,
             changed: now.mono,
             buckets: Buckets::default(),
+            unclean_elections: 0,
             unproposed: Vec::new(),
             proposed: VecDeque::new(),
             waiting: VecDeque::new(),
@@ -71,13 +77,17 @@ impl Office {
         let decided = decide(&mut draft)?;
         let (head, mut batches) = (draft.image().clone(), Vec::new());
         let mut version = self.head.metadata_version();
+        let is_unclean = |it: &&Record| matches!(it, Record::PartitionChange(it) if it.leader_recovery_state == RECOVERING);
+        let mut unclean = 0;
         for change in draft.into_changes() {
+            unclean += change.iter().filter(is_unclean).count() as u64;
             for records in change.chunks(BATCH_RECORDS_MAX) {
                 let encoded = self.encode(records, &mut version, &mut batches);
                 encoded.map_err(|why| format!("a change cannot be written: {why}"))?;
             }
         }
         self.add(head, batches);
+        self.unclean_elections += unclean;
         Ok(decided)
     }
 

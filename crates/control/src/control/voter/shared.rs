@@ -9,6 +9,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{oneshot, watch};
 
 use crate::access::{Access, Authorizer, CLUSTER, Client, Operation, Principal, ResourceType};
+use crate::admin::vitals::Vitals;
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
 use crate::kraft::{Record, SnapshotName, supported_features};
 use crate::metadata::config::{BrokerConfig, Listener};
@@ -45,6 +46,8 @@ pub(super) struct Shared {
     /// The newest state, for logins and ACLs.
     pub image: watch::Sender<Arc<ClusterImage>>,
     pub status: watch::Sender<Status>,
+    /// Those of a node without a broker.
+    pub vitals: Arc<Vitals>,
     events: UnboundedSender<Event>,
 }
 
@@ -203,6 +206,7 @@ impl Shared {
             wants_to_vote: AtomicBool::new(false),
             is_voting: AtomicBool::new(false),
             status: watch::Sender::new(Status::Seeking),
+            vitals: Arc::default(),
             events,
         }
     }

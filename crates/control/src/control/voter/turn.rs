@@ -85,6 +85,7 @@ impl Machine {
             if self.now.mono >= next_tick {
                 next_tick = self.now.mono.plus_ms(TICK_MS.cast_signed());
                 self.tick(std::mem::take(&mut is_behind));
+                self.note_vitals();
             }
             #[cfg(feature = "sim")]
             let before = self.state.end();

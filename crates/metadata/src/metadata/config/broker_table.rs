@@ -502,6 +502,8 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("The most bytes that a broker sends, and that it copies, in a second for automatic reassignments.");
     int "ringlog.reassign.max.partitions" = "10", between(1, MOVES_MAX), dynamic,
         in_effect("The most partitions that automatic reassignments copy at a time.");
+    string "ringlog.metrics.names" = "ringlog", one_of(&["ringlog", "strimzi", "confluent"]), dynamic,
+        in_effect("strimzi or confluent: /metrics also has the names that their rules for the JMX exporter give Kafka's metrics.");
     boolean "ringlog.core.dumps.enable" = "false",
         in_effect("Allows core dumps and debuggers although the broker has keys or passwords.");
     boolean "ringlog.ssl.kernel.enable" = "true",

@@ -15,11 +15,29 @@ pub struct FetchLimits {
     pub wait_ms_max: i32,
 }
 
+/// A usual set of rules for Prometheus's JMX exporter.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub enum JmxNaming {
+    Strimzi,
+    Confluent,
+}
+
 impl BrokerConfig {
     /// The time between two heartbeats to the controller.
     pub fn heartbeat_interval(&self) -> Duration {
         let ms = self.within("broker.heartbeat.interval.ms", i32::MAX);
         Duration::from_millis(HEARTBEAT_MS_IN_CHANGE.max(ms as u64))
+    }
+
+    /// The rules by which the metrics page also names its figures.
+    #[doc(hidden)]
+    pub fn jmx_naming(&self) -> Option<JmxNaming> {
+        match self.values.text("ringlog.metrics.names").as_deref() {
+            Some("strimzi") => Some(JmxNaming::Strimzi),
+            Some("confluent") => Some(JmxNaming::Confluent),
+            _ => None,
+        }
     }
 
     /// True unless the settings choose the time between heartbeats. Ringlog's controllers then get them often.

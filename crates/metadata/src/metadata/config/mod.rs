@@ -69,6 +69,8 @@ pub use broker_table::run_time_config_def;
 pub use changed::{READ_AT_START, is_of_store, store_def};
 pub use client::client_security;
 pub use cluster::FetchLimits;
+#[doc(hidden)]
+pub use cluster::JmxNaming;
 pub use connections::listener_limit_def;
 pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
 pub(super) use describe::describe_created_topic;

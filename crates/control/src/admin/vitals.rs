@@ -1,0 +1,122 @@
+//! What a node knows of its cluster's controllers. Their threads write it, and the admin server reads it at any time.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use tokio::sync::watch;
+
+use crate::base::MonoMs;
+use crate::base::text::duration;
+use crate::io::clock;
+use crate::metadata::ClusterImage;
+
+/// An election takes up to about three seconds. After this time without an active controller, something is wrong.
+const SILENCE_MS_MAX: u64 = 5_000;
+
+#[derive(Debug, Default)]
+pub struct Vitals {
+    /// The last time at which the node had all metadata of an active controller.
+    heard_ms: AtomicU64,
+    voter: Mutex<Option<(MonoMs, VoterFigures)>>,
+    pub(crate) unclean_elections: AtomicU64,
+    image: OnceLock<watch::Receiver<Arc<ClusterImage>>>,
+}
+
+/// The quorum, as one of its controllers sees it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct VoterFigures {
+    pub leader: Option<i32>,
+    pub epoch: i32,
+    pub is_active: bool,
+    pub has_vote: bool,
+    pub voters: usize,
+    /// Only the active controller knows them.
+    pub silent_voters: usize,
+    pub committed: i64,
+    pub end: i64,
+}
+
+/// One reading of the vitals.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Contact {
+    pub metadata_age_ms: u64,
+    pub is_fenced: bool,
+    /// `None` on a node without a controller.
+    pub voter: Option<VoterFigures>,
+    pub unclean_elections: u64,
+}
+
+impl Vitals {
+    pub(crate) fn hear(&self, now: MonoMs) {
+        self.heard_ms.fetch_max(now.0, Relaxed);
+    }
+
+    pub(crate) fn note_voter(&self, now: MonoMs, figures: VoterFigures) {
+        *self.voter.lock().unwrap_or_else(PoisonError::into_inner) = Some((now, figures));
+    }
+
+    pub(super) fn follow(&self, image: watch::Receiver<Arc<ClusterImage>>) {
+        let _ = self.image.set(image);
+    }
+
+    pub(super) fn image(&self) -> Option<Arc<ClusterImage>> {
+        self.image.get().map(|it| it.borrow().clone())
+    }
+
+    pub fn read(&self) -> Contact {
+        let (now, image) = (clock::now().mono, self.image());
+        if let Some(image) = image.as_ref().filter(|it| it.is_alone()) {
+            let voter = VoterFigures {
+                leader: Some(image.settings().node_id.get()),
+                epoch: image.epoch().get(),
+                is_active: true,
+                has_vote: true,
+                voters: 1,
+                silent_voters: 0,
+                committed: image.version(),
+                end: image.version(),
+            };
+            return Contact {
+                voter: Some(voter),
+                ..Contact::default()
+            };
+        }
+        let voter = *self.voter.lock().unwrap_or_else(PoisonError::into_inner);
+        // A controller whose disk hangs or is full has no turns, and the others have replaced it.
+        let voter = voter.map(
+            |(at, it)| match now.0.saturating_sub(at.0) > SILENCE_MS_MAX {
+                true => VoterFigures {
+                    leader: None,
+                    is_active: false,
+                    silent_voters: 0,
+                    ..it
+                },
+                false => it,
+            },
+        );
+        let registration = image
+            .as_ref()
+            .and_then(|it| it.registration(it.settings().node_id));
+        Contact {
+            metadata_age_ms: now.0.saturating_sub(self.heard_ms.load(Relaxed)),
+            is_fenced: registration.is_some_and(|it| it.fenced),
+            voter,
+            unclean_elections: self.unclean_elections.load(Relaxed),
+        }
+    }
+}
+
+impl Contact {
+    /// Why the node has no full part in its cluster. Everyone may read this, so it names no node and no address.
+    pub fn trouble(&self) -> Option<String> {
+        match self.metadata_age_ms {
+            age_ms if age_ms > SILENCE_MS_MAX => Some(format!(
+                "no active controller has answered for {}",
+                duration(age_ms.cast_signed())
+            )),
+            _ => self.is_fenced.then(|| FENCED.to_owned()),
+        }
+    }
+}
+
+pub(super) const FENCED: &str = "the controllers have fenced this broker";
