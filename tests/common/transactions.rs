@@ -1,14 +1,20 @@
 //! Producer ids, and the markers that end transactions.
 
+use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
 use kafka_protocol::messages::{
-    InitProducerIdRequest, InitProducerIdResponse, TopicName, WriteTxnMarkersRequest,
+    AddPartitionsToTxnRequest, InitProducerIdRequest, InitProducerIdResponse, TopicName,
+    WriteTxnMarkersRequest,
 };
+use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
+use ringlog::protocol::records::BatchBuilder;
 
-use super::wire::{Connection, text};
-use super::{PATIENCE, wait_for};
+use super::groups::await_coordinator;
+use super::history::now_ms;
+use super::wire::{Connection, produce_request, text};
+use super::{Broker, PATIENCE, wait_for};
 
 /// A request for a producer id. Without a transactional id, the producer is only idempotent.
 pub fn init_request(id: Option<&str>) -> InitProducerIdRequest {
@@ -22,6 +28,41 @@ pub fn new_producer(connection: &mut Connection, id: Option<&str>) -> InitProduc
     wait_for("a producer id", PATIENCE, || {
         Some(connection.call(4, &init_request(id))).filter(|it| it.error_code == 0)
     })
+}
+
+/// Writes one record into a transaction in partition 0 of a topic. It hangs unless the coordinator `is_told`.
+pub fn begin_transaction(
+    broker: &Broker,
+    name: &str,
+    id: &str,
+    is_told: bool,
+) -> InitProducerIdResponse {
+    let mut connection = broker.connect();
+    await_coordinator(&mut connection, id, 1);
+    let it = new_producer(&mut connection, Some(id));
+    let topic = AddPartitionsToTxnTopic::default()
+        .with_name(TopicName(text(name)))
+        .with_partitions(vec![0]);
+    let add = AddPartitionsToTxnRequest::default()
+        .with_v3_and_below_transactional_id(text(id).into())
+        .with_v3_and_below_producer_id(it.producer_id)
+        .with_v3_and_below_producer_epoch(it.producer_epoch)
+        .with_v3_and_below_topics(vec![topic]);
+    if is_told {
+        let added = connection.call(3, &add).results_by_topic_v3_and_below;
+        assert_eq!(added[0].results_by_partition[0].partition_error_code, 0);
+    }
+    let batch = BatchBuilder::new().transactional();
+    let mut batch = batch.producer(
+        ProducerId(it.producer_id.0),
+        ProducerEpoch(it.producer_epoch),
+        0,
+    );
+    batch.push(TimestampMs(now_ms()), None, Some(id.as_bytes()), &[]);
+    let request = produce_request(name, 0, -1, batch.build().expect("a batch").into());
+    let written = connection.call(9, &request.with_transactional_id(Some(text(id).into())));
+    assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
+    it
 }
 
 /// A marker that aborts a producer's transaction in partition 0 of a topic.

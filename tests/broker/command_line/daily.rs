@@ -2,17 +2,11 @@
 
 use std::fs;
 
-use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use kafka_protocol::messages::{AddPartitionsToTxnRequest, InitProducerIdResponse, TopicName};
-use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
-use ringlog::protocol::records::BatchBuilder;
 use serde_json::{Value, json};
 
 use super::run;
-use crate::common::groups::{await_coordinator, consumer_join};
-use crate::common::history::now_ms;
-use crate::common::transactions::new_producer;
-use crate::common::wire::{produce_request, text};
+use crate::common::groups::consumer_join;
+use crate::common::transactions::begin_transaction;
 use crate::common::{Broker, Options, PATIENCE, wait_until};
 
 /// Without that check, a producer can begin a transaction that its coordinator does not know.
@@ -28,6 +22,7 @@ pub(super) fn check(broker: &Broker) {
     quotas(broker);
     transactions(broker);
     backups(broker);
+    compacted_backup(broker);
     one_node(broker);
 }
 
@@ -217,41 +212,13 @@ fn quotas(broker: &Broker) {
     assert_eq!(listed(), json!([]));
 }
 
-/// Writes one record into a transaction in partition 0 of `ledger`. It hangs unless the coordinator `is_told`.
-fn begin(broker: &Broker, id: &str, is_told: bool) -> InitProducerIdResponse {
-    let mut connection = broker.connect();
-    await_coordinator(&mut connection, id, 1);
-    let it = new_producer(&mut connection, Some(id));
-    let topic = AddPartitionsToTxnTopic::default()
-        .with_name(TopicName(text("ledger")))
-        .with_partitions(vec![0]);
-    let add = AddPartitionsToTxnRequest::default()
-        .with_v3_and_below_transactional_id(text(id).into())
-        .with_v3_and_below_producer_id(it.producer_id)
-        .with_v3_and_below_producer_epoch(it.producer_epoch)
-        .with_v3_and_below_topics(vec![topic]);
-    if is_told {
-        let added = connection.call(3, &add).results_by_topic_v3_and_below;
-        assert_eq!(added[0].results_by_partition[0].partition_error_code, 0);
-    }
-    let batch = BatchBuilder::new().transactional();
-    let mut batch = batch.producer(
-        ProducerId(it.producer_id.0),
-        ProducerEpoch(it.producer_epoch),
-        0,
-    );
-    batch.push(TimestampMs(now_ms()), None, Some(id.as_bytes()), &[]);
-    let request = produce_request("ledger", 0, -1, batch.build().expect("a batch").into());
-    let written = connection.call(9, &request.with_transactional_id(Some(text(id).into())));
-    assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
-    it
-}
-
 fn transactions(broker: &Broker) {
     ok(broker, "topic create ledger -p 1", "");
     ok(broker, "produce ledger", "first\n");
-    begin(broker, "known", true);
-    let lost = begin(broker, "lost", false).producer_id.0;
+    begin_transaction(broker, "ledger", "known", true);
+    let lost = begin_transaction(broker, "ledger", "lost", false)
+        .producer_id
+        .0;
     ok(broker, "produce ledger", "last\n");
     let committed = || ok(broker, "consume ledger --read-committed", "");
     assert_eq!(committed(), "first");
@@ -263,20 +230,22 @@ fn transactions(broker: &Broker) {
     assert_eq!(open, json!([["known", "Ongoing", "ledger-0"]]));
     let hanging = rows(
         broker,
-        "txn hanging",
+        "txn hanging --older-than 0s",
         &["topic", "offset", "producer", "held_back"],
     );
     assert_eq!(hanging, json!([["ledger", 2, lost, 2]]));
-    assert_eq!(rows(broker, "txn hanging --older-than 1h", &[]), json!([]));
+    assert!(ok(broker, "txn hanging", "").contains("Left out: 1 transaction"));
+    let abort = "txn abort --topic ledger -p 0 --yes --offset";
+    fails(broker, &format!("{abort} 2"), "no transaction hangs");
     fails(
         broker,
-        "txn abort --topic ledger -p 0 --offset 1 --yes",
+        &format!("{abort} 1 --older-than 0s"),
         "no transaction hangs",
     );
     fails(broker, "txn abort lost --yes", "no transaction to abort");
     ok(broker, "txn abort known --yes", "");
     assert_eq!(committed(), "first");
-    ok(broker, "txn abort --topic ledger -p 0 --offset 2 --yes", "");
+    ok(broker, &format!("{abort} 2 --older-than 0s"), "");
     assert_eq!(committed(), "first\nlast");
     assert_eq!(ok(broker, "consume ledger", ""), "first\nknown\nlost\nlast");
 }
@@ -315,6 +284,10 @@ fn backups(broker: &Broker) {
         json!([[3, 2]])
     );
     assert_eq!(ok(broker, "consume again", ""), "first\nlast\nlater");
+    // A topic that is whole may be in use.
+    ok(broker, "group reset audit --topic again --to 2 --yes", "");
+    assert!(ok(broker, &format!("{restore} --yes"), "").contains("again is whole"));
+    assert_eq!(ok(broker, "consume again --group audit", ""), "later");
     fails(
         broker,
         &format!("restore {directory} ledger --yes"),
@@ -360,6 +333,38 @@ fn backups(broker: &Broker) {
         );
     }
     fails(broker, "topic never", "does not exist");
+}
+
+/// A tombstone may have come and gone between two runs, so the topic is copied anew. That loses nothing that was trimmed.
+fn compacted_backup(broker: &Broker) {
+    let home = tempfile::tempdir().expect("a directory");
+    let backup = format!("backup {} table", home.path().display());
+    ok(
+        broker,
+        "topic create table -p 1 cleanup.policy=compact,delete retention=forever",
+        "",
+    );
+    ok(broker, "produce table -K =", "trimmed=1\nkept=2\n");
+    assert_eq!(rows(broker, &backup, &["records"]), json!([[2]]));
+    ok(broker, "topic trim table --by 1 --yes", "");
+    assert_eq!(rows(broker, &backup, &["records"]), json!([[2]]));
+    ok(broker, "topic set table delete.retention.ms=0", "");
+    ok(broker, "produce table -K =", "new=3\n");
+    assert_eq!(rows(broker, &backup, &["records"]), json!([[3]]));
+    let files = fs::read_dir(home.path().join("topics/table")).expect("a folder");
+    let names = Vec::from_iter(files.map(|it| it.expect("an entry").file_name()));
+    assert_eq!(names, ["0.1.log"]);
+    ok(
+        broker,
+        &format!("restore {} --as newer --yes", home.path().display()),
+        "",
+    );
+    assert_eq!(
+        ok(broker, "consume newer -K =", ""),
+        "trimmed=1\nkept=2\nnew=3"
+    );
+    let onto_itself = format!("restore {} --yes", home.path().display());
+    fails(broker, &onto_itself, "has no records before offset 1");
 }
 
 fn one_node(broker: &Broker) {

@@ -397,3 +397,15 @@ fn explain(file: &Path) -> Result<Table, CommandError> {
         rows: given.iter().enumerate().map(row).collect(),
     })
 }
+
+/// These settings of a broker that is up, as far as the user may read them.
+pub(super) fn of_any_node(
+    cluster: &mut Cluster,
+    names: &[&str],
+) -> Result<Vec<Setting>, CommandError> {
+    let Some(node) = cluster.nodes().into_iter().find(|it| cluster.is_up(*it)) else {
+        return Ok(Vec::new());
+    };
+    let mut described = describe_visible(cluster, &[Resource::Node(node)], Some(names))?;
+    Ok(described.remove(0).unwrap_or_default())
+}

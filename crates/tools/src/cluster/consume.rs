@@ -151,7 +151,11 @@ fn ranges(
         .map(|it| cluster.positions(topic, it))
         .transpose()?;
     let range = |(place, end): (_, i64)| {
-        let start = *starts.get(&place)?;
+        // What an open transaction holds back is new to this reader.
+        let start = match from {
+            Position::Latest if args.group.is_none() => end.min(*starts.get(&place)?),
+            _ => *starts.get(&place)?,
+        };
         let end = until
             .as_ref()
             .map_or(Some(end), |it| Some(end.min(*it.get(&place)?)))?;

@@ -11,8 +11,9 @@ use crate::protocol::records::search::next_match;
 use crate::protocol::records::{BatchView, Batches};
 use crate::protocol::{ApiKey, Records};
 
-/// The newest version that names topics, and does not need their ids.
+/// The newest version that names topics, and the next one. With an id, no record comes from a later topic of the same name.
 const FETCH_BY_NAME: i16 = 12;
+const FETCH_BY_ID: i16 = 13;
 
 /// The maximum number of bytes in an answer.
 const ANSWER_BYTES: i32 = 4 << 20;
@@ -40,7 +41,7 @@ impl Fetch {
     pub(super) fn send(
         self,
         leader: &mut Client,
-        topic: &str,
+        topic: &Topic,
         from: &[(i32, i64)],
     ) -> Result<Answer, ClientError> {
         let partitions = from
@@ -57,13 +58,18 @@ impl Fetch {
             max_bytes: ANSWER_BYTES,
             isolation_level: self.isolation as i8,
             topics: vec![FetchTopic {
-                topic,
+                topic: &topic.name,
+                topic_id: topic.id,
                 partitions: partitions.collect(),
-                ..FetchTopic::default()
             }],
             ..FetchRequest::default()
         };
-        leader.call_up_to(ApiKey::Fetch, FETCH_BY_NAME, &request)
+        let version = if topic.id.is_zero() {
+            FETCH_BY_NAME
+        } else {
+            FETCH_BY_ID
+        };
+        leader.call_up_to(ApiKey::Fetch, version, &request)
     }
 }
 
@@ -75,7 +81,7 @@ pub fn fetch_from(
     offset: i64,
 ) -> Result<Answer, ClientError> {
     cluster.at_leader(topic, index, |leader| {
-        let answer = Fetch::AT_ONCE.send(leader, &topic.name, &[(index, offset)])?;
+        let answer = Fetch::AT_ONCE.send(leader, topic, &[(index, offset)])?;
         let response: FetchResponse<'_> = answer.read()?;
         let mut parts = response.responses.iter().flat_map(|it| &it.partitions);
         parts.try_for_each(|it| check(it.error_code, || format!("reading partition {index}")))?;
@@ -97,7 +103,7 @@ pub fn fetch_up_to(
         partition_bytes_max,
         ..Fetch::AT_ONCE
     };
-    fetch.send(cluster.owner(leader, false)?, &topic.name, &from)
+    fetch.send(cluster.owner(leader, false)?, topic, &from)
 }
 
 /// Calls `on_batch` for each batch of an answer, with its partition.

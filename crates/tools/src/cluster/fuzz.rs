@@ -21,7 +21,7 @@ pub const TEXTS: &[Parser] = &[
         entry: |bytes| lines(bytes).is_some_and(fuzz_manifest),
         seeds: || {
             texts(&[
-                r#"{"cluster":"c","has_all_topics":true,"topics":{"orders.of.the.shop":{"id":"rXb0v5tUQ0KpzmZ8Yw3hDg","replicas":3,"settings":{"cleanup.policy":"compact,delete"},"partitions":[{"next":5,"records":4,"bytes":99,"checksum":7}],"groups":{"the group of the shop":{"is_share":false,"offsets":{"0":3}}}}}}"#,
+                r#"{"cluster":"c","has_all_topics":true,"topics":{"orders.of.the.shop":{"id":"rXb0v5tUQ0KpzmZ8Yw3hDg","replicas":3,"since_ms":9,"settings":{"cleanup.policy":"compact,delete"},"partitions":[{"generation":0,"next":5,"records":4,"bytes":99,"checksum":7}],"groups":{"the group of the shop":{"is_share":false,"offsets":{"0":3}}}}},"drafts":{}}"#,
             ])
         },
     },

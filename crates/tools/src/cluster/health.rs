@@ -139,10 +139,20 @@ impl Health {
             .unwrap_or_default();
         let warnings = [
             self.tell(State::LacksReplica, "lack a replica"),
+            self.is_guess().then(|| {
+                "this user may not read min.insync.replicas, so acks=all may be refused".to_owned()
+            }),
             are_down("broker", &self.down),
             are_down("controller", &silent),
         ];
         warnings.into_iter().flatten().collect()
+    }
+
+    fn is_guess(&self) -> bool {
+        self.partitions().any(|(topic, it)| {
+            self.state(topic, it) == State::LacksReplica
+                && !self.min_in_sync.contains_key(&topic.name)
+        })
     }
 
     /// Programs read these sentences, so the number has no commas, and the words do not depend on it.

@@ -140,7 +140,7 @@ impl Reader {
             from.rotate_left(first);
             match cluster
                 .owner(leader, false)
-                .and_then(|it| fetch.send(it, &self.topic.name, &from))
+                .and_then(|it| fetch.send(it, &self.topic, &from))
             {
                 Ok(answer) => self.take(cluster, &answer.read()?, &mut round, visit)?,
                 Err(error) if cluster.may_pass(&error) => round.failure = Some(error),

@@ -114,7 +114,12 @@ impl Cluster {
 
     /// The same for the answer of a leader, which may hear of a new partition after others.
     pub(super) fn may_pass_at_leader(&self, error: &ClientError) -> bool {
-        self.may_pass(error) || error.is(ErrorCode::UnknownTopicOrPartition)
+        let unknown = [
+            ErrorCode::UnknownTopicOrPartition,
+            ErrorCode::UnknownTopicId,
+            ErrorCode::InconsistentTopicId,
+        ];
+        self.may_pass(error) || unknown.iter().any(|it| error.is(*it))
     }
 
     /// Pauses before the next attempt, or returns the error if there is none.

@@ -13,11 +13,38 @@ use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES};
 /// The folder with one folder for each topic. A topic may have the name of the manifest.
 pub(super) const TOPICS: &str = "topics";
 
-fn path_of(directory: &Path, topic: &str, index: i32) -> PathBuf {
+fn path_of(directory: &Path, topic: &str, index: i32, part: &Part) -> PathBuf {
     directory
         .join(TOPICS)
         .join(topic)
-        .join(format!("{index}.log"))
+        .join(match part.generation {
+            0 => format!("{index}.log"),
+            later => format!("{index}.{later}.log"),
+        })
+}
+
+/// Deletes the files of a topic's earlier generations.
+pub(super) fn remove_outdated(
+    directory: &Path,
+    topic: &str,
+    parts: &[Part],
+) -> Result<(), CommandError> {
+    let folder = directory.join(TOPICS).join(topic);
+    if parts.iter().all(|it| it.generation == 0) || !folder.exists() {
+        return Ok(());
+    }
+    let used = (0..).zip(parts);
+    let used = BTreeSet::from_iter(used.map(|(index, it)| path_of(directory, topic, index, it)));
+    let remove = || {
+        for entry in fs::read_dir(&folder)? {
+            let path = entry?.path();
+            if path.extension().is_some_and(|it| it == "log") && !used.contains(&path) {
+                fs::remove_file(path)?;
+            }
+        }
+        Ok(())
+    };
+    remove().map_err(|why: std::io::Error| failed("tidy", &folder, why))
 }
 
 fn extended(checksum: u32, bytes: &[u8]) -> u32 {
@@ -26,7 +53,7 @@ fn extended(checksum: u32, bytes: &[u8]) -> u32 {
 
 /// Appends to files, and keeps none open: there may be more than a process may open.
 pub(super) struct Appender<'a> {
-    directory: &'a Path,
+    pub directory: &'a Path,
     unsynced: BTreeSet<PathBuf>,
 }
 
@@ -46,7 +73,7 @@ impl Appender<'_> {
         part: &mut Part,
         batches: &[u8],
     ) -> Result<(), CommandError> {
-        let path = path_of(self.directory, topic, index);
+        let path = path_of(self.directory, topic, index, part);
         let write = || {
             fs::create_dir_all(path.parent().unwrap_or(&path))?;
             let mut file = File::options()
@@ -90,7 +117,7 @@ pub(super) fn check_present(
     index: i32,
     part: &Part,
 ) -> Result<(), CommandError> {
-    check_length(&path_of(directory, topic, index), part)
+    check_length(&path_of(directory, topic, index, part), part)
 }
 
 fn check_length(path: &Path, part: &Part) -> Result<(), CommandError> {
@@ -127,7 +154,7 @@ impl Scan {
         index: i32,
         part: &Part,
     ) -> Result<Scan, CommandError> {
-        let path = path_of(directory, topic, index);
+        let path = path_of(directory, topic, index, part);
         check_length(&path, part)?;
         Ok(Scan {
             path,

@@ -1,6 +1,6 @@
 //! `ringlog restore`. Records get new offsets without gaps, so the offset of each is the number of those before it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -8,31 +8,25 @@ use clap::Args;
 
 use super::files::Scan;
 use super::manifest::{Manifest, SavedTopic, failed};
-use crate::cluster::config::{Resource, applied, describe_visible, store};
+use super::replay::{self, Source, view, whole};
+use crate::cluster::config::{Resource, Setting, applied, describe, of_any_node, store};
 use crate::cluster::groups::Group;
-use crate::cluster::nodes::{Cluster, Isolation, LATEST, Topic};
+use crate::cluster::nodes::{Cluster, EARLIEST, Isolation, LATEST, Topic};
 use crate::cluster::offsets::Offsets;
-use crate::cluster::reader::{ENDLESS, Piece, Reader};
+use crate::cluster::reader::Reader;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::topic::{check_led, create_with};
 use crate::cluster::values::{self, now_ms};
-use crate::cluster::writer::{Batch, Queues, Writer};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
 use crate::net::client::ClientError;
 use crate::progress::Bar;
-use crate::protocol::records::{BatchBuilder, BatchView, Codec, Record, TimestampType};
+use crate::protocol::records::{BatchView, Record};
 
-/// The bytes that are read before they are written, from all partitions together.
-const STEP_BYTES: usize = 16 << 20;
-
-/// Batches below this size are joined, up to the second one. Each batch costs a round trip and a sync.
-const SMALL_BYTES: usize = 64 << 10;
-const JOINED_BYTES: usize = 512 << 10;
-
-/// The settings of a topic until it is whole. Records keep their times, and none is refused for its age, or deleted.
-const MEANWHILE: [(&str, &str); 6] = [
+/// The settings of a topic until it is whole. Records keep their times, and none is refused for its age or size, or deleted.
+const MEANWHILE: [(&str, &str); 7] = [
     ("cleanup.policy", "delete"),
+    ("max.message.bytes", "2147483647"),
     ("message.timestamp.after.max.ms", "9223372036854775807"),
     ("message.timestamp.before.max.ms", "9223372036854775807"),
     ("message.timestamp.type", "CreateTime"),
@@ -74,6 +68,8 @@ struct Job<'a> {
     settings: BTreeMap<String, String>,
     replicas: i16,
     exists: bool,
+    /// True if an earlier run has ended. The topic may be in use since, so it keeps its settings and the offsets of its groups.
+    is_finished: bool,
     /// By partition, the records that an earlier run has restored.
     restored: Vec<u64>,
     /// The new offsets of each group.
@@ -105,7 +101,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
         }
         cluster.persist();
         let (mut bar, mut done) = (Bar::new(total), 0);
-        for job in &jobs {
+        for job in jobs.iter().filter(|it| !it.is_finished) {
             job.carry_out(cluster, &mut |bytes| {
                 done += bytes;
                 bar.show(done);
@@ -157,6 +153,7 @@ fn jobs<'a>(
             settings,
             replicas: args.replicas.unwrap_or(saved.replicas.min(brokers)),
             exists: false,
+            is_finished: false,
             restored: vec![0; saved.partitions.len()],
             groups: BTreeMap::new(),
         }
@@ -237,6 +234,7 @@ impl<'a> Job<'a> {
             topic => self.read_lasts(cluster, topic?)?,
         };
         let saved: &'a SavedTopic = self.saved;
+        let has_groups = has_groups && !self.is_finished;
         for (index, part) in (0..).zip(&saved.partitions) {
             let groups = saved.groups.iter().filter(|_| has_groups);
             let mut marks = Vec::from_iter(
@@ -277,11 +275,20 @@ impl<'a> Job<'a> {
             for (_, name) in marks {
                 mark(name, before);
             }
-            if restored > 0 && (last.is_none() || last != lasts.remove(&index)) {
+            let found = lasts.remove(&index);
+            // Compaction may have removed it.
+            let is_gone = self.is_finished && found.is_none();
+            if restored > 0 && !is_gone && (last.is_none() || last != found) {
                 return Err(self.is_taken(&format!(
                     "its partition {index} has other records than the backup"
                 )));
             }
+        }
+        if self.is_finished {
+            let name = self.name;
+            terminal::note(format!(
+                "{name} is whole: its settings and its groups stay as they are."
+            ));
         }
         Ok(())
     }
@@ -307,6 +314,13 @@ impl<'a> Job<'a> {
             .first()
             .map_or(0, |it| it.replicas.len() as i16);
         self.restored = ends.values().map(|it| it.unsigned_abs()).collect();
+        let starts = cluster.offsets([&topic], EARLIEST)?;
+        if let Some(((_, index), start)) = starts.iter().find(|it| *it.1 > 0) {
+            return Err(self.is_taken(&format!(
+                "its partition {index} has no records before offset {start}"
+            )));
+        }
+        self.compare_settings(cluster)?;
         let unread = ends
             .into_iter()
             .map(|(place, end)| (place.1, (end - 1).max(0)..end));
@@ -323,6 +337,32 @@ impl<'a> Job<'a> {
             })?;
         }
         Ok(lasts)
+    }
+
+    /// Finds out if a topic that exists is finished. Otherwise names the settings that it would lose.
+    fn compare_settings(&mut self, cluster: &mut Cluster) -> Result<(), CommandError> {
+        let all = describe(cluster, &[Resource::Topic(self.name)], None)?.remove(0);
+        let own = all.into_iter().filter(Setting::is_own);
+        let own = BTreeMap::from_iter(own.map(|it| (it.name, it.value.unwrap_or_default())));
+        let is_meanwhile = MEANWHILE
+            .iter()
+            .all(|it| own.get(it.0).is_some_and(|own| own == it.1));
+        let counts = self.saved.partitions.iter().map(|it| &it.records);
+        self.is_finished = counts.eq(&self.restored) && !is_meanwhile;
+        let lost = own
+            .iter()
+            .filter(|(name, value)| match self.settings.get(*name) {
+                Some(wanted) => wanted != *value,
+                None => MEANWHILE.iter().any(|it| it.0 == *name),
+            });
+        let lost = Vec::from_iter(lost.map(|(name, value)| format!("{name}={value}")));
+        if !self.is_finished && !is_meanwhile && !lost.is_empty() {
+            let (name, lost) = (self.name, lost.join(" "));
+            terminal::note(format!(
+                "Warning: {name} gets the settings of the backup instead of {lost}. Repeat those with --set to keep them."
+            ));
+        }
+        Ok(())
     }
 
     fn is_taken(&self, why: &str) -> CommandError {
@@ -380,7 +420,17 @@ impl<'a> Job<'a> {
             applied(cluster, owner, &meanwhile)?;
         }
         let topic = cluster.topic(self.name)?;
-        self.write(cluster, &topic, on_read)?;
+        let parts = (0..).zip(&self.saved.partitions).zip(&self.restored);
+        let sources = parts.map(|((index, part), &skipped)| {
+            let scan = Scan::open(self.directory, self.source, index, part)?;
+            Ok(Source {
+                index,
+                scan,
+                skipped,
+            })
+        });
+        let sources = sources.collect::<Result<_, CommandError>>()?;
+        replay::write(cluster, &topic, sources, on_read)?;
         let ends = cluster.offsets([&topic], LATEST)?;
         if let Some((place, end)) = ends.iter().find(|(place, end)| {
             self.saved
@@ -394,11 +444,6 @@ impl<'a> Job<'a> {
             );
             return Err(CommandError::Usage(why));
         }
-        let mut settings = BTreeMap::from(MEANWHILE.map(|it| (it.0.to_owned(), String::new())));
-        settings.extend(self.settings.clone());
-        let settings = Vec::from_iter(settings);
-        store(cluster, owner, &settings)?;
-        applied(cluster, owner, &settings)?;
         for (&name, offsets) in &self.groups {
             if self.saved.groups[name].is_share {
                 let node = cluster.coordinator(name)?;
@@ -413,37 +458,12 @@ impl<'a> Job<'a> {
                 cluster.commit(name, offsets)?;
             }
         }
-        Ok(())
-    }
-
-    /// The partitions take turns, so that all brokers have work.
-    fn write(
-        &self,
-        cluster: &mut Cluster,
-        topic: &Topic,
-        on_read: &mut dyn FnMut(u64),
-    ) -> Result<(), CommandError> {
-        let mut open = VecDeque::new();
-        for ((index, part), skipped) in (0..).zip(&self.saved.partitions).zip(&self.restored) {
-            open.push_back(Source {
-                index,
-                scan: Scan::open(self.directory, self.source, index, part)?,
-                skipped: *skipped,
-            });
-        }
-        let mut writer = Writer::default();
-        while !open.is_empty() {
-            let (mut queues, mut bytes) = (Queues::new(), 0);
-            while bytes < STEP_BYTES
-                && let Some(mut source) = open.pop_front()
-            {
-                let (read, has_more) = source.read(queues.entry(source.index).or_default())?;
-                open.extend(has_more.then_some(source));
-                bytes += read;
-            }
-            writer.write(cluster, topic, queues)?;
-            on_read(bytes as u64);
-        }
+        // This comes last, because it tells a later run that nothing is left to do.
+        let mut settings = BTreeMap::from(MEANWHILE.map(|it| (it.0.to_owned(), String::new())));
+        settings.extend(self.settings.clone());
+        let settings = Vec::from_iter(settings);
+        store(cluster, owner, &settings)?;
+        applied(cluster, owner, &settings)?;
         Ok(())
     }
 }
@@ -455,88 +475,11 @@ fn default_retention_ms(cluster: &mut Cluster) -> Result<Option<i64>, CommandErr
         ("log.retention.minutes", 60_000),
         ("log.retention.hours", 3_600_000),
     ];
-    let Some(node) = cluster.nodes().into_iter().find(|it| cluster.is_up(*it)) else {
-        return Ok(None);
-    };
-    let settings = describe_visible(
-        cluster,
-        &[Resource::Node(node)],
-        Some(&units.map(|it| it.0)),
-    )?
-    .remove(0)
-    .unwrap_or_default();
+    let settings = of_any_node(cluster, &units.map(|it| it.0))?;
     Ok(units.into_iter().find_map(|(name, unit)| {
         let value = settings.iter().find(|it| it.name == name)?.value.as_ref()?;
         Some(value.parse::<i64>().ok()?.saturating_mul(unit))
     }))
-}
-
-/// The rest of a partition's file.
-struct Source {
-    index: i32,
-    scan: Scan,
-    /// The records at its beginning that are restored already.
-    skipped: u64,
-}
-
-impl Source {
-    /// Adds about one batch to the queue. Returns the bytes that it has read, and whether there may be more.
-    fn read(&mut self, queue: &mut VecDeque<Batch>) -> Result<(usize, bool), CommandError> {
-        let (mut joined, mut read, mut has_more) = (None::<BatchBuilder>, 0, true);
-        let mut unchanged = None;
-        while unchanged.is_none()
-            && joined
-                .as_ref()
-                .map_or(read < STEP_BYTES, |it| it.len_bytes() < JOINED_BYTES)
-        {
-            let Some(bytes) = self.scan.next()? else {
-                has_more = false;
-                break;
-            };
-            read += bytes.len();
-            let (batch, header) = (view(&bytes)?, *view(&bytes)?.header());
-            let count = u64::from(header.record_count.unsigned_abs());
-            let is_plain = header.attributes.timestamp_type() == TimestampType::CreateTime
-                && !header.attributes.has_delete_horizon()
-                && header.last_offset_delta == header.record_count - 1;
-            if self.skipped >= count {
-                self.skipped -= count;
-            } else if self.skipped == 0 && is_plain && bytes.len() >= SMALL_BYTES {
-                unchanged = Some(Batch::of(bytes)?);
-            } else {
-                let codec = header.attributes.codec().unwrap_or(Codec::None);
-                let joined = joined.get_or_insert_with(|| BatchBuilder::new().codec(codec, None));
-                whole(self.index, &batch).each_record(&|_| true, |it| {
-                    match self.skipped {
-                        0 => drop(joined.push(
-                            batch.timestamp_of(it),
-                            it.key,
-                            it.value,
-                            &Vec::from_iter(it.headers.iter()),
-                        )),
-                        _ => self.skipped -= 1,
-                    }
-                    true
-                })?;
-            }
-        }
-        self.scan.rest();
-        queue.extend(joined.as_ref().map(Batch::build).transpose()?);
-        queue.extend(unchanged);
-        Ok((read, has_more))
-    }
-}
-
-fn view(bytes: &[u8]) -> Result<BatchView<'_>, CommandError> {
-    BatchView::first(bytes).map_err(|why| CommandError::Usage(why.to_string()))
-}
-
-fn whole<'a>(partition: i32, batch: &'a BatchView<'a>) -> Piece<'a> {
-    Piece {
-        partition,
-        batch,
-        wanted: 0..ENDLESS,
-    }
 }
 
 fn content(batch: &BatchView<'_>, record: &Record<'_>) -> Content {

@@ -26,13 +26,18 @@ pub(super) struct Manifest {
     pub has_all_topics: bool,
     /// The start of the last run that has ended.
     pub time: Option<String>,
+    /// Each topic as the last run that finished it has left it.
     pub topics: BTreeMap<String, SavedTopic>,
+    /// The topics that a run has begun, and not finished.
+    pub drafts: BTreeMap<String, SavedTopic>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SavedTopic {
     pub id: String,
     pub replicas: i16,
+    /// Every tombstone from before this time is in the files, or has removed its records before they were copied.
+    pub since_ms: i64,
     /// Only those of the topic itself.
     pub settings: BTreeMap<String, String>,
     /// By index.
@@ -43,6 +48,8 @@ pub(super) struct SavedTopic {
 /// The file of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Part {
+    /// Counts the copies from the start. A new one has other files, so the old one stays whole until it ends.
+    pub generation: u32,
     /// The offset at which the next run goes on.
     pub next: i64,
     pub records: u64,
@@ -126,9 +133,7 @@ impl Manifest {
         }
         let manifest: Manifest = serde_json::from_str(envelope.backup.get()).map_err(damaged)?;
         // The names become those of files.
-        manifest
-            .topics
-            .keys()
+        (manifest.topics.keys().chain(manifest.drafts.keys()))
             .try_for_each(|it| topic_name::validate(it))?;
         Ok(manifest)
     }

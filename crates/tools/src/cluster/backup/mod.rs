@@ -7,6 +7,7 @@
 mod files;
 mod load;
 pub(super) mod manifest;
+mod replay;
 mod save;
 
 pub(super) use load::{RestoreArgs, restore};

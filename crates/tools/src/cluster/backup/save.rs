@@ -11,12 +11,13 @@ use clap::Args;
 
 use super::files::{self, Appender, Scan, check_present};
 use super::manifest::{self, Manifest, Part, SavedGroup, SavedTopic, failed};
-use crate::cluster::config::{Resource, describe};
+use super::replay::view;
+use crate::cluster::config::{Resource, Setting, describe};
 use crate::cluster::nodes::{Cluster, EARLIEST, Isolation, LATEST, Topic};
 use crate::cluster::offsets::places;
 use crate::cluster::reader::{Piece, Reader};
 use crate::cluster::routes::leaderless;
-use crate::cluster::values::{date, now_ms};
+use crate::cluster::values::{date, now_ms, some};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::topic_name::{self, CONSUMER_OFFSETS};
@@ -25,6 +26,9 @@ use crate::protocol::records::BatchBuilder;
 
 /// An interruption costs at most this much work.
 const CHECKPOINT: Duration = Duration::from_secs(5);
+
+/// The bytes of an old copy that are written to a new one at a time.
+const CARRIED_BYTES: usize = 4 << 20;
 
 #[derive(Clone, Debug, Args)]
 pub struct BackupArgs {
@@ -79,7 +83,10 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     cluster.persist();
     let is_wanted = |it: &&Topic| match args.topics.is_empty() {
         true => {
-            !it.is_internal && (manifest.has_all_topics || manifest.topics.contains_key(&it.name))
+            let is_begun = [&manifest.topics, &manifest.drafts]
+                .iter()
+                .any(|all| all.contains_key(&it.name));
+            !it.is_internal && (manifest.has_all_topics || is_begun)
         }
         false => args.topics.contains(&it.name),
     };
@@ -87,44 +94,109 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     // Offsets from before the ends never point beyond the backup.
     let mut groups = groups(cluster, &all)?;
     let resources = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
-    let mut readers = Vec::new();
+    let (mut readers, mut refusals) = (Vec::new(), Vec::new());
+    let mut files = Appender::new(directory);
     for (topic, settings) in topics.iter().zip(describe(cluster, &resources, None)?) {
         topic_name::validate(&topic.name).map_err(CommandError::Usage)?;
-        let saved = manifest.topics.entry(topic.name.clone()).or_default();
-        let own = settings
-            .into_iter()
-            .filter(|it| it.is_own() && !it.name.ends_with(".throttled.replicas"));
-        saved.settings = own.filter_map(|it| Some((it.name, it.value?))).collect();
-        readers.push(Reader::new(
-            (*topic).clone(),
-            unsaved(cluster, directory, topic, saved)?,
-            Isolation::Committed,
-        ));
+        let (mut draft, finished) = (
+            draft(&manifest, topic, settings, began_ms),
+            manifest.topics.get(&topic.name),
+        );
+        match unsaved(cluster, &mut files, topic, &mut draft, finished)? {
+            Ok(unsaved) => {
+                readers.push(Reader::new((*topic).clone(), unsaved, Isolation::Committed));
+                manifest.drafts.insert(topic.name.clone(), draft);
+            }
+            Err(why) => refusals.push(why),
+        }
     }
     let mut copy = Copy {
         directory,
         manifest,
-        files: Appender::new(directory),
+        files,
         saved: Instant::now(),
     };
     copy.checkpoint()?;
     let (mut bar, mut done) = (Bar::new(readers.iter().map(Reader::left).sum()), 0);
-    for mut reader in readers {
+    for reader in &mut readers {
         let all = reader.left();
         while !reader.is_done() {
-            copy.round(cluster, &mut reader)?;
+            copy.round(cluster, reader)?;
             bar.show(done + all - reader.left());
         }
         done += all;
+        let name = &reader.topic.name;
+        let finished = SavedTopic {
+            groups: groups.remove(name).unwrap_or_default(),
+            since_ms: began_ms,
+            ..copy.manifest.drafts.remove(name).unwrap_or_default()
+        };
+        copy.manifest.topics.insert(name.clone(), finished);
     }
     drop(bar);
-    for topic in topics {
-        let saved = copy.manifest.topics.entry(topic.name.clone()).or_default();
-        saved.groups = groups.remove(&topic.name).unwrap_or_default();
-    }
     copy.manifest.time = Some(date(began_ms));
     copy.checkpoint()?;
-    args.server.show(&copy.manifest.contents())
+    for name in readers.iter().map(|it| &it.topic.name) {
+        files::remove_outdated(directory, name, &copy.manifest.topics[name].partitions)?;
+    }
+    args.server.show(&copy.manifest.contents())?;
+    match refusals.is_empty() {
+        true => Ok(ExitCode::SUCCESS),
+        false => Err(failed(
+            "extend",
+            directory,
+            format!(
+                "{}. The other topics are saved: name a new directory",
+                refusals.join("; ")
+            ),
+        )),
+    }
+}
+
+/// What this run goes on with: an interrupted copy of the topic, a finished one, or nothing.
+fn draft(manifest: &Manifest, topic: &Topic, settings: Vec<Setting>, now_ms: i64) -> SavedTopic {
+    let value = |name: &str| settings.iter().find(|it| it.name == name)?.value.as_deref();
+    // Without a tombstone that compaction has removed meanwhile, a restore would bring back a deleted key.
+    let tombstones_ms = value("delete.retention.ms")
+        .filter(|_| value("cleanup.policy").is_some_and(|it| it.contains("compact")))
+        .and_then(|it| it.parse::<i64>().ok());
+    let is_recent = |it: &&SavedTopic| {
+        tombstones_ms.is_none_or(|kept| now_ms.saturating_sub(it.since_ms) < kept / 2)
+    };
+    let (begun, finished) = (
+        manifest.drafts.get(&topic.name),
+        manifest.topics.get(&topic.name),
+    );
+    let begun = begun.filter(|it| it.id == topic.id.to_string());
+    let mut draft = begun
+        .or(finished)
+        .filter(is_recent)
+        .cloned()
+        .unwrap_or_else(|| {
+            let before = begun.or(finished).and_then(|it| it.partitions.first());
+            SavedTopic {
+                id: finished.map_or_else(|| topic.id.to_string(), |it| it.id.clone()),
+                since_ms: now_ms,
+                partitions: vec![Part {
+                    generation: before.map_or(0, |it| it.generation.wrapping_add(1)),
+                    ..Part::default()
+                }],
+                ..SavedTopic::default()
+            }
+        });
+    let empty = Part {
+        generation: draft.partitions.first().map_or(0, |it| it.generation),
+        ..Part::default()
+    };
+    let count = topic.partitions.len().max(draft.partitions.len());
+    draft.partitions.resize(count, empty);
+    let factors = topic.partitions.iter().map(|it| it.replicas.len());
+    draft.replicas = factors.min().and_then(|it| it.try_into().ok()).unwrap_or(1);
+    let own = settings
+        .into_iter()
+        .filter(|it| it.is_own() && !it.name.ends_with(".throttled.replicas"));
+    draft.settings = own.filter_map(|it| Some((it.name, it.value?))).collect();
+    draft
 }
 
 /// Locks the directory against a second run, and reads its manifest.
@@ -208,51 +280,47 @@ fn groups(
     Ok(by_topic)
 }
 
-/// The committed offsets of a topic that the backup lacks.
+/// The committed offsets of a topic that the backup lacks, or the reason why they do not continue it.
 fn unsaved(
     cluster: &mut Cluster,
-    directory: &Path,
+    files: &mut Appender<'_>,
     topic: &Topic,
     saved: &mut SavedTopic,
-) -> Result<BTreeMap<i32, Range<i64>>, CommandError> {
+    finished: Option<&SavedTopic>,
+) -> Result<Result<BTreeMap<i32, Range<i64>>, String>, CommandError> {
     let name = &topic.name;
-    let differs = |why: String| failed("extend", directory, format!("{why}: name a new directory"));
-    if !saved.id.is_empty() && saved.id != topic.id.to_string() {
-        return Err(differs(format!(
+    if saved.id != topic.id.to_string() {
+        return Ok(Err(format!(
             "the topic {name} was deleted and created again"
         )));
     }
-    saved.id = topic.id.to_string();
-    let factors = topic.partitions.iter().map(|it| it.replicas.len());
-    saved.replicas = factors.min().and_then(|it| it.try_into().ok()).unwrap_or(1);
-    saved.partitions.resize(
-        topic.partitions.len().max(saved.partitions.len()),
-        Part::default(),
-    );
-    let (starts, ends) = cluster.patiently(|cluster| {
-        let (starts, ends) = (
+    let all = cluster.patiently(|cluster| {
+        let all = [
             cluster.offsets([topic], EARLIEST)?,
+            cluster.offsets([topic], LATEST)?,
             cluster.readable_ends(topic, Isolation::Committed)?,
-        );
-        match places(topic).find(|it| !starts.contains_key(it) || !ends.contains_key(it)) {
+        ];
+        match places(topic).find(|place| all.iter().any(|it| !it.contains_key(place))) {
             Some((_, index)) => cluster.refresh(&[topic]).and(Err(leaderless(name, index))),
-            None => Ok((starts, ends)),
+            None => Ok(all),
         }
     })?;
-    let mut unsaved = BTreeMap::new();
-    for (place, part) in places(topic).zip(&saved.partitions) {
-        let (index, start, end) = (place.1, starts[&place], ends[&place]);
-        check_present(directory, name, index, part)?;
-        if end < part.next
-            && cluster
-                .offsets([topic], LATEST)?
-                .get(&place)
-                .is_some_and(|it| *it < part.next)
-        {
-            return Err(differs(format!(
+    let (mut unsaved, mut held_back) = (BTreeMap::new(), 0);
+    for (place, part) in places(topic).zip(&mut saved.partitions) {
+        let (index, [start, written, end]) = (place.1, all.each_ref().map(|it| it[&place]));
+        check_present(files.directory, name, index, part)?;
+        let old = finished.and_then(|it| it.partitions.get(index as usize));
+        if written < part.next.max(old.map_or(0, |it| it.next)) {
+            return Ok(Err(format!(
                 "{name}-{index} has lost records that the backup has"
             )));
         }
+        if let Some(old) =
+            old.filter(|it| it.generation != part.generation && part.next < start.min(it.next))
+        {
+            carry_over(files, (name, index), old, part, start.min(old.next))?;
+        }
+        held_back += usize::try_from(written - end).unwrap_or(0);
         if (1..start).contains(&part.next) {
             terminal::note(format!(
                 "{name}-{index}: the offsets from {} to {start} were deleted before this run.",
@@ -261,7 +329,45 @@ fn unsaved(
         }
         unsaved.insert(index, start.max(part.next)..end);
     }
-    Ok(unsaved)
+    if held_back > 0 {
+        let records = some(held_back, "record");
+        terminal::note(format!(
+            "{name}: an open transaction holds back {records} until a later run."
+        ));
+    }
+    Ok(Ok(unsaved))
+}
+
+/// Gives a new copy the records of the old one before `end`, which the cluster has deleted since.
+fn carry_over(
+    files: &mut Appender<'_>,
+    (name, partition): (&str, i32),
+    old: &Part,
+    new: &mut Part,
+    end: i64,
+) -> Result<(), CommandError> {
+    let (mut scan, mut kept) = (
+        Scan::open(files.directory, name, partition, old)?,
+        Vec::new(),
+    );
+    while let Some(bytes) = scan.next()? {
+        let (batch, wanted) = (&view(&bytes)?, new.next..end);
+        if batch.header().base_offset.get() < end && new.next < batch.header().next_offset().get() {
+            new.records += take(
+                &Piece {
+                    partition,
+                    batch,
+                    wanted,
+                },
+                &mut kept,
+            )?;
+        }
+        if kept.len() >= CARRIED_BYTES {
+            files.append(name, partition, new, &std::mem::take(&mut kept))?;
+        }
+    }
+    (new.next, new.oldest_ms) = (end, old.oldest_ms);
+    files.append(name, partition, new, &kept)
 }
 
 struct Copy<'a> {
@@ -277,7 +383,7 @@ impl Copy<'_> {
         let name = reader.topic.name.clone();
         let parts = &mut self
             .manifest
-            .topics
+            .drafts
             .entry(name.clone())
             .or_default()
             .partitions;

@@ -141,6 +141,12 @@ impl Layout {
             Goal::Balance => wishes.balances = true,
             Goal::Drain(id) => {
                 self.broker(id)?;
+                // The sizes name all topics, whatever the user may describe.
+                if let Some((name, _)) = self.sizes.keys().find(|it| self.topic(&it.0).is_err()) {
+                    return Err(CommandError::Usage(format!(
+                        "the topic {name} is being deleted, or this user may not describe it: a drain must see all topics"
+                    )));
+                }
                 // Other cordoned brokers keep their replicas, and get no more.
                 for broker in &mut brokers {
                     broker.is_running &= !broker.is_cordoned || broker.id.get() == id;
@@ -182,6 +188,12 @@ impl Layout {
             }
         }
         let changed = topic.partitions.iter().filter(|it| it.replicas != brokers);
+        if let Some(offline) = changed.clone().find(|it| it.leader < 0) {
+            return Err(CommandError::Usage(format!(
+                "{}-{} cannot move: there is no leader to copy from",
+                topic.name, offline.index
+            )));
+        }
         Ok(changed
             .map(|it| ((topic.name.clone(), it.index), brokers.to_vec()))
             .collect())

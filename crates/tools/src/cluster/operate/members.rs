@@ -78,6 +78,7 @@ pub(super) fn remove_broker(
             "Node {id} stays a voter until `ringlog cluster voter remove {id}`."
         ));
     }
+    terminal::note("It has no replica in the topics that this user may describe.");
     let plan = Table {
         columns: &["removed_broker", "address"],
         rows: vec![vec![
@@ -202,7 +203,7 @@ fn candidate(quorum: &Quorum, id: i32) -> Result<&Follower, CommandError> {
     let observers = quorum
         .observers
         .iter()
-        .filter(|it| it.id == id && !quorum.is_silent(it));
+        .filter(|it| it.id == id && !it.directory.is_zero() && !quorum.is_silent(it));
     let why = || {
         format!(
             "node {id} does not follow the controllers: start it with the role controller first"

@@ -1,6 +1,6 @@
 //! Carries out reassignments, a few at a time, and shows those that are under way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 use std::thread;
 use std::time::Duration;
@@ -112,20 +112,43 @@ pub(super) fn run(
             return Ok(ExitCode::from(NOT_CONFIRMED));
         }
         reassign(cluster, &Vec::from_iter(moves.keys().map(|it| (it, None))))?;
+        terminal::note(
+            "If they were throttled, `ringlog cluster moves --unthrottle` removes that.",
+        );
         return Ok(ExitCode::SUCCESS);
     }
     server.show(&table)?;
     cluster.persist();
+    let mut stalled = BTreeSet::new();
+    tell_stalled(cluster, &moves, &mut stalled)?;
     let (mut bar, mut left) = (Bar::new(moves.len() as u64), moves.len());
     while asked.wait && left > 0 {
         bar.show(moves.len().saturating_sub(left) as u64);
         thread::sleep(PAUSE_MAX);
-        left = under_way(cluster)?.len();
+        let moves = under_way(cluster)?;
+        tell_stalled(cluster, &moves, &mut stalled)?;
+        left = moves.len();
     }
     Ok(ExitCode::SUCCESS)
 }
 
-const COLUMNS: &[&str] = &["topic", "partition", "replicas", "new_replicas", "copied"];
+/// Names each broker once that should copy, and is down.
+fn tell_stalled(
+    cluster: &mut Cluster,
+    moves: &BTreeMap<Place, Moving>,
+    told: &mut BTreeSet<i32>,
+) -> Result<(), ClientError> {
+    cluster.patiently(|it| it.describe(Some(&[])))?;
+    let (running, copying) = (cluster.nodes(), moves.values().flat_map(|it| &it.adding));
+    for id in copying.filter(|id| !running.contains(id) && told.insert(**id)) {
+        terminal::note(format!(
+            "Broker {id} is down, so the moves to it wait. `ringlog cluster moves --cancel` ends them."
+        ));
+    }
+    Ok(())
+}
+
+const COLUMNS: &[&str] = &["topic", "partition", "replicas", "new_replicas", "to_copy"];
 
 fn row(place: &Place, old: Vec<i32>, new: Vec<i32>, bytes: Option<u64>) -> Vec<Cell> {
     let copied = bytes.map(|it| it.saturating_mul(added(&old, &new) as u64));
@@ -274,7 +297,7 @@ fn follow(
     let weight = |place: &Place| layout.sizes.get(place).map_or(1, |it| it.saturating_add(1));
     let (mut waiting, mut running): (Vec<_>, Vec<_>) = targets.iter().rev().partition(copies);
     let (mut bar, mut done) = (Bar::new(targets.keys().map(weight).sum()), 0);
-    let (mut begun, mut pause) = (0, PAUSE_MIN);
+    let (mut begun, mut pause, mut stalled) = (0, PAUSE_MIN, BTreeSet::new());
     while !running.is_empty() || !waiting.is_empty() {
         let room = parallel.saturating_sub(running.iter().filter(|it| copies(it)).count());
         running.extend(waiting.drain(waiting.len().saturating_sub(room)..));
@@ -289,6 +312,9 @@ fn follow(
         };
         thread::sleep(pause);
         let moving = under_way(cluster)?;
+        if pause == PAUSE_MAX {
+            tell_stalled(cluster, &moving, &mut stalled)?;
+        }
         let ended = Vec::from_iter(running.extract_if(.., |it| !moving.contains_key(it.0)));
         // The user may have cancelled the moves, and would not expect the next ones.
         check_result(cluster, &ended)?;

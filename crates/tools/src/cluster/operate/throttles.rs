@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use super::layout::{Layout, Targets};
 use crate::cluster::config::{Resource, Setting, describe, store};
+use crate::cluster::health::are_down;
 use crate::cluster::nodes::Cluster;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
@@ -118,7 +119,10 @@ pub(super) fn remove_all(
     let topics = cluster.topics()?;
     let mut owners = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
     let mut described = describe(cluster, &owners, Some(&LISTS))?;
-    for id in cluster.nodes() {
+    let brokers = cluster.brokers(&topics)?.into_iter();
+    let (up, down): (Vec<_>, Vec<_>) =
+        brokers.partition(|(id, it)| !it.is_fenced && cluster.is_up(*id));
+    for (id, _) in up {
         owners.push(Resource::Node(id));
         described.extend(describe(cluster, &[Resource::Node(id)], Some(&RATES))?);
     }
@@ -154,5 +158,10 @@ pub(super) fn remove_all(
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
     undo.undo(cluster)?;
-    Ok(ExitCode::SUCCESS)
+    match are_down("broker", &Vec::from_iter(down.iter().map(|it| it.0))) {
+        None => Ok(ExitCode::SUCCESS),
+        Some(why) => Err(CommandError::Usage(format!(
+            "{why}, so a rate may be left there: run this again later"
+        ))),
+    }
 }

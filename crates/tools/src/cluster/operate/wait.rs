@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::moves::under_way;
-use crate::cluster::health::{Health, State, are_down};
+use crate::cluster::health::{Health, State, are_down, min_in_sync};
 use crate::cluster::nodes::{Cluster, Partition, Topic};
 use crate::cluster::roster::{Control, Follower};
 use crate::cluster::values::some;
@@ -56,12 +56,43 @@ pub(super) fn wait(server: &ServerArgs, within: Duration) -> Result<ExitCode, Co
         }
         thread::sleep(PAUSE);
     };
-    match (server.json, reasons.is_empty()) {
-        (true, is_ready) => terminal::print_json(json!({ "ready": is_ready, "reasons": reasons })),
+    let is_ready = reasons.is_empty();
+    let without_spare = match connection.filter(|it| is_ready && !it.is_one_host()) {
+        Some(mut cluster) => without_spare(&mut cluster)?,
+        None => Vec::new(),
+    };
+    if let Some(first) = without_spare.first() {
+        terminal::note(format!(
+            "Warning: no replica is spare in {}, such as {first}. A restart stops writes with acks=all there.",
+            some(without_spare.len(), "topic")
+        ));
+    }
+    match (server.json, is_ready) {
+        (true, _) => terminal::print_json(
+            json!({ "ready": is_ready, "reasons": reasons, "topics_without_spare": without_spare }),
+        ),
         (false, true) => terminal::print_line("The next node may be restarted."),
         (false, false) => terminal::print_line(format!("Restart no node: {}.", reasons.join("; "))),
     }?;
-    Ok(ExitCode::from(u8::from(!reasons.is_empty())))
+    Ok(ExitCode::from(u8::from(!is_ready)))
+}
+
+/// The topics whose writes need every replica of a partition. No waiting changes that.
+fn without_spare(cluster: &mut Cluster) -> Result<Vec<String>, CommandError> {
+    let topics = cluster.topics()?;
+    let needed = min_in_sync(cluster, &Vec::from_iter(&topics))?;
+    let needs_all = |topic: &Topic| {
+        let needed = needed.get(&topic.name).copied().unwrap_or(1);
+        topic
+            .partitions
+            .iter()
+            .any(|it| it.replicas.len() <= needed)
+    };
+    Ok(topics
+        .into_iter()
+        .filter(needs_all)
+        .map(|it| it.name)
+        .collect())
 }
 
 /// `since_ms` is the time of the active controller at the first look.

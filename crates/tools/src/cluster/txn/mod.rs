@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
+use super::config::of_any_node;
 use super::nodes::{Cluster, LATEST, Topic};
 use super::table::{Cell, Table};
 use super::topic::narrow;
@@ -16,6 +17,9 @@ use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::io::terminal;
 use crate::metadata::topic_name::TRANSACTION_STATE;
 use requests::{Transaction, Unended};
+
+/// Kafka's default of `transaction.max.timeout.ms`.
+const TIMEOUT_MAX_MS: i64 = 900_000;
 
 #[derive(Clone, Debug, Args)]
 pub struct TxnArgs {
@@ -42,7 +46,7 @@ enum TxnCommand {
         /// Only in this topic.
         #[arg(long)]
         topic: Option<String>,
-        /// Only those whose last record is older than this.
+        /// Only those whose last record is older than this [default: transaction.max.timeout.ms].
         #[arg(long, value_name = "TIME", value_parser = values::span)]
         older_than: Option<Duration>,
     },
@@ -59,6 +63,9 @@ enum TxnCommand {
         /// Its first offset there.
         #[arg(long, visible_alias = "start-offset", requires = "topic")]
         offset: Option<i64>,
+        /// The time that must have passed since its last record [default: transaction.max.timeout.ms].
+        #[arg(long, value_name = "TIME", value_parser = values::span, requires = "topic")]
+        older_than: Option<Duration>,
         /// Make the change. Without this, the command only shows its plan.
         #[arg(long)]
         yes: bool,
@@ -83,11 +90,7 @@ pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
                 Some(name) => vec![cluster.topic(name)?],
                 None => cluster.topics()?,
             };
-            let before_ms = older_than.map_or(i64::MAX, |it| {
-                now_ms().saturating_sub(it.as_millis() as i64)
-            });
-            let mut found = hanging(cluster, &topics)?;
-            found.retain(|it| it.written_ms <= before_ms);
+            let found = hanging(cluster, &topics, *older_than)?;
             server.show(&listed_hanging(cluster, &topics, &found)?)
         }
         (
@@ -103,6 +106,7 @@ pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
                 topic,
                 partition,
                 offset,
+                older_than,
                 yes,
                 ..
             }),
@@ -113,7 +117,7 @@ pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
                 server,
                 cluster,
                 narrow(topic, partition.as_slice())?,
-                offset.unwrap_or(-1),
+                (offset.unwrap_or(-1), *older_than),
                 *yes,
             )
         }
@@ -168,8 +172,37 @@ fn age(since_ms: i64) -> Cell {
     }
 }
 
-/// The transactions in these topics that no coordinator has.
-fn hanging(cluster: &mut Cluster, topics: &[Topic]) -> Result<Vec<Unended>, CommandError> {
+/// The transactions that no coordinator has, and that are too old for any. The ACLs may hide a younger one that is well.
+fn hanging(
+    cluster: &mut Cluster,
+    topics: &[Topic],
+    older_than: Option<Duration>,
+) -> Result<Vec<Unended>, CommandError> {
+    let mut found = unknown(cluster, topics)?;
+    let idle_ms = match older_than {
+        Some(time) => i64::try_from(time.as_millis()).unwrap_or(i64::MAX),
+        None => {
+            let settings = of_any_node(cluster, &["transaction.max.timeout.ms"])?;
+            let longest = settings.into_iter().find_map(|it| it.value?.parse().ok());
+            longest.unwrap_or(TIMEOUT_MAX_MS)
+        }
+    };
+    let before_ms = now_ms().saturating_sub(idle_ms);
+    let young = found
+        .extract_if(.., |it| idle_ms > 0 && it.written_ms > before_ms)
+        .count();
+    if young > 0 {
+        terminal::note(format!(
+            "Left out: {} with a record in the last {}, of which no coordinator tells this user. --older-than 0s counts all.",
+            values::some(young, "transaction"),
+            values::duration(idle_ms)
+        ));
+    }
+    Ok(found)
+}
+
+/// The open transactions in these topics that no coordinator lists.
+fn unknown(cluster: &mut Cluster, topics: &[Topic]) -> Result<Vec<Unended>, CommandError> {
     let mut open = requests::unended(cluster, &Vec::from_iter(topics))?;
     if open.is_empty() {
         return Ok(open);
@@ -277,11 +310,11 @@ fn abort_hanging(
     server: &ServerArgs,
     cluster: &mut Cluster,
     topic: Topic,
-    offset: i64,
+    (offset, older_than): (i64, Option<Duration>),
     yes: bool,
 ) -> Result<ExitCode, CommandError> {
     let topics = [topic];
-    let mut found = hanging(cluster, &topics)?;
+    let mut found = hanging(cluster, &topics, older_than)?;
     found.retain(|it| it.first_offset == offset);
     let Some(transaction) = found.first() else {
         return Err(CommandError::Usage(format!(
