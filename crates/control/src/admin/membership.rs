@@ -32,7 +32,7 @@ impl Collector for OfMember {
         let times = times.map(|(at, us)| ([("shard", at.to_string())], *us as f64 / 1e6));
         page.counters(
             "ringlog_shard_cpu_seconds",
-            "CPU time of the core's thread. Its rate is the load of the core",
+            "CPU time of the core's thread at its last answer. Its rate is the load of the core",
             times,
         )
     }

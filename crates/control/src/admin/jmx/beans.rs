@@ -117,20 +117,20 @@ const OF_BROKER: &[Bean] = &[
     bean(Meter("kafka.server:BrokerTopicMetrics:FailedProduceRequestsPerSec"), "Produce requests with an unusual error", |it| it.failed(ApiKey::Produce)),
     bean(Meter("kafka.server:BrokerTopicMetrics:FailedFetchRequestsPerSec"), "Fetch requests with an unusual error", |it| it.failed(ApiKey::Fetch)),
     bean(Gauge("kafka.server:DelayedOperationPurgatory:PurgatorySize"), "Fetches that wait for records", |it| labelled("delayedOperation", "Fetch", it.total(|m| &m.parked_fetches))),
-    bean(both("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate"), "The idle share of the cores", |it| one(it.recent.idle_share())),
-    bean(Ruled([None, Some("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_total")]), "That share, by the name of older rules", |it| one(it.recent.idle_share())),
-    bean(both("kafka_network_socketserver_networkprocessoravgidle_percent", "kafka_network_socketserver_networkprocessoravgidlepercent"), "That share, because the same threads serve the network", |it| one(it.recent.idle_share())),
+    bean(both("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate"), "The idle share of the cores", |it| it.idle()),
+    bean(Ruled([None, Some("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_total")]), "That share, by the name of older rules", |it| it.idle()),
+    bean(both("kafka_network_socketserver_networkprocessoravgidle_percent", "kafka_network_socketserver_networkprocessoravgidlepercent"), "That share, because the same threads serve the network", |it| it.idle()),
     bean(both("kafka_server_socket_server_metrics_connection_count", "kafka_server_socketservermetrics_connection_count"), "Open connections of a listener", |it| it.listeners()),
     bean(both("kafka_server_socket_server_metrics_connections_software", "kafka_server_socketservermetrics_connections"), "Open connections of a library, on all listeners", |it| it.libraries()),
-    bean(Meter("kafka.network:RequestMetrics:RequestsPerSec"), "Requests, with FetchConsumer and FetchFollower for Fetch", |it| it.versions()),
+    bean(Meter("kafka.network:RequestMetrics:RequestsPerSec"), "Requests. A Fetch also counts as FetchConsumer or FetchFollower", |it| it.versions()),
     bean(Meter("kafka.network:RequestMetrics:ErrorsPerSec"), "Responses with an error. Kafka also counts NONE", |it| it.errors()),
     bean(Gauge("kafka.network:RequestMetrics:TotalTimeMs"), "The time of recent requests", |it| it.times(None)),
     bean(Gauge("kafka.network:RequestMetrics:LocalTimeMs"), "The part on the core", |it| it.times(Some(Stage::Handle))),
     bean(Gauge("kafka.network:RequestMetrics:RemoteTimeMs"), "The part that waits for the disk, replicas or records", |it| it.times(Some(Stage::Wait))),
     bean(Gauge("kafka.network:RequestMetrics:ResponseSendTimeMs"), "The part that sends the response", |it| it.times(Some(Stage::Send))),
     bean(Ruled([None, Some("kafka_server_produce_throttle_time")]), "The last throttle time of a producer, if it is recent", |it| it.throttled(Quota::Produce)),
-    bean(Ruled([None, Some("kafka_server_fetch_throttle_time")]), "The same for a consumer", |it| it.throttled(Quota::Fetch)),
-    bean(Ruled([None, Some("kafka_server_request_throttle_time")]), "The same for the time of requests", |it| it.throttled(Quota::RequestTime)),
+    bean(Ruled([None, Some("kafka_server_fetch_throttle_time")]), "The same for a consumer, with the same labels", |it| it.throttled(Quota::Fetch)),
+    bean(Ruled([None, Some("kafka_server_request_throttle_time")]), "The same for the time of requests, with the same labels", |it| it.throttled(Quota::RequestTime)),
     bean(Gauge("kafka.log:LogManager:OfflineLogDirectoryCount"), "Data directories that have failed", |it| one(it.findings.failed_directories as f64)),
     bean(Gauge("kafka.log:LogCleanerManager:uncleanable-partitions-count"), "Partitions that cannot be compacted, in all directories", |it| it.sum(|m| &m.uncleanable_partitions)),
     bean(Gauge("kafka.log:LogCleanerManager:max-dirty-percent"), "The largest share of a log that was never compacted", |it| one(it.shards.iter().map(|m| m.dirty_percent_max.get()).max().unwrap_or(0) as f64)),
@@ -179,6 +179,13 @@ impl Sources<'_> {
         one(self.total(cell))
     }
 
+    /// A core that does not answer tells no CPU time, and is not idle.
+    fn idle(&self) -> Series {
+        let all = &self.findings.responsive;
+        let answering = all.iter().filter(|it| **it).count() as f64 / all.len().max(1) as f64;
+        one(self.recent.idle_share().min(answering))
+    }
+
     fn traffic(&self, figure: fn(&TopicFigures) -> u64) -> Series {
         let summary = &self.findings.summary;
         let topics = summary
@@ -210,10 +217,9 @@ impl Sources<'_> {
     }
 
     fn versions(&self) -> Series {
-        let apart = requests(self.shards).filter(|it| it.0 != ApiKey::Fetch.spec().name);
         by_request(
             "version",
-            apart.flat_map(|(name, it)| {
+            requests(self.shards).flat_map(|(name, it)| {
                 it.versions()
                     .map(move |(version, count)| (name, version.to_string(), count))
             }),

@@ -7,9 +7,8 @@ mod beans;
 use std::fmt;
 
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
-use prometheus_client::metrics::counter::ConstCounter;
 
 use super::families::OfBroker;
 use crate::metadata::config::JmxNaming;
@@ -39,14 +38,20 @@ impl Collector for OfKafka {
                         .into_iter()
                         .map(|(name, value)| (label(name, *naming), value)),
                 );
-                let mut series = family.encode_family(&labels)?;
-                match kind {
-                    MetricType::Counter => ConstCounter::new(value).encode(series)?,
-                    _ => series.encode_gauge(&value)?,
+                match labels.is_empty() {
+                    true => write(&mut family, kind, value)?,
+                    false => write(&mut family.encode_family(&labels)?, kind, value)?,
                 }
             }
         }
         Ok(())
+    }
+}
+
+fn write(series: &mut MetricEncoder<'_>, kind: MetricType, value: f64) -> fmt::Result {
+    match kind {
+        MetricType::Counter => series.encode_counter::<NoLabelSet, _, f64>(&value, None),
+        _ => series.encode_gauge(&value),
     }
 }
 

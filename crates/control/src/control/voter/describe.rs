@@ -202,6 +202,7 @@ impl Machine {
         let fetcher = self
             .fetchers
             .get(&node)
+            .filter(|it| !it.is_broker || !self.is_voter(node))
             .filter(|it| heard.is_none_or(|heard| it.fetched.wall.0 > heard + 1000));
         match (fetcher, heard) {
             (Some(it), _) => (

@@ -65,6 +65,7 @@ impl Machine {
                 node,
                 Fetcher {
                     directory: wanted.replica_directory_id,
+                    is_broker: is_ringlogs_broker(asked),
                     offset,
                     fetched: self.now,
                     caught_up,

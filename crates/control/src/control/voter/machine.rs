@@ -41,6 +41,8 @@ pub(super) struct Contact {
 /// The last fetch of a node.
 pub(super) struct Fetcher {
     pub directory: TopicId,
+    /// True for a broker of Ringlog, whose fetch says nothing about the controller with its id.
+    pub is_broker: bool,
     pub offset: Offset,
     pub fetched: Now,
     /// The last time at which it had all committed records.
