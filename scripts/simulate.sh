@@ -53,7 +53,7 @@ storm_proofs=(
     EmptyNodesFoundAlone:281
     AnyReplicaIsElected:4
     EveryLeaverIsEligible:2
-    StaleProposalsCount:7
+    StaleProposalsCount:2122
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
