@@ -9,11 +9,12 @@ use kafka_protocol::messages::{GroupId, ShareFetchRequest};
 
 use crate::common::groups::{find_request, share_join};
 use crate::common::wire::{Connection, batch, produce_request, text};
-use crate::common::{Broker, Options, is_ringlog, topics, wait_for, wait_until};
+use crate::common::{Broker, Options, alerts, is_ringlog, metrics, topics, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(20);
 const PARTITIONS: i32 = 4;
 const RELEASE: i8 = 2;
+const REJECT: i8 = 3;
 
 /// A partition of an answer, its error, and the delivery count of its first acquired record.
 type Answered = (i32, i16, Option<i16>);
@@ -172,4 +173,37 @@ fn the_deletion_of_its_topic_ends_the_wait() {
         let failed = answer.iter().filter(|(_, error, _)| *error != 0);
         assert_eq!(failed.count(), PARTITIONS as usize, "{answer:?}");
     }
+}
+
+#[test]
+fn the_lag_is_shown_and_a_dropped_dead_letter_fires_an_alert() {
+    const LAG: &str = r#"ringlog_share_lag_records{group="g",topic="t"}"#;
+    let Some(mut queue) = Queue::start() else {
+        return;
+    };
+    let admin = queue.broker.admin();
+    let page_with_lag = |lag: f64| {
+        wait_for("the lag", LIMIT, || {
+            Some(metrics::get(admin, "/metrics")).filter(|it| metrics::value(it, LAG) == Some(lag))
+        })
+    };
+    let letters = Some("dlq.missing");
+    queue
+        .admin
+        .configure(32, "g", "errors.deadletterqueue.topic.name", letters);
+    let mut member = queue.idle_member("a");
+    queue.produce(0, -1);
+    assert_eq!(member.fetch(1, true), [(0, 0, Some(1))]);
+    let before = metrics::get(admin, "/metrics");
+    let rejection = AcknowledgementBatch::default().with_acknowledge_types(vec![REJECT]);
+    let partition = FetchPartition::default().with_acknowledgement_batches(vec![rejection]);
+    member.request.topics = vec![queue.topic.clone().with_partitions(vec![partition])];
+    member.fetch(1, false);
+    wait_until("the drop", LIMIT, || {
+        queue.broker.metric("ringlog_dropped_dead_letters_total") == 1
+    });
+    page_with_lag(0.0);
+    queue.produce(0, -1);
+    let after = page_with_lag(1.0);
+    alerts::assert_firing(&[[&before, &after]], &["RinglogDeadLettersDropped"]);
 }

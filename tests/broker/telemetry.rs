@@ -1,10 +1,12 @@
 //! How operators see a broker: its metrics, its log, and the metrics that clients push (KIP-714).
 
+mod kafka_names;
 mod node;
 
+use std::fs::File;
 use std::io::Write;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use kafka_protocol::messages::LeaveGroupRequest;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
@@ -13,8 +15,12 @@ use serde_json::{Value, json};
 use crate::common::broker::Kind;
 use crate::common::client::Program;
 use crate::common::groups::{classic_join, consumer_join};
+use crate::common::metrics::value;
+use crate::common::transactions::begin_transaction;
 use crate::common::wire::{Connection, batch, text};
-use crate::common::{Broker, Options, client, deps, kafka, metrics, topics, wait_for, wait_until};
+use crate::common::{
+    Broker, Options, alerts, client, deps, kafka, metrics, topics, wait_for, wait_until,
+};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -28,11 +34,6 @@ fn ringlog(broker: &Broker, line: &str) -> String {
 
 fn page(broker: &Broker) -> String {
     metrics::get(broker.admin(), "/metrics")
-}
-
-fn value(page: &str, series: &str) -> Option<f64> {
-    let mut lines = page.lines();
-    lines.find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
 }
 
 /// Waits until a series has such a value, and returns that page.
@@ -216,9 +217,8 @@ fn the_dashboard_the_alerts_and_the_manual_name_metrics_that_exist() {
             assert!(known.contains(&name), "{name} is not on the page");
         }
     }
-    let installed = Some(deps::dir().join("bin/promtool")).filter(|it| it.exists());
-    let Some(promtool) = installed.or(deps::on_path("promtool").then(|| "promtool".into())) else {
-        return deps::skip("promtool", "Prometheus");
+    let Some(promtool) = alerts::promtool() else {
+        return;
     };
     let home = tempfile::tempdir().expect("a directory");
     let files = [
@@ -234,6 +234,37 @@ fn the_dashboard_the_alerts_and_the_manual_name_metrics_that_exist() {
     let done = shell.args(["-c", check]).arg(promtool).current_dir(&home);
     let done = done.output().expect("a shell");
     assert!(done.status.success(), "{done:?}");
+}
+
+#[test]
+fn an_alert_fires_for_a_transaction_that_hangs() {
+    let options = Options::quick_groups().set("transaction.partition.verification.enable", false);
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    broker.connect().create_topic("ledger", 1, &[]);
+    begin_transaction(&broker, "ledger", "lost", false);
+    let young = wait_for_value(&broker, "ringlog_oldest_transaction_seconds", |it| {
+        it > Some(0.0)
+    });
+    alerts::assert_firing(&[[&young, &young]], &[]);
+    broker.terminate("TERM");
+    // The last write to a segment dates the records from before a start.
+    let segment = File::open(broker.data_dir().join("ledger-0/00000000000000000000.log"));
+    let earlier = SystemTime::now() - Duration::from_secs(3600);
+    segment
+        .and_then(|it| it.set_modified(earlier))
+        .expect("a segment");
+    broker.restart();
+    let old = wait_for_value(&broker, "ringlog_oldest_transaction_seconds", |it| {
+        it > Some(3600.0)
+    });
+    alerts::assert_firing(&[[&young, &old]], &["RinglogTransactionHangs"]);
+    ringlog(
+        &broker,
+        "txn abort --topic ledger -p 0 --offset 0 --older-than 0s --yes",
+    );
+    wait_for_value(&broker, "ringlog_late_transaction_partitions", |it| {
+        it == Some(0.0)
+    });
 }
 
 /// The queries of a dashboard as recording rules, which promtool can check.

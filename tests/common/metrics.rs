@@ -62,6 +62,13 @@ fn sample(line: &str) -> Option<Sample> {
 
 /// The body of a page. Fails if it takes too long.
 pub fn get(admin: SocketAddr, path: &str) -> String {
+    let (status, body) = answer(admin, path);
+    assert_eq!(status, 200, "{path}: {body}");
+    body
+}
+
+/// The status of a page, and its body.
+pub fn answer(admin: SocketAddr, path: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(admin).expect("the admin port listens");
     let limit = Some(Duration::from_secs(30));
     stream.set_read_timeout(limit).expect("a TCP socket");
@@ -69,9 +76,15 @@ pub fn get(admin: SocketAddr, path: &str) -> String {
     let mut answer = String::new();
     stream.read_to_string(&mut answer).expect("an answer");
     let (head, body) = answer.split_once("\r\n\r\n").expect("a whole answer");
-    assert!(
-        head.split_whitespace().nth(1) == Some("200"),
-        "{path}: {head}"
-    );
-    body.to_owned()
+    let status = head
+        .split_whitespace()
+        .nth(1)
+        .and_then(|it| it.parse().ok());
+    (status.expect("a status"), body.to_owned())
+}
+
+/// The value of a series, such as `name{topic="t"}`.
+pub fn value(page: &str, series: &str) -> Option<f64> {
+    let mut lines = page.lines();
+    lines.find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
 }

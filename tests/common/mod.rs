@@ -9,6 +9,7 @@
     reason = "each of the three test binaries uses its own part of the harness"
 )]
 
+pub mod alerts;
 pub mod broker;
 pub mod client;
 pub mod codes;

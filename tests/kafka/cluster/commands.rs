@@ -32,7 +32,7 @@ impl Cluster {
         (done.status.code().expect("an exit code"), out, notes)
     }
 
-    fn run(&self, line: &str) -> String {
+    pub(super) fn run(&self, line: &str) -> String {
         let (code, out, notes) = self.try_run(line, "");
         assert_eq!(code, 0, "{line}: {out}{notes}");
         out
@@ -207,17 +207,13 @@ fn commands_outlast_a_rolling_restart_and_a_dead_node() {
             .refusal("cluster wait --within 0s")
             .contains("broker 1 is down")
     );
-    let log = cluster.output(2);
-    let admin = log
-        .rsplit_once(" admin=")
-        .and_then(|it| it.1.split(' ').next()?.parse().ok());
     for (page, part) in [
         ("topics", r#""name":"t""#),
         ("topic?name=t", "partition"),
         ("groups", "shop"),
         ("group?name=shop", "shop"),
     ] {
-        let answer = get(admin.expect("an address"), &format!("/api/{page}"));
+        let answer = get(cluster.admin(2), &format!("/api/{page}"));
         assert!(answer.contains(part), "{page}: {answer}");
     }
 

@@ -8,6 +8,7 @@ mod commands;
 mod controllers;
 mod disks;
 mod followers;
+mod health;
 mod kerberos;
 mod memory;
 mod oauth;

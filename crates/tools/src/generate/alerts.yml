@@ -10,6 +10,39 @@ groups:
           summary: "The broker {{ $labels.instance }} does not answer"
           description: Check if the process runs, and read the end of its log.
 
+      - alert: RinglogNeverUp
+        # Only the name of its job tells that a target without an answer is Ringlog.
+        expr: up{job=~".*ringlog.*"} == 0 unless on (job, instance) present_over_time(ringlog_build_info[1d])
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The node {{ $labels.instance }} has not come up"
+          description: Its page /health/ready and the end of its log say what it waits for.
+
+      - alert: RinglogNoController
+        expr: ringlog_metadata_age_seconds > 10
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has not heard an active controller for {{ $value | humanizeDuration }}"
+          description: No leader can be replaced. Start the missing controllers, or mend this node's network. Stop no node.
+
+      - alert: RinglogControllerDown
+        expr: ringlog_quorum_silent_voters > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} controllers are down"
+          description: ringlog cluster names them. Start them, and stop no other controller.
+
+      - alert: RinglogBrokerFenced
+        expr: max by (job) (ringlog_cluster_fenced_brokers) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} brokers are down"
+          description: ringlog cluster names them. Start them. If one is gone for good, use ringlog cluster drain and ringlog cluster remove.
+
       - alert: RinglogPartitionsOffline
         expr: sum without (shard) (ringlog_partitions_offline) > 0
         labels: { severity: critical }
@@ -23,7 +56,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions have no leader"
-          description: Start the missing brokers. kafka-topics.sh --describe --unavailable-partitions shows the partitions.
+          description: Start the missing brokers. ringlog cluster names them.
 
       - alert: RinglogTooFewReplicas
         expr: sum without (shard) (ringlog_under_min_isr_partitions) > 0
@@ -149,6 +182,21 @@ groups:
         annotations:
           summary: "The group {{ $labels.group }} keeps rebalancing"
           description: The log of its coordinator has the reason of each rebalance.
+
+      - alert: RinglogTransactionHangs
+        expr: ringlog_late_transaction_partitions > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "A transaction does not end in {{ $value }} partitions on {{ $labels.instance }}"
+          description: Consumers with read_committed stop there. ringlog txn hanging finds it, and ringlog txn abort ends it.
+
+      - alert: RinglogDeadLettersDropped
+        expr: sum without (shard) (increase(ringlog_dropped_dead_letters_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Share groups on {{ $labels.instance }} skip records without dead letters"
+          description: The log has the reason. Correct the settings of the group or of its dead-letter topic.
 
       - alert: RinglogRestartsOften
         expr: changes(process_start_time_seconds[30m]) > 2 and on (job, instance) ringlog_build_info

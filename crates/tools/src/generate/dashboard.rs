@@ -35,7 +35,7 @@ const FIGURES: [Figure; 8] = [
 ];
 
 #[rustfmt::skip]
-const ROWS: [(&str, &[Chart]); 5] = [
+const ROWS: [(&str, &[Chart]); 6] = [
     ("Requests", &[
         ("Requests", "reqps", &[("{{api}}", "sum by (api) (rate(ringlog_requests_total{@}[])) > 0")]),
         ("Produce time", "s", &[
@@ -48,10 +48,15 @@ const ROWS: [(&str, &[Chart]); 5] = [
         ("Time of other requests that do not wait, p99", "s", &[("{{api}}",
             r#"histogram_quantile(0.99, sum by (le, api) (rate(ringlog_request_seconds_bucket{@, api!~"Produce|.*Fetch|JoinGroup|SyncGroup"}[]))) > 0"#)]),
         ("Throttled by quotas", "reqps", &[("{{quota}}", "sum by (quota) (rate(ringlog_throttled_total{@}[]))")]),
+        ("Throttled clients, the ten highest", "percentunit", &[("{{user}} {{client_id}}: {{quota}}",
+            "topk(10, sum by (user, client_id, quota) (rate(ringlog_client_throttle_seconds_total{@}[])))")]),
+        ("Fetches by sender", "reqps", &[("{{sender}}", "sum by (sender) (rate(ringlog_fetch_seconds_count{@}[]))")]),
+        ("Oldest open transaction", "s", &[("{{instance}}", "ringlog_oldest_transaction_seconds{@}")]),
     ]),
     ("Groups: the ten highest", &[
         ("Lag in time", "s", &[("{{group}}: {{topic}}", "topk(10, max by (group, topic) (ringlog_group_lag_seconds{@}))")]),
         ("Lag in records", "short", &[("{{group}}: {{topic}}", "topk(10, max by (group, topic) (ringlog_group_lag_records{@}))")]),
+        ("Lag of share groups", "short", &[("{{group}}: {{topic}}", "topk(10, sum by (group, topic) (ringlog_share_lag_records{@}))")]),
         ("Partitions whose lag is unknown", "short", &[("{{group}}", "topk(10, sum by (group) (ringlog_group_lag_unknown_partitions{@}))")]),
         ("Members", "short", &[("{{group}}", "topk(10, max by (group) (ringlog_group_members{@}))")]),
         ("Rebalances per minute", "short", &[("{{group}}", "topk(10, 60 * sum by (group) (rate(ringlog_group_rebalances_total{@}[])))")]),
@@ -77,7 +82,26 @@ const ROWS: [(&str, &[Chart]); 5] = [
             ("damaged", "sum(ringlog_damaged_partitions{@})"),
         ]),
     ]),
+    ("Cluster", &[
+        ("Nodes", "short", &[
+            ("active controllers", "sum(ringlog_quorum_active{@})"),
+            ("controllers down", "max(ringlog_quorum_silent_voters{@})"),
+            ("brokers down", "max(ringlog_cluster_fenced_brokers{@})"),
+        ]),
+        ("Age of the metadata", "s", &[("{{instance}}", "ringlog_metadata_age_seconds{@}")]),
+        ("Changes of ISRs per minute", "short", &[
+            ("shrinks", "60 * sum(rate(ringlog_isr_shrinks_total{@}[]))"),
+            ("expansions", "60 * sum(rate(ringlog_isr_expands_total{@}[]))"),
+        ]),
+        ("Lag of followers, in records", "short", &[("{{instance}}", "ringlog_follower_lag_records_max{@}")]),
+        ("Partitions to watch", "short", &[
+            ("at min ISR", "sum(ringlog_at_min_isr_partitions{@})"),
+            ("moving", "sum(ringlog_reassigning_partitions{@})"),
+        ]),
+        ("Load of the cores, the ten highest", "percentunit", &[("{{instance}} {{shard}}", "topk(10, rate(ringlog_shard_cpu_seconds_total{@}[]))")]),
+    ]),
     ("Clients and processes", &[
+        ("Connections by listener", "short", &[("{{listener}}", "sum by (listener) (ringlog_listener_connections{@})")]),
         ("Connections by library", "short", &[("{{library}} {{version}}", "topk(10, sum by (library, version) (ringlog_library_connections{@}))")]),
         ("Versions of Produce and Fetch", "reqps", &[("{{api}} v{{version}}",
             r#"sum by (api, version) (rate(ringlog_requests_by_version_total{@, api=~"Produce|Fetch"}[])) > 0"#)]),

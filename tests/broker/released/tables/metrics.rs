@@ -6,8 +6,9 @@ use bytes::Bytes;
 use kafka_protocol::messages::{GetTelemetrySubscriptionsRequest, PushTelemetryRequest};
 
 use super::{check, code, code_list, prose, table};
+use crate::common::groups::reset_share_group;
 use crate::common::wire::{Connection, batch, introduction, produce_request};
-use crate::common::{metrics, quotas, wait_for, wait_until};
+use crate::common::{Broker, metrics, quotas, wait_for, wait_until};
 use crate::released::names::broker_with_topics;
 use crate::released::{LIMIT, ringlog};
 
@@ -24,6 +25,7 @@ fn the_page_of_metrics_is_up_to_date() {
     let broker = broker_with_topics();
     let commit = "group reset shop --topic orders --to earliest --yes";
     ringlog(&broker, commit, "");
+    reset_share_group(&mut broker.connect(), "workers", "orders", 0);
     let mut client = broker.connect().with_client_id("till");
     push_metrics(&mut client);
     let mut other = broker.connect().with_client_id("slow");
@@ -53,8 +55,53 @@ fn the_page_of_metrics_is_up_to_date() {
         ("broker", family_table(&of_broker)),
         ("shards", family_table(&of_shards)),
         ("older names", table(["name", "older name"], renamed)),
+        ("kafka names", kafka_table(&broker)),
     ];
     check("docs/metrics.md", &parts);
+}
+
+/// Each family under both rules. Its help text is the same in both.
+fn kafka_table(broker: &Broker) -> String {
+    let mut rows = Vec::<[String; 4]>::new();
+    for (column, names, sign) in [
+        (0, "strimzi", "isrshrinks_total"),
+        (1, "confluent", "isrshrinkspersec"),
+    ] {
+        ringlog(
+            broker,
+            &format!("config set ringlog.metrics.names={names}"),
+            "",
+        );
+        let page = wait_for(names, LIMIT, || {
+            Some(metrics::get(broker.admin(), "/metrics")).filter(|it| it.contains(sign))
+        });
+        let mut next = 0;
+        for it in families(&page)
+            .iter()
+            .filter(|it| it.name.starts_with("kafka_"))
+        {
+            let help = prose(&it.help);
+            let at = rows
+                .iter()
+                .position(|row| row[3] == help)
+                .unwrap_or_else(|| {
+                    let labels = code_list(it.labels.iter().flatten());
+                    rows.insert(next, [String::new(), String::new(), labels, help]);
+                    next
+                });
+            let name = code(&it.name);
+            rows[at][column] = if rows[at][0] == name {
+                "the same".to_owned()
+            } else {
+                name
+            };
+            next = at + 1;
+        }
+    }
+    table(
+        ["Strimzi", "Confluent", "labels", "meaning"],
+        rows.into_iter(),
+    )
 }
 
 /// Names a library, and pushes metrics without a value.
@@ -97,7 +144,7 @@ fn families(page: &str) -> Vec<Family> {
             name: name.to_owned(),
             kind: kind.to_owned(),
             help: help.to_owned(),
-            labels: lines.next().map(labels),
+            labels: lines.map(labels).max_by_key(Vec::len),
         })
     };
     parts.map(|part| family(part).expect(part)).collect()

@@ -69,7 +69,8 @@ const NODE_COLUMNS = [
   {
     title: "Node",
     cell: (node) =>
-      html`${node.id} ${node.is_this && html`<${Badge}>this one<//>`} ${node.is_down && html`<${Badge} tone="bad">down<//>`}`,
+      html`${node.id} ${node.is_this && html`<${Badge}>this one<//>`}
+      ${node.is_down && html`<${Badge} tone="bad">down<//>`}`,
   },
   { title: "Address", cell: (node) => html`<${Name} text=${node.address} />` },
   { title: "Rack", kind: "minor", cell: (node) => html`<${Name} text=${node.rack} />` },
