@@ -1,10 +1,11 @@
-//! Avro's binary encoding (specification 1.12). A union shows only its value, and a logical type its underlying one.
+//! Avro's binary encoding (specification 1.12). A union shows only its value.
 
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use super::decoder::Decoder;
+use super::logical::Logical;
 use crate::limits::CONSOLE_TYPE_NAME_BYTES_MAX;
 
 pub(super) struct Schema {
@@ -16,12 +17,12 @@ pub(super) struct Schema {
 enum Type {
     Null,
     Boolean,
-    Integer,
+    Integer(Option<Logical>),
     Float,
     Double,
-    Bytes,
+    Bytes(Option<Logical>),
     String,
-    Fixed(u64),
+    Fixed(u64, Option<Logical>),
     Enum(Vec<String>),
     Array(Box<Type>),
     Map(Box<Type>),
@@ -52,6 +53,8 @@ impl Parser {
             Some("array") => Type::Array(Box::new(self.parse(object.get("items")?, namespace)?)),
             Some("map") => Type::Map(Box::new(self.parse(object.get("values")?, namespace)?)),
             Some("record" | "error" | "enum" | "fixed") => self.define(object, namespace)?,
+            Some("int" | "long") => Type::Integer(Logical::of(object)),
+            Some("bytes") => Type::Bytes(Logical::of(object)),
             _ => self.parse(object.get("type")?, namespace)?,
         })
     }
@@ -60,10 +63,10 @@ impl Parser {
         Some(match name {
             "null" => Type::Null,
             "boolean" => Type::Boolean,
-            "int" | "long" => Type::Integer,
+            "int" | "long" => Type::Integer(None),
             "float" => Type::Float,
             "double" => Type::Double,
-            "bytes" => Type::Bytes,
+            "bytes" => Type::Bytes(None),
             "string" => Type::String,
             _ => {
                 let found = self.names.get(&full_name(name, namespace)?);
@@ -81,7 +84,7 @@ impl Parser {
         self.names.insert(name.clone(), index);
         let text = |value: &Value| value.as_str().map(str::to_owned);
         self.named[index] = match object["type"].as_str()? {
-            "fixed" => Type::Fixed(object["size"].as_u64()?),
+            "fixed" => Type::Fixed(object["size"].as_u64()?, Logical::of(object)),
             "enum" => {
                 let symbols = object["symbols"].as_array()?.iter().map(text);
                 Type::Enum(symbols.collect::<Option<_>>()?)
@@ -123,7 +126,13 @@ impl Schema {
         match kind {
             Type::Null => d.value(()),
             Type::Boolean => d.input.array().and_then(|[byte]| d.value(byte != 0)),
-            Type::Integer => d.input.signed().and_then(|it| d.value(it)),
+            Type::Integer(logical) => {
+                let number = d.input.signed()?;
+                match logical.and_then(|it| it.of_number(number)) {
+                    Some(text) => d.value(text),
+                    None => d.value(number),
+                }
+            }
             Type::Float => d
                 .input
                 .array()
@@ -132,9 +141,9 @@ impl Schema {
                 .input
                 .array()
                 .and_then(|it| d.value(f64::from_le_bytes(it))),
-            Type::Bytes => bytes(d).and_then(|it| d.bytes(it)),
+            Type::Bytes(logical) => show(bytes(d)?, *logical, d),
             Type::String => string(d).and_then(|it| d.value(it)),
-            Type::Fixed(len) => d.input.take(*len).and_then(|it| d.bytes(it)),
+            Type::Fixed(len, logical) => show(d.input.take(*len)?, *logical, d),
             Type::Enum(symbols) => chosen(symbols, d).and_then(|it| d.value(it)),
             Type::Union(branches) => d.nested(|d| self.value(chosen(branches, d)?, d)),
             Type::Named(index) => self.value(&self.named[*index], d),
@@ -157,6 +166,13 @@ impl Schema {
                 })
             }),
         }
+    }
+}
+
+fn show(bytes: &[u8], logical: Option<Logical>, d: &mut Decoder<'_>) -> Option<()> {
+    match logical.and_then(|it| it.of_bytes(bytes)) {
+        Some(text) => d.value(text),
+        None => d.bytes(bytes),
     }
 }
 

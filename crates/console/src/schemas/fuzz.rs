@@ -24,6 +24,14 @@ pub const SCHEMAS: &[Parser] = &[
             vec![
                 joined(&[AVRO.as_bytes(), record]),
                 joined(&[&br#"["string","float"]"#[..], b"\x00\x08text"]),
+                joined(&[
+                    &br#"{"type":"bytes","logicalType":"decimal","scale":2}"#[..],
+                    b"\x04\x01\x33",
+                ]),
+                joined(&[
+                    &br#"{"type":"long","logicalType":"timestamp-micros"}"#[..],
+                    b"\x53",
+                ]),
             ]
         },
     },

@@ -8,6 +8,7 @@ mod decoder;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;
+mod logical;
 mod proto_file;
 mod protobuf;
 
@@ -157,8 +158,7 @@ mod tests {
     #[test]
     fn records_become_json() {
         let order = b"\x53\x02\x01\x08\x02a\x04\x00\x00\xcd\xcc\x8c\x3f\x04\x00";
-        let expected =
-            r#"{"id":-42,"state":"PAID","tags":{"a":[null,null]},"price":1.1,"next":"NEW"}"#;
+        let expected = r#"{"id":"1969-12-31T23:59:59.958Z","state":"PAID","tags":{"a":[null,null]},"price":1.1,"next":"NEW"}"#;
         assert_eq!(decode(1, order).as_deref(), Some(expected));
         let order = b"\x02\x02\x08\x2a\x12\x02\x08\x03\x18\x01\x12\x00\x22\x02\x01\x02\x20\x03\
                       \x2a\x08\x0a\x01k\x12\x03\x32\x01t\x3a\x02\x08\x07\x50\x09";
