@@ -83,11 +83,18 @@ class Browser {
     await page.emulateMedia({ colorScheme: "dark" });
     await this.#judge(`${name}-dark`, { runOnly: ["color-contrast"] });
     await page.emulateMedia({ colorScheme: "light" });
+    await this.#cutsNoTable(name);
     await page.setViewportSize(PHONE);
+    await this.#cutsNoTable(`${name}-phone`);
     await this.#photograph(`${name}-phone`);
     const width = await page.evaluate(() => document.documentElement.scrollWidth);
     assert.ok(width <= PHONE.width, `${name} is ${width} pixels wide on a phone`);
     await page.setViewportSize(DESK);
+  }
+
+  async #cutsNoTable(name) {
+    const fit = () => [...document.querySelectorAll(".scroll")].every((box) => box.scrollWidth <= box.clientWidth);
+    await this.page.waitForFunction(fit).catch(() => assert.fail(`${name} cuts off a table`));
   }
 
   async #judge(name, options) {

@@ -23,7 +23,7 @@ const STOPS_MS = [43200, 20160, 10080, 4320, 2880, 1440, 720, 360, 240, 120, 60,
 );
 
 const PLAN_COLUMNS = [
-  { title: "Partition", cell: (row) => html`<${Name} text="${row.topic}/${row.partition}" />` },
+  { title: "Partition", cell: (row) => html`<${Name} text=${row.topic} />/${row.partition}` },
   { title: "Offset", kind: "number muted", cell: (row) => count(row.offset) },
   { title: "New offset", kind: "number", cell: (row) => count(row.new_offset) },
 ];

@@ -70,7 +70,9 @@ function Partitions({ rows, total, members }) {
       title: "Partition",
       sort: "partition",
       cell: (row) =>
-        html`<a class="clip" title="Show the unread records" href=${unread(row)}>${row.topic}/${row.partition}</a>`,
+        html`<a title="Show the unread records" href=${unread(row)}
+          ><span class="clip">${row.topic}</span>/${row.partition}</a
+        >`,
     },
     { title: "Client", kind: "minor", cell: (row) => html`<${Name} text=${clients.get(row.member) ?? row.member} />` },
     { title: "Offset", kind: "number minor", cell: (row) => count(row.offset) },

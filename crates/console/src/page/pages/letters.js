@@ -57,8 +57,8 @@ const LETTER_COLUMNS = [
 
 function origin({ topic, partition, offset }) {
   const address = link(["topics", topic], { partition, from: offset, record: `${partition}:${offset}` });
-  return html`<a class="clip" href=${address}>
-    ${visible(topic)}/${partition} <span class="muted">at</span> ${offset}
+  return html`<a href=${address}>
+    <span class="clip">${visible(topic)}</span>/${partition} <span class="muted">at</span> ${offset}
   </a>`;
 }
 

@@ -71,7 +71,8 @@ function Partitions({ name, rows, total }) {
   const columns = [
     {
       title: "Partition",
-      cell: ({ partition }) => html`<a href=${link(["topics", name], { partition })}>${name}/${partition}</a>`,
+      cell: ({ partition }) =>
+        html`<a href=${link(["topics", name], { partition })}><span class="clip">${name}</span>/${partition}</a>`,
     },
     { title: "Leader", cell: (row) => row.leader ?? html`<${Badge} tone="bad">offline<//>` },
     { title: "Replicas", kind: "minor", cell: (row) => row.replicas.join(", ") },

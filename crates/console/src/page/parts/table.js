@@ -3,7 +3,7 @@
 import { useSettled } from "../lib/data.js";
 import { count } from "../lib/format.js";
 import { route, setQuery } from "../lib/route.js";
-import { html } from "../lib/view.js";
+import { html, useEffect, useRef } from "../lib/view.js";
 import { Icon } from "./icons.js";
 
 export const PAGE_ROWS = 50;
@@ -13,7 +13,10 @@ export const PAGE_ROWS = 50;
  * "number" aligns it to the right, "prose" lets it wrap, and "minor" hides it on a phone.
  */
 export function Table({ label, columns, rows, rowKey }) {
-  return html`<div class="scroll" tabindex="0" role="group" aria-label=${label}>
+  const box = useRef();
+  useEffect(() => fit(box.current), [rows]);
+  useEffect(() => watchWidth(box.current), []);
+  return html`<div ref=${box} class="scroll" tabindex="0" role="group" aria-label=${label}>
     <table>
       <thead>
         <tr>
@@ -24,12 +27,31 @@ export function Table({ label, columns, rows, rowKey }) {
         ${rows.map(
           (row) =>
             html`<tr key=${rowKey?.(row)}>
-              ${columns.map(({ kind, cell }) => html`<td class=${kind}>${cell(row)}</td>`)}
+              ${columns.map(({ kind, cell, title, isUnseen }) => html`<td class=${kind} data-title=${isUnseen ? null : title}>${cell(row)}</td>`)}
             </tr>`,
         )}
       </tbody>
     </table>
   </div>`;
+}
+
+/** An edge that cuts a figure turns 15,000 into 15. So a table that is too wide first shortens its names, then wraps its rows. */
+function fit(box) {
+  for (const layout of ["wide", "tight", "wrapped"]) {
+    box.dataset.layout = layout;
+    if (box.scrollWidth <= box.clientWidth) return;
+  }
+}
+
+function watchWidth(box) {
+  // A change of the size within an observer's own call counts as an error.
+  let frame;
+  const observer = new ResizeObserver(() => (frame = requestAnimationFrame(() => fit(box))));
+  observer.observe(box);
+  return () => {
+    observer.disconnect();
+    cancelAnimationFrame(frame);
+  };
 }
 
 function Header({ title, kind, sort, isUnseen }) {
