@@ -66,6 +66,8 @@ pub(super) struct Reader {
     pub topic: Topic,
     /// The offsets that are left in each partition.
     pub unread: BTreeMap<i32, Range<i64>>,
+    /// The partitions in which the last round has passed over deleted records.
+    pub skipped: Vec<i32>,
     isolation: Isolation,
     failures: Failures,
     rounds: usize,
@@ -90,6 +92,7 @@ impl Reader {
         Reader {
             topic,
             unread,
+            skipped: Vec::new(),
             isolation,
             failures: Failures::default(),
             rounds: 0,
@@ -114,6 +117,7 @@ impl Reader {
         cluster: &mut Cluster,
         visit: &mut Visit<'_>,
     ) -> Result<(), CommandError> {
+        self.skipped.clear();
         let (mut round, mut by_leader) = (Round::default(), BTreeMap::<_, Vec<_>>::new());
         for (&index, unread) in self.unread.iter().filter(|it| !it.1.is_empty()) {
             match cluster.leader(&self.topic, index) {
@@ -243,6 +247,7 @@ impl Reader {
                 unread.start
             ));
             (unread.start, round.has_moved) = (next, true);
+            self.skipped.push(index);
         }
         Ok(())
     }

@@ -70,6 +70,8 @@ struct Job<'a> {
     exists: bool,
     /// True if an earlier run has ended. The topic may be in use since, so it keeps its settings and the offsets of its groups.
     is_finished: bool,
+    /// What such a topic has lost since. That fails the command, but holds up no other topic.
+    loss: Option<String>,
     /// By partition, the records that an earlier run has restored.
     restored: Vec<u64>,
     /// The new offsets of each group.
@@ -107,7 +109,10 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
                 bar.show(done);
             })?;
         }
-        Ok(ExitCode::SUCCESS)
+        let loss = jobs
+            .iter()
+            .find_map(|it| Some(it.is_taken(it.loss.as_ref()?)));
+        loss.map_or(Ok(ExitCode::SUCCESS), Err)
     })
 }
 
@@ -154,6 +159,7 @@ fn jobs<'a>(
             replicas: args.replicas.unwrap_or(saved.replicas.min(brokers)),
             exists: false,
             is_finished: false,
+            loss: None,
             restored: vec![0; saved.partitions.len()],
             groups: BTreeMap::new(),
         }
@@ -276,7 +282,7 @@ impl<'a> Job<'a> {
                 mark(name, before);
             }
             let found = lasts.remove(&index);
-            // Compaction may have removed it.
+            // Retention or compaction may have removed it.
             let is_gone = self.is_finished && found.is_none();
             if restored > 0 && !is_gone && (last.is_none() || last != found) {
                 return Err(self.is_taken(&format!(
@@ -284,8 +290,10 @@ impl<'a> Job<'a> {
                 )));
             }
         }
-        if self.is_finished {
-            let name = self.name;
+        let name = self.name;
+        if let Some(why) = &self.loss {
+            terminal::note(format!("Warning: {name} is left out, because {why}."));
+        } else if self.is_finished {
             terminal::note(format!(
                 "{name} is whole: its settings and its groups stay as they are."
             ));
@@ -315,15 +323,20 @@ impl<'a> Job<'a> {
             .map_or(0, |it| it.replicas.len() as i16);
         self.restored = ends.values().map(|it| it.unsigned_abs()).collect();
         let starts = cluster.offsets([&topic], EARLIEST)?;
-        if let Some(((_, index), start)) = starts.iter().find(|it| *it.1 > 0) {
-            return Err(self.is_taken(&format!(
-                "its partition {index} has no records before offset {start}"
-            )));
-        }
         self.compare_settings(cluster)?;
-        let unread = ends
-            .into_iter()
-            .map(|(place, end)| (place.1, (end - 1).max(0)..end));
+        self.loss = starts
+            .iter()
+            .find(|it| *it.1 > 0)
+            .map(|((_, index), start)| {
+                format!("its partition {index} has no records before offset {start}")
+            });
+        if let Some(why) = self.loss.as_ref().filter(|_| !self.is_finished) {
+            return Err(self.is_taken(why));
+        }
+        let unread = ends.into_iter().map(|(place, end)| {
+            let start = starts.get(&place).copied().unwrap_or(0);
+            (place.1, (end - 1).max(start)..end)
+        });
         let (mut reader, mut lasts) = (
             Reader::new(topic, unread.collect(), Isolation::Uncommitted),
             BTreeMap::new(),

@@ -315,11 +315,7 @@ fn unsaved(
                 "{name}-{index} has lost records that the backup has"
             )));
         }
-        if let Some(old) =
-            old.filter(|it| it.generation != part.generation && part.next < start.min(it.next))
-        {
-            carry_over(files, (name, index), old, part, start.min(old.next))?;
-        }
+        carry_over(files, (name, index), old, part, start)?;
         held_back += usize::try_from(written - end).unwrap_or(0);
         if (1..start).contains(&part.next) {
             terminal::note(format!(
@@ -338,14 +334,19 @@ fn unsaved(
     Ok(Ok(unsaved))
 }
 
-/// Gives a new copy the records of the old one before `end`, which the cluster has deleted since.
+/// Gives a new copy the records of the old one before `start`, which the cluster has deleted since.
 fn carry_over(
     files: &mut Appender<'_>,
     (name, partition): (&str, i32),
-    old: &Part,
+    old: Option<&Part>,
     new: &mut Part,
-    end: i64,
+    start: i64,
 ) -> Result<(), CommandError> {
+    let has_more = |it: &&Part| it.generation != new.generation && new.next < start.min(it.next);
+    let Some(old) = old.filter(has_more) else {
+        return Ok(());
+    };
+    let end = start.min(old.next);
     let (mut scan, mut kept) = (
         Scan::open(files.directory, name, partition, old)?,
         Vec::new(),
@@ -366,7 +367,7 @@ fn carry_over(
             files.append(name, partition, new, &std::mem::take(&mut kept))?;
         }
     }
-    (new.next, new.oldest_ms) = (end, old.oldest_ms);
+    (new.next, new.oldest_ms) = (end, old.oldest_ms.into_iter().chain(new.oldest_ms).min());
     files.append(name, partition, new, &kept)
 }
 
@@ -398,6 +399,15 @@ impl Copy<'_> {
         for (index, batches) in read.iter().filter(|it| !it.1.is_empty()) {
             self.files
                 .append(&name, *index, &mut parts[*index as usize], batches)?;
+        }
+        for &index in &reader.skipped {
+            let old = self
+                .manifest
+                .topics
+                .get(&name)
+                .and_then(|it| it.partitions.get(index as usize));
+            let (new, start) = (&mut parts[index as usize], reader.unread[&index].start);
+            carry_over(&mut self.files, (&name, index), old, new, start)?;
         }
         for (index, unread) in &reader.unread {
             parts[*index as usize].next = unread.start;
