@@ -101,7 +101,7 @@ fn of_eligible(
     after: &ClusterImage,
 ) -> Option<&'static str> {
     const FACTOR: &str = "Kafka limits min.insync.replicas by the replicas of the first partition, and Ringlog by the partition's own";
-    before.features().get(ELIGIBLE_LEADERS)?;
+    let is_on = before.features().contains_key(ELIGIBLE_LEADERS);
     let has_other_limit = |topic: &Topic, info: &PartitionInfo| {
         let limit = |it: &PartitionInfo| {
             it.replicas
@@ -115,13 +115,14 @@ fn of_eligible(
         let is_any = before
             .topics()
             .any(|topic| topic.partitions.iter().any(|it| has_other_limit(topic, it)));
-        return (is_any && matches!(step, Step::Elect { .. })).then_some(FACTOR);
+        return (is_on && is_any && matches!(step, Step::Elect { .. })).then_some(FACTOR);
     };
     let (old, new) = (
         partition(before, Some(place))?,
         partition(after, Some(place))?,
     );
     let standing = new.standing.as_deref()?;
+    // The last leader stays in the metadata after the feature is turned off.
     let mut remembered = standing
         .eligible
         .iter()
@@ -132,7 +133,7 @@ fn of_eligible(
             "Kafka remembers a broker as eligible, or as the last leader, after its replica was removed",
         );
     }
-    has_other_limit(before.topic(&place.0)?, new).then_some(FACTOR)
+    (is_on && has_other_limit(before.topic(&place.0)?, new)).then_some(FACTOR)
 }
 
 fn is_cordoned(image: &ClusterImage, broker: i32) -> bool {
