@@ -15,10 +15,21 @@ pub struct Filter {
 
 impl Filter {
     pub fn matches(&self, record: &Record<'_>) -> bool {
+        self.matches_by(record, |part, bytes| {
+            String::from_utf8_lossy(bytes).contains(part)
+        })
+    }
+
+    /// The same if each text must be all of the key, the value or the header.
+    #[doc(hidden)]
+    pub fn matches_whole(&self, record: &Record<'_>) -> bool {
+        self.matches_by(record, |text, bytes| text.as_bytes() == bytes)
+    }
+
+    fn matches_by(&self, record: &Record<'_>, fits: impl Fn(&str, &[u8]) -> bool) -> bool {
         let has = |part: &Option<String>, bytes: Option<&[u8]>| {
-            part.as_ref().is_none_or(|part| {
-                bytes.is_some_and(|bytes| String::from_utf8_lossy(bytes).contains(part.as_str()))
-            })
+            part.as_ref()
+                .is_none_or(|part| bytes.is_some_and(|bytes| fits(part, bytes)))
         };
         let headers = record
             .headers

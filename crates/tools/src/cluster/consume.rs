@@ -82,8 +82,9 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         ));
     }
     let (filter, is_exact) = (parse_filter(args.filter.as_deref())?, args.exact);
-    let matches = move |record: &Record<'_>| {
-        filter.matches(record) && (!is_exact || is_whole(&filter, record))
+    let matches = move |record: &Record<'_>| match is_exact {
+        true => filter.matches_whole(record),
+        false => filter.matches(record),
     };
     let mut cluster = args.server.connect()?;
     let mut topic = cluster.topic(&args.topic)?;
@@ -357,23 +358,6 @@ impl Printer<'_> {
             written => written.map(|()| true),
         }
     }
-}
-
-/// True if the text of the filter is a whole part of the record.
-fn is_whole(filter: &Filter, record: &Record<'_>) -> bool {
-    let is = |wanted: &Option<String>, bytes: Option<&[u8]>| {
-        wanted
-            .as_ref()
-            .is_none_or(|it| bytes == Some(it.as_bytes()))
-    };
-    let headers = record
-        .headers
-        .iter()
-        .flat_map(|it| [Some(it.key), it.value]);
-    let mut all = [record.key, record.value].into_iter().chain(headers);
-    is(&filter.key, record.key)
-        && is(&filter.value, record.value)
-        && all.any(|it| is(&filter.text, it))
 }
 
 fn parse_filter(text: Option<&str>) -> Result<Filter, CommandError> {
