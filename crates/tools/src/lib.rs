@@ -14,6 +14,7 @@ pub mod top;
 use ringlog_auth::{access, sasl};
 use ringlog_base as base;
 use ringlog_io::io;
+use ringlog_metadata::kraft;
 use ringlog_metadata::limits;
 use ringlog_metadata::metadata;
 use ringlog_net as net;

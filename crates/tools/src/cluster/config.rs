@@ -114,7 +114,7 @@ pub enum Resource<'a> {
 
 impl Resource<'_> {
     /// Kafka's code and name of the resource.
-    fn address(self) -> (i8, String) {
+    pub(super) fn address(self) -> (i8, String) {
         match self {
             Resource::Topic(name) => (2, name.to_owned()),
             Resource::Group(name) => (32, name.to_owned()),

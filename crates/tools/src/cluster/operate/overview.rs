@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
+use crate::cluster::config::Resource;
 use crate::cluster::health::Health;
 use crate::cluster::nodes::Cluster;
 use crate::cluster::roster::Quorum;
@@ -10,6 +11,7 @@ use crate::cluster::sizes::Disk;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
+use crate::kraft::{METADATA_VERSION, oldest_kafka};
 use crate::net::client::{Client, ClientError};
 use crate::protocol::messages::describe_configs::DescribeConfigsResource;
 use crate::protocol::messages::{
@@ -17,25 +19,11 @@ use crate::protocol::messages::{
 };
 use crate::protocol::{ApiKey, ErrorCode};
 
-/// The first level of `metadata.version` that each release of Kafka has added. Later levels belong to the last one or a newer one.
-const RELEASES: [(i16, &str); 12] = [
-    (4, "3.3"),
-    (8, "3.4"),
-    (9, "3.5"),
-    (12, "3.6"),
-    (15, "3.7"),
-    (20, "3.8"),
-    (21, "3.9"),
-    (22, "4.0"),
-    (26, "4.1"),
-    (28, "4.2"),
-    (30, "4.3"),
-    (31, "4.4"),
-];
+/// The first `metadata.version` of Kafka 3.5. The levels before it do not tell one release.
+const FIRST_TOLD_LEVEL: i16 = 9;
 
-/// A setting that every broker of Ringlog describes, and the type of a broker in that request.
+/// A setting that every broker of Ringlog describes.
 const OWN_SETTING: &str = "ringlog.durability";
-const BROKER_RESOURCE: i8 = 4;
 
 /// The newest version of ApiVersions that names no broker.
 const VERSIONS_OF_ANY: i16 = 4;
@@ -171,10 +159,10 @@ fn part_in(quorum: Option<&Quorum>, id: i32) -> [Cell; 2] {
 
 /// No request tells the make of a broker, but its settings do.
 fn software(client: &mut Client, node: i32) -> Result<Cell, ClientError> {
-    let name = node.to_string();
+    let (resource_type, name) = Resource::Node(node).address();
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
-            resource_type: BROKER_RESOURCE,
+            resource_type,
             resource_name: &name,
             configuration_keys: Some(vec![OWN_SETTING]),
         }],
@@ -201,8 +189,10 @@ fn protocol(client: &mut Client) -> Result<Cell, ClientError> {
     let features = answer.read::<ApiVersionsResponse<'_>>()?.supported_features;
     let level = features
         .iter()
-        .find(|it| it.name == "metadata.version")
+        .find(|it| it.name == METADATA_VERSION)
         .map_or(0, |it| it.max_version);
-    let release = RELEASES.iter().rfind(|it| it.0 <= level);
-    Ok(release.map_or(Cell::None, |it| Cell::text(it.1)))
+    Ok(match level {
+        FIRST_TOLD_LEVEL.. => Cell::text(oldest_kafka(level)),
+        _ => Cell::None,
+    })
 }
