@@ -9,13 +9,14 @@
 - kill, silence, stop: the longest time in which a partition gives a producer no acknowledgement, if a plain node or the active
   controller gets SIGKILL, falls silent, or gets SIGTERM. Before each fault, all ISRs are full, and the victim leads a third of
   the partitions. It stays away until the producers write again. Errors are the records that failed for the application,
-  after a kill or a stop until the victim leads again.
+  after a kill or a stop until the victim leads again. The pause at its return includes that election.
 - restart: all nodes get SIGKILL. The time is from their start until the producers write to all partitions again.
 - many: the time until leaders serve all of 100,000 new partitions, and until they do so again after SIGKILL for the active
   controller. In between, it measures the idle nodes.
 
 Nodes and clients have their default settings, and Kafka has the JVM options of its start script. The producers of Java and
 librdkafka are idempotent, and each writes to six partitions with min.insync.replicas=2 every 20 ms. No pause is shorter.
+With --transactions, each of those rounds is a transaction, and a pause is the time between two commits.
 
 A silent node is frozen, and its host sends no packet. That needs network namespaces, usually root. Without them, the host still
 confirms packets. Clients wait for their own timeouts in both cases, Java for 30 s and librdkafka for 60 s. So this part also
@@ -277,7 +278,8 @@ class Bench:
         self.wait("full ISRs and the preferred leaders", self.is_settled, 0.2)
         if not self.producers:
             home = self.nodes[0].log.parent.parent
-            words = ",".join(node.address for node in self.nodes), TOPIC, PARTITIONS, PULSE_MS, *self.options.timeout_ms
+            kind = "transactions" if self.options.transactions else "plain"
+            words = ",".join(node.address for node in self.nodes), TOPIC, PARTITIONS, PULSE_MS, kind, *self.options.timeout_ms
             java = java_command(home, self.options.kafka, *SMALL_JVM, str(SCRIPTS / "Pulse.java"))
             self.producers.append(Pulse("Java", home, [*java, *words]))
             self.producers.append(Pulse("librdkafka", home, [sys.executable, SCRIPTS / "pulse.py", *words]))
@@ -326,6 +328,7 @@ class Bench:
                 victim.start()
                 if kind != "silence":
                     self.prepare()
+                    yield from [Figure(f"{title}: pause of {it.name} at its return, s", it.pause) for it in self.producers]
                     yield from self.errors(title)
 
     def count_from_now(self) -> float:
@@ -448,6 +451,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--repeats", type=positive, default=3, help="of each start and each fault [%(default)s]")
     parser.add_argument("--silent-repeats", type=positive, default=1, help="those that wait for the producers [%(default)s]")
     parser.add_argument("--timeout-ms", type=positive, nargs=1, default=[], help="of the producers, for requests and connections")
+    parser.add_argument("--transactions", action="store_true", help="the producers write in transactions")
     parser.add_argument("--partitions", type=positive, default=100_000, help="for the last part [%(default)s]")
     parser.add_argument("--replicas", type=int, choices=(2, 3), default=3, help="of each of those [%(default)s]")
     parser.add_argument("--limit", type=positive, default=300, help="the seconds for each step of the last part [%(default)s]")
