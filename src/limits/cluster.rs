@@ -32,6 +32,9 @@ pub const PEER_RESPONSE_BYTES_MAX: usize = 1 << 30;
 pub(crate) const ELECTION_PATIENCE_MS: i64 = 600;
 pub(crate) const ELECTION_LOOK_MS: u64 = 5;
 
+/// How much later than a client a broker may notice that another one has died.
+pub(crate) const NOTICE_MS: u64 = 5;
+
 /// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
 pub const FOLLOWER_RETRY_MS: u64 = 100;
 

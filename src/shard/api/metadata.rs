@@ -46,6 +46,10 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         hidden.extend(not_creatable(&shard, &request.access, names, &hidden));
         missing = create(&shard, &request, names.difference(&hidden)).await;
     }
+    // Other clients ask again soon if they get a dead leader.
+    if request.peer.is_librdkafka() {
+        shard.await_suspicions().await;
+    }
     shard.await_elections().await;
     let image = shard.image();
     let mut response = Answer {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use super::Hub;
 use crate::base::{MonoMs, NodeId, ShardId};
 use crate::io::{clock, timer::sleep};
-use crate::limits::{ELECTION_LOOK_MS, ELECTION_PATIENCE_MS};
+use crate::limits::{ELECTION_LOOK_MS, ELECTION_PATIENCE_MS, NOTICE_MS};
 use crate::metadata::is_ringlog;
 use crate::node::calls::Message;
 
@@ -35,6 +35,17 @@ impl Hub {
             let all = (0..image.shard_count()).map(ShardId);
             all.filter(|it| *it != self.id)
                 .for_each(|it| self.send(it, Message::Suspect(broker)));
+        }
+    }
+
+    /// Gives this broker the time to notice a death that a client has seen first. The sockets of a dying process close one by one.
+    pub(crate) async fn await_suspicions(&self) {
+        let may_elect = {
+            let image = self.image();
+            image.brokers().len() > 1 && is_ringlog(image.controller_versions())
+        };
+        if may_elect {
+            sleep(Duration::from_millis(NOTICE_MS)).await;
         }
     }
 

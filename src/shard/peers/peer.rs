@@ -93,6 +93,12 @@ impl Peer {
         }
     }
 
+    /// True for librdkafka and its bindings.
+    pub(crate) fn is_librdkafka(&self) -> bool {
+        let name = self.client.get().map_or("", |it| &it.software_name);
+        name.contains("rdkafka") || name.starts_with("confluent-kafka")
+    }
+
     /// Who the client is at this moment. A request keeps to it, even if the client authenticates again meanwhile.
     pub fn principal(&self) -> Arc<Principal> {
         self.principal.borrow().clone()
