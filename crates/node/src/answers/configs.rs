@@ -15,8 +15,13 @@ use crate::protocol::messages::describe_configs::{
 
 /// The resource type of topics.
 const TOPIC: i8 = 2;
+/// The resource type of a node.
+const BROKER: i8 = 4;
 /// The resource type of a node's loggers.
 pub(super) const BROKER_LOGGER: i8 = 8;
+
+/// No request of Kafka's tells a node's release. This is no setting, so only a client that names it gets it.
+const VERSION: &str = "ringlog.version";
 
 /// The resources without duplicates. A resource needs a hundred times more bytes in the response than in the request.
 pub fn once_each<'r, 'a>(
@@ -63,6 +68,9 @@ pub fn describe(
             .filter(|(name, _)| is_asked(*name));
         entries.extend(asked.map(|(name, level)| logger(name, level)));
     }
+    if kind == BROKER && !name.is_empty() && only.is_some_and(|it| it.contains(&VERSION)) {
+        entries.push(version());
+    }
     if kind != TOPIC {
         tally(entries.len());
     }
@@ -84,6 +92,15 @@ pub fn response<'a>(
             .map(|(resource, described)| shown.result(resource, described))
             .collect(),
         ..Default::default()
+    }
+}
+
+fn version() -> ConfigEntry {
+    ConfigEntry {
+        source: ConfigSource::Default,
+        is_read_only: true,
+        kind: ConfigType::String,
+        ..logger(VERSION, env!("CARGO_PKG_VERSION"))
     }
 }
 

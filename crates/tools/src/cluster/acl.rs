@@ -203,7 +203,7 @@ impl Rules {
     }
 }
 
-fn table(acls: &[Acl]) -> Table {
+pub(super) fn table(acls: &[Acl]) -> Table {
     let mut acls: Vec<&Acl> = acls.iter().collect();
     acls.sort_by_key(|acl| (&acl.principal, *acl));
     let row = |acl: &Acl| {

@@ -33,8 +33,14 @@ pub enum State {
 
 impl Health {
     pub fn read(cluster: &mut Cluster) -> Result<Health, CommandError> {
-        // These may wait, so they come before the readings that would be outdated by then.
         let control = cluster.control()?;
+        Health::beside(cluster, control)
+    }
+
+    /// The same for a caller who knows the state of the controllers.
+    #[doc(hidden)]
+    pub fn beside(cluster: &mut Cluster, control: Control) -> Result<Health, CommandError> {
+        // These may wait, so they come before the readings that would be outdated by then.
         cluster.patiently(|it| it.describe(Some(&[])))?;
         cluster.at_each_node(|_, client| leaders::ask(client, Some(&[])).map(drop))?;
         let mut topics = cluster.topics()?;

@@ -6,7 +6,7 @@
 //! | what a cluster has | [`offsets`], [`sizes`], [`groups`], [`roster`], [`health`] |
 //! | records | [`reader`], [`writer`] |
 //! | sizes, times and settings as text | [`values`] |
-//! | tables and JSON | [`table`] |
+//! | tables and JSON | [`table`], [`views`] |
 //! | the commands | one file each |
 
 pub mod acl;
@@ -45,6 +45,8 @@ pub mod topic;
 mod txn;
 pub mod users;
 pub mod values;
+#[doc(hidden)]
+pub mod views;
 pub mod writer;
 
 use std::io;

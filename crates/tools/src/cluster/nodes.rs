@@ -13,6 +13,7 @@ const CLIENT_ID: &str = "ringlog-cli";
 
 /// While another node could answer instead, a new connection gets only this fraction of the time limit.
 const HASTE: u32 = 3;
+const CONNECT_LIMIT_MIN: Duration = Duration::from_secs(1);
 
 /// A cluster, with a connection to each node that was asked something.
 #[derive(Debug)]
@@ -48,7 +49,7 @@ struct Dialer {
 impl Dialer {
     fn dial(&self, address: &str, is_hasty: bool) -> Result<Client, ClientError> {
         let limit = match is_hasty {
-            true => (self.timeout / HASTE).max(Duration::from_secs(1)),
+            true => (self.timeout / HASTE).max(CONNECT_LIMIT_MIN),
             false => self.timeout,
         };
         let mut client = Client::connect_with(address, self.client_id, limit, &self.security)?;
@@ -191,6 +192,17 @@ impl Cluster {
             self.first = next;
         }
         Ok(&mut self.first)
+    }
+
+    /// A connection to an address that may well be closed to this client.
+    pub(super) fn try_briefly(&self, address: &str) -> Result<Client, ClientError> {
+        let dialer = &self.dialer;
+        Client::connect_with(
+            address,
+            dialer.client_id,
+            CONNECT_LIMIT_MIN,
+            &dialer.security,
+        )
     }
 
     pub fn node(&mut self, id: i32) -> Result<&mut Client, ClientError> {

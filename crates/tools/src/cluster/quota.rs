@@ -192,6 +192,10 @@ pub(super) fn run(args: &QuotaArgs) -> Result<ExitCode, CommandError> {
     }
 }
 
+pub fn all(cluster: &mut Cluster) -> Result<Table, ClientError> {
+    Ok(listed(&describe(cluster)?))
+}
+
 fn listed(all: &Quotas) -> Table {
     let rows = all.iter().flat_map(|(entity, values)| {
         values

@@ -1,6 +1,7 @@
 //! The brokers and the controllers of a cluster, also those that are down.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use super::nodes::{Cluster, Topic};
 use crate::base::TopicId;
@@ -134,12 +135,15 @@ impl Cluster {
 
     /// Asks the active controller through a broker. That one holds the request during an election.
     pub fn control(&mut self) -> Result<Control, ClientError> {
+        self.control_within(match self.is_one_host() {
+            true => self.timeout(),
+            false => self.timeout() / 2,
+        })
+    }
+
+    /// The same with a time limit for each answer.
+    pub(crate) fn control_within(&mut self, limit: Duration) -> Result<Control, ClientError> {
         let (timeout, mut lost) = (self.timeout(), None);
-        let limit = if self.is_one_host() {
-            timeout
-        } else {
-            timeout / 2
-        };
         let asked = self.patiently(|cluster| {
             let client = cluster.any()?;
             client.set_timeout(limit);

@@ -36,10 +36,24 @@ impl Cluster {
     }
 
     /// The same for some topics, or for all.
-    pub fn sizes_of<'t>(
+    pub fn sizes_of(
+        &mut self,
+        topics: Option<&[Topic]>,
+    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        let mut sizes = BTreeMap::new();
+        let disks = self.each_size(topics, &mut |_, place, bytes| {
+            let largest: &mut u64 = sizes.entry(place).or_default();
+            *largest = bytes.max(*largest);
+        })?;
+        Ok((sizes, disks))
+    }
+
+    /// Gives `note` each replica with its node and its size, and returns the data directories.
+    pub(super) fn each_size<'t>(
         &mut self,
         topics: Option<&'t [Topic]>,
-    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        note: &mut dyn FnMut(i32, Place, u64),
+    ) -> Result<Vec<Disk>, ClientError> {
         let named = |topic: &'t Topic| DescribableLogDirTopic {
             topic: &topic.name,
             partitions: topic.partitions.iter().map(|it| it.index).collect(),
@@ -47,7 +61,7 @@ impl Cluster {
         let request = DescribeLogDirsRequest {
             topics: topics.map(|topics| topics.iter().map(named).collect()),
         };
-        let (mut sizes, mut disks) = (BTreeMap::new(), Vec::new());
+        let mut disks = Vec::new();
         self.at_each_node(|node, client| {
             let answer = client.call(ApiKey::DescribeLogDirs, &request)?;
             let response: DescribeLogDirsResponse<'_> = answer.read()?;
@@ -70,13 +84,12 @@ impl Cluster {
                     for partition in topic.partitions.iter().filter(|it| !it.is_future_key) {
                         let place = (topic.name.to_owned(), partition.partition_index);
                         let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
-                        let largest: &mut u64 = sizes.entry(place).or_default();
-                        *largest = bytes.max(*largest);
+                        note(node, place, bytes);
                     }
                 }
             }
             Ok(())
         })?;
-        Ok((sizes, disks))
+        Ok(disks)
     }
 }

@@ -33,6 +33,18 @@ struct User {
     acls: Vec<Acl>,
 }
 
+impl User {
+    fn logins(&self) -> Cell {
+        joined(
+            self.hashes
+                .iter()
+                .map(|it| Mechanism::Scram(*it).to_string()),
+        )
+    }
+}
+
+const COLUMNS: &[&str] = &["user", "logins", "rules"];
+
 /// Adds a user and the rules. Returns true if the password was set. The rules come first: a failure then leaves no user
 /// whose password nobody has seen.
 pub fn add(server: &ServerArgs, user: &NewUser) -> Result<bool, CommandError> {
@@ -115,28 +127,36 @@ pub fn rule(acl: &Acl) -> String {
     }
 }
 
+fn joined(texts: impl Iterator<Item = String>) -> Cell {
+    let mut texts = Vec::from_iter(texts);
+    texts.sort();
+    match texts.is_empty() {
+        true => Cell::None,
+        false => Cell::Text(texts.join(", ")),
+    }
+}
+
 fn table(users: &BTreeMap<String, User>) -> Table {
-    let joined = |mut texts: Vec<String>| {
-        texts.sort();
-        match texts.is_empty() {
-            true => Cell::None,
-            false => Cell::Text(texts.join(", ")),
-        }
-    };
     let row = |(name, user): (&String, &User)| {
-        let logins = user.hashes.iter();
-        let logins = logins.map(|hash| Mechanism::Scram(*hash).to_string());
-        let rules = user.acls.iter().map(rule);
-        vec![
-            Cell::text(name),
-            joined(logins.collect()),
-            joined(rules.collect()),
-        ]
+        let rules = joined(user.acls.iter().map(rule));
+        vec![Cell::text(name), user.logins(), rules]
     };
     Table {
-        columns: &["user", "logins", "rules"],
+        columns: COLUMNS,
         rows: users.iter().map(row).collect(),
     }
+}
+
+/// The users with the numbers of their rules. One may have thousands.
+pub(super) fn counted(cluster: &mut Cluster) -> Result<Table, ClientError> {
+    let row = |(name, user): (String, User)| {
+        let rules = Cell::Count(user.acls.len() as i64);
+        vec![Cell::Text(name), user.logins(), rules]
+    };
+    Ok(Table {
+        columns: COLUMNS,
+        rows: users(cluster)?.into_iter().map(row).collect(),
+    })
 }
 
 fn users(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {

@@ -1,18 +1,22 @@
 //! The part of the screen about the whole cluster. It needs only Kafka's protocol: rates come from two readings of offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::broker::Figures;
 use super::{Headline, count, name, some};
 use crate::cluster::groups::{Committed, Group, ahead_by_topic};
 use crate::cluster::nodes::{Cluster, Place, Topic};
+use crate::cluster::roster::Control;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values;
 use crate::net::client::ClientError;
 
 /// A lag moves by about one commit of its group, even if the group keeps up. Clients commit every five seconds by default.
 const COMMIT_INTERVAL_S: f64 = 5.0;
+
+/// How long a reading waits for the active controller. The screen stands still meanwhile.
+const ELECTION: Duration = Duration::from_secs(2);
 
 /// One reading of a cluster.
 pub(crate) struct Snapshot {
@@ -21,6 +25,7 @@ pub(crate) struct Snapshot {
     nodes: usize,
     /// The brokers that have replicas, but are fenced or do not answer.
     down: usize,
+    lacks_controller: bool,
     topics: Vec<Topic>,
     ends: BTreeMap<Place, i64>,
     sizes: BTreeMap<Place, u64>,
@@ -30,6 +35,7 @@ pub(crate) struct Snapshot {
 
 impl Snapshot {
     pub(crate) fn take(cluster: &mut Cluster) -> Result<Snapshot, ClientError> {
+        let lacks_controller = matches!(cluster.control_within(ELECTION)?, Control::Lost(_));
         let mut topics = cluster.topics()?;
         // A wait for coordinators would freeze the screen.
         let groups = cluster.list_groups()?;
@@ -43,6 +49,7 @@ impl Snapshot {
         Ok(Snapshot {
             ends,
             down,
+            lacks_controller,
             at: Instant::now(),
             sizes: cluster.visible_sizes()?,
             cluster_id: cluster.id().to_owned(),
@@ -67,6 +74,10 @@ impl Snapshot {
             troubles: counts
                 .map(|(count, state)| format!("{} {state}", some(count, "partition")))
                 .chain((self.down > 0).then(|| format!("{} down", some(self.down, "broker"))))
+                .chain(
+                    self.lacks_controller
+                        .then(|| "no active controller".to_owned()),
+                )
                 .collect(),
             facts: vec![
                 [

@@ -2,8 +2,8 @@
 //!
 //! | to see | look at |
 //! | --- | --- |
-//! | the table of nodes, and the wait for them | [`overview`], [`wait`] |
-//! | where replicas should go, and how they get there | [`layout`], [`moves`], [`throttles`] |
+//! | the table of nodes, and the wait for them | [`overview`], [`versions`], [`wait`] |
+//! | where replicas should go, and how they get there | [`layout`], [`moves`], [`progress`], [`throttles`] |
 //! | elections, and changes of brokers and voters | [`elect`], [`members`] |
 
 mod elect;
@@ -11,7 +11,9 @@ mod layout;
 mod members;
 mod moves;
 mod overview;
+mod progress;
 mod throttles;
+mod versions;
 mod wait;
 
 use std::process::ExitCode;
@@ -23,6 +25,8 @@ use super::nodes::Cluster;
 use super::{CommandError, ServerArgs, values};
 use layout::{Goal, Layout};
 use moves::{MovesArgs, Pace};
+pub use overview::nodes;
+pub use progress::all as reassignments;
 
 #[derive(Clone, Debug, Args)]
 pub struct OperateArgs {

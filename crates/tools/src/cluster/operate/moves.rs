@@ -9,6 +9,7 @@ use clap::Args;
 
 use super::elect::{self, PARTITIONS_PER_REQUEST};
 use super::layout::{Goal, Layout, Targets};
+use super::progress::{self, Moving, under_way};
 use super::throttles;
 use crate::cluster::config::{Resource, store};
 use crate::cluster::nodes::{Cluster, Place};
@@ -24,7 +25,6 @@ use crate::protocol::messages::alter_partition_reassignments::{
 };
 use crate::protocol::messages::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
 };
 use crate::protocol::{ApiKey, ErrorCode};
 
@@ -65,14 +65,6 @@ pub(super) struct MovesArgs {
     yes: bool,
 }
 
-/// A reassignment that is under way.
-pub(super) struct Moving {
-    /// The old replicas and the new ones.
-    replicas: Vec<i32>,
-    pub adding: Vec<i32>,
-    removing: Vec<i32>,
-}
-
 pub(super) fn run(
     server: &ServerArgs,
     cluster: &mut Cluster,
@@ -82,31 +74,7 @@ pub(super) fn run(
         return throttles::remove_all(server, cluster, asked.yes);
     }
     let moves = under_way(cluster)?;
-    let sizes = if moves.is_empty() {
-        BTreeMap::new()
-    } else {
-        cluster.visible_sizes()?
-    };
-    let rows = moves.iter().map(|(place, it)| {
-        let without = |others: &[i32]| {
-            Vec::from_iter(
-                it.replicas
-                    .iter()
-                    .copied()
-                    .filter(|id| !others.contains(id)),
-            )
-        };
-        row(
-            place,
-            without(&it.adding),
-            without(&it.removing),
-            sizes.get(place).copied(),
-        )
-    });
-    let table = Table {
-        columns: COLUMNS,
-        rows: rows.collect(),
-    };
+    let table = progress::of(cluster, &moves)?;
     if asked.cancel && !moves.is_empty() {
         if !server.is_confirmed(asked.yes, &table)? {
             return Ok(ExitCode::from(NOT_CONFIRMED));
@@ -117,7 +85,7 @@ pub(super) fn run(
         );
         return Ok(ExitCode::SUCCESS);
     }
-    server.show(&table)?;
+    server.show(&server.sparse(table, &["waits_for"]))?;
     cluster.persist();
     let mut stalled = BTreeSet::new();
     tell_stalled(cluster, &moves, &mut stalled)?;
@@ -359,33 +327,6 @@ fn check_result(cluster: &mut Cluster, ended: &[(&Place, &Vec<i32>)]) -> Result<
     // The controllers do that later if it fails now.
     let _ = elect::elect(cluster, &misled?, false);
     Ok(())
-}
-
-pub(super) fn under_way(cluster: &mut Cluster) -> Result<BTreeMap<Place, Moving>, ClientError> {
-    let request = ListPartitionReassignmentsRequest {
-        timeout_ms: cluster.timeout_ms(),
-        topics: None,
-    };
-    cluster.patiently(|cluster| {
-        let answer = cluster
-            .any()?
-            .call(ApiKey::ListPartitionReassignments, &request)?;
-        let response: ListPartitionReassignmentsResponse<'_> = answer.read()?;
-        check_with(response.error_code, response.error_message, || {
-            "listing the moves".to_owned()
-        })?;
-        let moves = response.topics.into_iter().flat_map(|topic| {
-            topic.partitions.into_iter().map(move |it| {
-                let moving = Moving {
-                    replicas: it.replicas,
-                    adding: it.adding_replicas,
-                    removing: it.removing_replicas,
-                };
-                ((topic.name.to_owned(), it.partition_index), moving)
-            })
-        });
-        Ok(moves.collect())
-    })
 }
 
 /// Begins moves, or cancels those without replicas.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
-use crate::cluster::config::Resource;
+use super::versions;
 use crate::cluster::health::Health;
 use crate::cluster::nodes::Cluster;
 use crate::cluster::roster::Quorum;
@@ -11,30 +11,29 @@ use crate::cluster::sizes::Disk;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::kraft::{METADATA_VERSION, oldest_kafka};
-use crate::net::client::{Client, ClientError};
-use crate::protocol::messages::describe_configs::DescribeConfigsResource;
-use crate::protocol::messages::{
-    ApiVersionsRequest, ApiVersionsResponse, DescribeConfigsRequest, DescribeConfigsResponse,
-};
-use crate::protocol::{ApiKey, ErrorCode};
-
-/// The first `metadata.version` of Kafka 3.5. The levels before it do not tell one release.
-const FIRST_TOLD_LEVEL: i16 = 9;
-
-/// A setting that every broker of Ringlog describes.
-const OWN_SETTING: &str = "ringlog.durability";
-
-/// The newest version of ApiVersions that names no broker.
-const VERSIONS_OF_ANY: i16 = 4;
+use crate::net::client::ClientError;
+use crate::protocol::ErrorCode;
 
 pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
     let health = Health::read(cluster)?;
-    let mut versions = BTreeMap::new();
-    cluster.at_each_node(|node, client| {
-        versions.insert(node, [software(client, node)?, protocol(client)?]);
-        Ok(())
-    })?;
+    let shown = server.show(&server.sparse(nodes(cluster, &health, true)?, &["rack"]));
+    health
+        .failures()
+        .iter()
+        .for_each(|it| terminal::note(format!("Warning: {it}.")));
+    shown
+}
+
+/// With `asks_controllers`, it connects to those that are no brokers, for their versions.
+pub fn nodes(
+    cluster: &mut Cluster,
+    health: &Health,
+    asks_controllers: bool,
+) -> Result<Table, ClientError> {
+    let mut versions = versions::of_brokers(cluster)?;
+    if asks_controllers {
+        versions.extend(versions::of_controllers(cluster, health));
+    }
     let disks = match cluster.sizes() {
         Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => Vec::new(),
         sizes => sizes?.1,
@@ -75,11 +74,11 @@ pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCod
         };
         let mut row = vec![
             Cell::Id(id.into()),
-            Cell::text(roles(&health, id)),
-            Cell::text(state(&health, cluster, id, &own)),
+            Cell::text(roles(health, id)),
+            Cell::text(state(health, cluster, id, &own)),
             text(broker.and_then(|it| it.address.as_ref()).or(of_controller)),
         ];
-        row.extend(versions.remove(&id).unwrap_or([Cell::None, Cell::None]));
+        row.extend(versions.remove(&id).unwrap_or([const { Cell::None }; 3]));
         row.extend(
             loads
                 .get(&id)
@@ -95,19 +94,13 @@ pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCod
         row.push(text(broker.and_then(|it| it.rack.as_ref())));
         row
     });
-    let table = Table {
+    Ok(Table {
         columns: &[
-            "node", "roles", "state", "address", "software", "protocol", "replicas", "leaders",
-            "size", "free", "quorum", "lag", "rack",
+            "node", "roles", "state", "address", "software", "version", "protocol", "replicas",
+            "leaders", "size", "free", "quorum", "lag", "rack",
         ],
         rows: rows.collect(),
-    };
-    let shown = server.show(&server.sparse(table, &["rack"]));
-    health
-        .failures()
-        .iter()
-        .for_each(|it| terminal::note(format!("Warning: {it}.")));
-    shown
+    })
 }
 
 fn roles(health: &Health, id: i32) -> &'static str {
@@ -154,45 +147,5 @@ fn part_in(quorum: Option<&Quorum>, id: i32) -> [Cell; 2] {
     });
     part.map_or([Cell::None, Cell::None], |(part, lag)| {
         [Cell::text(part), lag.map_or(Cell::None, Cell::Count)]
-    })
-}
-
-/// No request tells the make of a broker, but its settings do.
-fn software(client: &mut Client, node: i32) -> Result<Cell, ClientError> {
-    let (resource_type, name) = Resource::Node(node).address();
-    let request = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type,
-            resource_name: &name,
-            configuration_keys: Some(vec![OWN_SETTING]),
-        }],
-        ..DescribeConfigsRequest::default()
-    };
-    let answer = client.call(ApiKey::DescribeConfigs, &request)?;
-    let results = answer.read::<DescribeConfigsResponse<'_>>()?.results;
-    Ok(match results.first().filter(|it| it.error_code == 0) {
-        // Kafka lists such a line of its settings, but hides the value.
-        Some(it) if it.configs.iter().any(|it| it.value.is_some()) => Cell::text("Ringlog"),
-        Some(_) => Cell::text("Kafka"),
-        None => Cell::None,
-    })
-}
-
-/// The newest release of Kafka whose metadata the broker reads.
-fn protocol(client: &mut Client) -> Result<Cell, ClientError> {
-    let request = ApiVersionsRequest {
-        client_software_name: "ringlog",
-        client_software_version: env!("CARGO_PKG_VERSION"),
-        ..ApiVersionsRequest::default()
-    };
-    let answer = client.call_up_to(ApiKey::ApiVersions, VERSIONS_OF_ANY, &request)?;
-    let features = answer.read::<ApiVersionsResponse<'_>>()?.supported_features;
-    let level = features
-        .iter()
-        .find(|it| it.name == METADATA_VERSION)
-        .map_or(0, |it| it.max_version);
-    Ok(match level {
-        FIRST_TOLD_LEVEL.. => Cell::text(oldest_kafka(level)),
-        _ => Cell::None,
     })
 }

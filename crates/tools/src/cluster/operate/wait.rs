@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::moves::under_way;
+use super::progress::under_way;
 use crate::cluster::health::{Health, State, are_down, min_in_sync};
 use crate::cluster::nodes::{Cluster, Partition, Topic};
 use crate::cluster::roster::{Control, Follower};

@@ -16,6 +16,8 @@ use super::values::{self, now_ms};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::io::terminal;
 use crate::metadata::topic_name::TRANSACTION_STATE;
+use crate::net::client::ClientError;
+pub use requests::Listed;
 use requests::{Transaction, Unended};
 
 /// Kafka's default of `transaction.max.timeout.ms`.
@@ -78,9 +80,10 @@ pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
         (Some(_), Some(name)) => Err(name_before_command(name)),
         (None, None) => server.show(&listed(&requests::list(cluster, &[])?)),
         (Some(TxnCommand::List { open }), None) => {
-            let mut all = requests::list(cluster, &[])?;
-            all.retain(|it| !open || it.is_open());
-            server.show(&listed(&all))
+            let is_wanted = |it: &Listed| !open || it.is_open;
+            server.show(&chosen(cluster, &mut |all| {
+                all.into_iter().filter(is_wanted).collect()
+            })?)
         }
         (None, Some(name)) | (Some(TxnCommand::Describe { name }), None) => {
             server.show(&listed(&[requests::one(cluster, name)?]))
@@ -122,6 +125,21 @@ pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
             )
         }
     })
+}
+
+/// The transactional ids that `choose` returns. It gets all, by name.
+pub fn chosen(
+    cluster: &mut Cluster,
+    choose: &mut dyn FnMut(Vec<Listed>) -> Vec<Listed>,
+) -> Result<Table, ClientError> {
+    Ok(listed(&requests::list_some(cluster, &[], choose)?))
+}
+
+/// The transactions that hang in any topic.
+pub fn all_hanging(cluster: &mut Cluster) -> Result<Table, CommandError> {
+    let topics = cluster.topics()?;
+    let (found, _) = old_and_young(cluster, &topics, None)?;
+    listed_hanging(cluster, &topics, &found)
 }
 
 fn listed(transactions: &[Transaction]) -> Table {
@@ -172,12 +190,23 @@ fn age(since_ms: i64) -> Cell {
     }
 }
 
-/// The transactions that no coordinator has, and that are too old for any. The ACLs may hide a younger one that is well.
 fn hanging(
     cluster: &mut Cluster,
     topics: &[Topic],
     older_than: Option<Duration>,
 ) -> Result<Vec<Unended>, CommandError> {
+    let (found, young) = old_and_young(cluster, topics, older_than)?;
+    young.into_iter().for_each(terminal::note);
+    Ok(found)
+}
+
+/// The transactions that no coordinator has, and that are too old for any. The ACLs may hide a younger one that is well, so those
+/// only get a note.
+fn old_and_young(
+    cluster: &mut Cluster,
+    topics: &[Topic],
+    older_than: Option<Duration>,
+) -> Result<(Vec<Unended>, Option<String>), CommandError> {
     let mut found = unknown(cluster, topics)?;
     let idle_ms = match older_than {
         Some(time) => i64::try_from(time.as_millis()).unwrap_or(i64::MAX),
@@ -191,14 +220,14 @@ fn hanging(
     let young = found
         .extract_if(.., |it| idle_ms > 0 && it.written_ms > before_ms)
         .count();
-    if young > 0 {
-        terminal::note(format!(
+    let note = (young > 0).then(|| {
+        format!(
             "Left out: {} with a record in the last {}, of which no coordinator tells this user. --older-than 0s counts all.",
             values::some(young, "transaction"),
             values::duration(idle_ms)
-        ));
-    }
-    Ok(found)
+        )
+    });
+    Ok((found, note))
 }
 
 /// The open transactions in these topics that no coordinator lists.

@@ -39,8 +39,12 @@ pub(super) struct Transaction {
 
 impl Transaction {
     pub(super) fn is_open(&self) -> bool {
-        self.state == "Ongoing" || self.state.starts_with("Prepare")
+        is_open(&self.state)
     }
+}
+
+fn is_open(state: &str) -> bool {
+    state == "Ongoing" || state.starts_with("Prepare")
 }
 
 /// A transaction without a marker, as the leader of a partition knows it.
@@ -55,40 +59,66 @@ pub(super) struct Unended {
     pub written_ms: i64,
 }
 
+/// A transactional id in the list of its coordinator.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    pub id: String,
+    pub is_open: bool,
+    coordinator: i32,
+}
+
 /// The transactional ids of all coordinators that answer, by name. With `producers`, only those that have one of these.
 pub(super) fn list(
     cluster: &mut Cluster,
     producers: &[i64],
 ) -> Result<Vec<Transaction>, ClientError> {
+    list_some(cluster, producers, &mut |all| all)
+}
+
+/// The same for those that `choose` returns, in its order. Only they are described.
+pub(super) fn list_some(
+    cluster: &mut Cluster,
+    producers: &[i64],
+    choose: &mut dyn FnMut(Vec<Listed>) -> Vec<Listed>,
+) -> Result<Vec<Transaction>, ClientError> {
+    cluster.patiently(|cluster| {
+        let chosen = choose(names(cluster, producers)?);
+        let mut described = BTreeMap::new();
+        cluster.at_each_node(|node, client| {
+            let own = chosen.iter().filter(|it| it.coordinator == node);
+            for ids in Vec::from_iter(own.map(|it| it.id.as_str())).chunks(IDS_PER_REQUEST) {
+                let found = describe(client, node, ids)?.into_iter();
+                described.extend(found.map(|it| (it.id.clone(), it)));
+            }
+            Ok(())
+        })?;
+        let found = chosen.iter().filter_map(|it| described.remove(&it.id));
+        Ok(found.collect())
+    })
+}
+
+fn names(cluster: &mut Cluster, producers: &[i64]) -> Result<Vec<Listed>, ClientError> {
     let request = ListTransactionsRequest {
         producer_id_filters: producers.to_vec(),
         ..ListTransactionsRequest::default()
     };
-    cluster.patiently(|cluster| {
-        let mut all = BTreeMap::new();
-        cluster.at_each_node(|node, client| {
-            let answer = client.call(ApiKey::ListTransactions, &request)?;
-            let response: ListTransactionsResponse<'_> = answer.read()?;
-            check(response.error_code, || {
-                format!("listing the transactions of node {node}")
-            })?;
-            let ids = Vec::from_iter(
-                response
-                    .transaction_states
-                    .iter()
-                    .map(|it| it.transactional_id),
-            );
-            for ids in ids.chunks(IDS_PER_REQUEST) {
-                all.extend(
-                    describe(client, node, ids)?
-                        .into_iter()
-                        .map(|it| (it.id.clone(), it)),
-                );
-            }
-            Ok(())
+    let mut all = Vec::new();
+    cluster.at_each_node(|coordinator, client| {
+        let answer = client.call(ApiKey::ListTransactions, &request)?;
+        let response: ListTransactionsResponse<'_> = answer.read()?;
+        check(response.error_code, || {
+            format!("listing the transactions of node {coordinator}")
         })?;
-        Ok(all.into_values().collect())
-    })
+        all.extend(response.transaction_states.iter().map(|it| Listed {
+            id: it.transactional_id.to_owned(),
+            is_open: is_open(it.transaction_state),
+            coordinator,
+        }));
+        Ok(())
+    })?;
+    all.sort_unstable_by(|a, b| a.id.cmp(&b.id));
+    all.dedup_by(|a, b| a.id == b.id);
+    Ok(all)
 }
 
 pub(super) fn one(cluster: &mut Cluster, id: &str) -> Result<Transaction, ClientError> {

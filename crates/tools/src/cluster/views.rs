@@ -1,0 +1,18 @@
+//! The tables of some commands, for the console.
+
+use super::nodes::Cluster;
+pub use super::operate::{nodes, reassignments};
+pub use super::quota::all as quotas;
+pub use super::table::{Cell, Table};
+pub use super::txn::{Listed, all_hanging as hanging, chosen as transactions};
+use crate::net::client::ClientError;
+
+pub fn users(cluster: &mut Cluster) -> Result<Table, ClientError> {
+    super::users::counted(cluster)
+}
+
+/// `None` if the cluster has no authorizer.
+pub fn acls(cluster: &mut Cluster) -> Result<Option<Table>, ClientError> {
+    let acls = super::users::describe_acls(cluster)?;
+    Ok(acls.as_deref().map(super::acl::table))
+}
