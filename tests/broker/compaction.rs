@@ -11,6 +11,7 @@ use ringlog::base::TimestampMs;
 use ringlog::protocol::records::BatchBuilder;
 use serde_json::Value;
 
+use crate::common::alerts::assert_fire;
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, TOPIC_RESOURCE};
 use crate::common::files::{self, log_bytes, overwrite, segments};
@@ -174,6 +175,7 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
         connection.create_topic(topic, 1, &[("segment.bytes", "1048576")]);
         fill(&mut connection, topic, now_ms());
     }
+    let before = broker.page();
     overwrite(&logs(&broker, "damaged")[1], 70_000, b"damage");
     for topic in ["damaged", "sound"] {
         connection.configure(TOPIC_RESOURCE, topic, "cleanup.policy", Some("compact"));
@@ -192,6 +194,11 @@ fn a_damaged_segment_stops_only_the_compaction_of_its_own_log() {
     wait_until("the check of the place", LIMIT, || {
         broker.metric("ringlog_damaged_partitions") == 1
     });
+    assert_fire(
+        &[before, broker.page()],
+        0,
+        &["RinglogCannotCompact", "RinglogRecordsDamaged"],
+    );
     let topic = "damaged";
     connection.configure(
         TOPIC_RESOURCE,

@@ -1,12 +1,12 @@
 //! How operators see a broker: its metrics, its log, and the metrics that clients push (KIP-714).
 
+mod alerts_fire;
 mod kafka_names;
 mod node;
 
-use std::fs::File;
 use std::io::Write;
 use std::process::Command;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use kafka_protocol::messages::LeaveGroupRequest;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
@@ -16,11 +16,8 @@ use crate::common::broker::Kind;
 use crate::common::client::Program;
 use crate::common::groups::{classic_join, consumer_join};
 use crate::common::metrics::value;
-use crate::common::transactions::begin_transaction;
 use crate::common::wire::{Connection, batch, text};
-use crate::common::{
-    Broker, Options, alerts, client, deps, kafka, metrics, topics, wait_for, wait_until,
-};
+use crate::common::{Broker, Options, alerts, client, deps, kafka, topics, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -32,14 +29,10 @@ fn ringlog(broker: &Broker, line: &str) -> String {
     String::from_utf8(done.stdout).expect("text")
 }
 
-fn page(broker: &Broker) -> String {
-    metrics::get(broker.admin(), "/metrics")
-}
-
 /// Waits until a series has such a value, and returns that page.
 fn wait_for_value(broker: &Broker, series: &str, fits: impl Fn(Option<f64>) -> bool) -> String {
     wait_for(series, LIMIT, || {
-        Some(page(broker)).filter(|page| fits(value(page, series)))
+        Some(broker.page()).filter(|page| fits(value(page, series)))
     })
 }
 
@@ -168,7 +161,7 @@ fn clients_push_the_metrics_that_a_tool_asks_for() {
     }
     let sent = || {
         let series = "org_apache_kafka_producer_record_send_total{client_id=\"console-producer\"";
-        let page = page(&broker);
+        let page = broker.page();
         let line = page.lines().find(|line| line.starts_with(series))?;
         line.rsplit(' ').next()?.parse::<f64>().ok()
     };
@@ -202,7 +195,7 @@ fn metric_names(text: &str) -> impl Iterator<Item = &str> {
 #[test]
 fn the_dashboard_the_alerts_and_the_manual_name_metrics_that_exist() {
     let (broker, _connection) = broker_with_lag();
-    let page = page(&broker);
+    let page = broker.page();
     let dashboard = ringlog(&broker, "generate dashboard");
     let alerts = ringlog(&broker, "generate alerts");
     let known: Vec<&str> = metric_names(&page).collect();
@@ -234,37 +227,6 @@ fn the_dashboard_the_alerts_and_the_manual_name_metrics_that_exist() {
     let done = shell.args(["-c", check]).arg(promtool).current_dir(&home);
     let done = done.output().expect("a shell");
     assert!(done.status.success(), "{done:?}");
-}
-
-#[test]
-fn an_alert_fires_for_a_transaction_that_hangs() {
-    let options = Options::quick_groups().set("transaction.partition.verification.enable", false);
-    let mut broker = Broker::start_kind(Kind::Ringlog, options);
-    broker.connect().create_topic("ledger", 1, &[]);
-    begin_transaction(&broker, "ledger", "lost", false);
-    let young = wait_for_value(&broker, "ringlog_oldest_transaction_seconds", |it| {
-        it > Some(0.0)
-    });
-    alerts::assert_firing(&[[&young, &young]], &[]);
-    broker.terminate("TERM");
-    // The last write to a segment dates the records from before a start.
-    let segment = File::open(broker.data_dir().join("ledger-0/00000000000000000000.log"));
-    let earlier = SystemTime::now() - Duration::from_secs(3600);
-    segment
-        .and_then(|it| it.set_modified(earlier))
-        .expect("a segment");
-    broker.restart();
-    let old = wait_for_value(&broker, "ringlog_oldest_transaction_seconds", |it| {
-        it > Some(3600.0)
-    });
-    alerts::assert_firing(&[[&young, &old]], &["RinglogTransactionHangs"]);
-    ringlog(
-        &broker,
-        "txn abort --topic ledger -p 0 --offset 0 --older-than 0s --yes",
-    );
-    wait_for_value(&broker, "ringlog_late_transaction_partitions", |it| {
-        it == Some(0.0)
-    });
 }
 
 /// The queries of a dashboard as recording rules, which promtool can check.

@@ -16,6 +16,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use ringlog::protocol::messages::streams_group_heartbeat as streams;
 
+use crate::common::alerts::assert_fire;
 use crate::common::broker::{Kind, send_signal};
 use crate::common::codes::NOT_COORDINATOR;
 use crate::common::files::segments;
@@ -181,6 +182,7 @@ fn check_retry(spoil: fn(&Path) -> bool, mend: fn(&Path) -> bool) {
             0
         );
     }
+    let before = broker.page();
     broker.terminate("TERM");
     let segments = segments(&broker.data_dir().join("__consumer_offsets-0"));
     assert!(segments.len() > 1, "the test needs a sealed segment");
@@ -192,7 +194,9 @@ fn check_retry(spoil: fn(&Path) -> bool, mend: fn(&Path) -> bool) {
     let mut connection = broker.connect();
     await_unreadable(&broker, 1);
     let refused = offset(&mut connection, "reader", "read");
+    let unreadable = broker.page();
     assert!(mend(oldest));
+    assert_fire(&[before, unreadable], 0, &["RinglogGroupsUnavailable"]);
     assert_eq!(refused, Err(NOT_COORDINATOR));
     let said = "consumer groups of this partition are unavailable";
     broker.await_log(&[said]);

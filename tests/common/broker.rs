@@ -185,6 +185,11 @@ impl Broker {
         Page::read(self.admin())
     }
 
+    /// The same as text.
+    pub fn page(&self) -> String {
+        super::metrics::get(self.admin(), "/metrics")
+    }
+
     /// The sum of a metric over all its labels.
     pub fn metric(&self, name: &str) -> u64 {
         self.metrics().total(name)

@@ -8,6 +8,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::records::Compression;
 
 use super::LIMIT;
+use crate::common::alerts::assert_fire;
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, SHARE_SESSION_LIMIT_REACHED};
 use crate::common::groups::{consumer_join, find_request, share_reset_request};
@@ -67,12 +68,18 @@ pub fn await_metric(broker: &Broker, line: &str) {
 fn one_tenant_cannot_use_up_the_transactional_ids() {
     let mut broker = with_logins(IDS, 1_000_000);
     let mut ann = log_in(&broker, "ann");
+    let before = broker.page();
     assert_eq!(take_all(&mut ann, "a"), 29);
     assert_eq!(init(&mut log_in(&broker, "admin"), "first"), 0);
     assert_eq!(init(&mut ann, &format!("a{:x>30000}", 0)), 0, "a known id");
     await_metric(
         &broker,
         r#"ringlog_limit_refusals_total{limit="transactional_ids"} 1"#,
+    );
+    assert_fire(
+        &[before, broker.page()],
+        0,
+        &["RinglogLimitNear", "RinglogLimitReached"],
     );
     broker.await_log(&["of a limit is in use", "User:ann", IDS]);
     broker.await_log(&["is reached", "User:ann", IDS]);

@@ -1,6 +1,6 @@
 //! The names that the JMX exporter gives Kafka's metrics. Each series here is on the page of Apache Kafka 4.4 with these rules.
 
-use super::{broker_with_lag, page, ringlog, value, wait_for_value};
+use super::{broker_with_lag, ringlog, value, wait_for_value};
 
 #[test]
 fn one_setting_adds_the_names_of_strimzi_or_of_confluent() {
@@ -43,7 +43,7 @@ fn one_setting_adds_the_names_of_strimzi_or_of_confluent() {
         ),
     ];
     let (broker, _connection) = broker_with_lag();
-    assert!(!page(&broker).contains("kafka_server"));
+    assert!(!broker.page().contains("kafka_server"));
     for (names, expected) in [("strimzi", &STRIMZI[..]), ("confluent", &CONFLUENT)] {
         ringlog(
             &broker,
