@@ -8,6 +8,10 @@ const { chromium } = require("playwright-core");
 
 const DESK = { width: 1280, height: 800 };
 const PHONE = { width: 375, height: 760 };
+
+/** The checks use the narrowest screens, and pictures the usual ones. */
+const PICTURE_WIDTHS = { [DESK.width]: 1360, [PHONE.width]: 390 };
+
 const FLAGS = ["--disable-gpu", "--disable-quic"];
 
 /** Only a failure waits this long. */
@@ -46,6 +50,28 @@ class Browser {
     await page.addInitScript(axe.source);
     if (CONSOLE_PAGE) await serveFrom(CONSOLE_PAGE, page);
     this.page = page;
+  }
+
+  /** Runs the steps in their order, prints the verdict, and closes the browser and the clients of `shop`. */
+  async walk(steps, shop) {
+    try {
+      for (const [name, step] of Object.entries(steps)) {
+        console.log(name);
+        await step(this, shop);
+        assert.deepEqual(this.faults, []);
+      }
+      console.log(JSON.stringify({ steps: Object.keys(steps).length }));
+    } catch (error) {
+      console.log(this.faults.join("\n"), await this.page.locator("body").innerText());
+      throw error;
+    } finally {
+      await Promise.all([this.chromium.close(), shop.disconnect()]);
+    }
+  }
+
+  /** The rows of tables that have this text. */
+  row(text) {
+    return this.page.getByRole("row").filter({ hasText: text });
   }
 
   async visit(address) {
@@ -107,7 +133,12 @@ class Browser {
   }
 
   async #photograph(name) {
-    if (this.screenshots) await this.page.screenshot({ path: path.join(this.screenshots, `${name}.png`) });
+    if (!this.screenshots) return;
+    const size = this.page.viewportSize();
+    await this.page.setViewportSize({ ...size, width: PICTURE_WIDTHS[size.width] });
+    await this.#cutsNoTable(name);
+    await this.page.screenshot({ path: path.join(this.screenshots, `${name}.png`), fullPage: true });
+    await this.page.setViewportSize(size);
   }
 }
 

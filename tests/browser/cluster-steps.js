@@ -4,12 +4,11 @@
 const assert = require("node:assert/strict");
 const { HOSTILE, order } = require("./seed");
 
-const row = (browser, text) => browser.page.getByRole("row").filter({ hasText: text });
 const panel = (browser) => browser.page.getByRole("region", { name: "Record" });
 
 exports.topics = async (browser) => {
   await browser.visit("topics");
-  await browser.see("3 d", row(browser, "orders"));
+  await browser.see("3 d", browser.row("orders"));
   await browser.inspect("topics");
   await browser.press("Partitions");
   await browser.see("page-views", browser.page.locator("tbody tr").first());
@@ -50,8 +49,8 @@ exports.lifeOfATopic = async (browser) => {
   // The page may ask for the topic once more while it is deleted.
   browser.expected = /404.*returns/;
   await browser.press("Delete the topic");
-  await row(browser, "orders").waitFor();
-  assert.equal(await row(browser, "returns").count(), 0);
+  await browser.row("orders").waitFor();
+  assert.equal(await browser.row("returns").count(), 0);
 };
 
 exports.messages = async (browser, shop) => {
@@ -110,11 +109,11 @@ exports.topicSettings = async (browser) => {
   await browser.fill("New value", "12h");
   await browser.inspect("edit");
   await browser.press("Save");
-  await browser.see("43200000", row(browser, "this topic"));
+  await browser.see("43200000", browser.row("this topic"));
   await browser.press("Edit retention.ms");
   await browser.page.getByLabel("Return to the default").check();
   await browser.press("Save");
-  await row(browser, "this topic").waitFor({ state: "detached" });
+  await browser.row("this topic").waitFor({ state: "detached" });
 };
 
 exports.brokerSettings = async (browser) => {
@@ -122,14 +121,14 @@ exports.brokerSettings = async (browser) => {
   await browser.press("Edit log.retention.bytes");
   await browser.fill("New value", "5GB");
   await browser.press("Save");
-  await browser.see("5000000000", row(browser, "this broker"));
+  await browser.see("5000000000", browser.row("this broker"));
   await browser.inspect("settings");
 };
 
 exports.groups = async (browser) => {
   const { page } = browser;
   await browser.visit("groups");
-  await browser.see("stable", row(browser, "shop"));
+  await browser.see("stable", browser.row("shop"));
   await browser.inspect("groups");
   await browser.follow("shop");
   await browser.see("shop-1");
@@ -151,8 +150,24 @@ exports.groups = async (browser) => {
   await browser.press("Delete");
   browser.expected = /404.*onerror/;
   await browser.press("Delete the group");
-  await row(browser, "audit").waitFor();
-  assert.equal(await row(browser, "onerror").count(), 0);
+  await browser.row("audit").waitFor();
+  assert.equal(await browser.row("onerror").count(), 0);
+};
+
+exports.quietPages = async (browser) => {
+  for (const [address, text] of [
+    ["cluster", "1 of 1 up"],
+    ["cluster?tab=moves", "No partition is moving"],
+    ["transactions", "No transactions"],
+    ["transactions?tab=hanging", "No transaction hangs"],
+    ["quotas", "No quotas"],
+    ["users", "No users"],
+    ["users?tab=acls", "Everyone may do everything"],
+  ]) {
+    await browser.visit(address);
+    await browser.see(text);
+  }
+  await browser.inspect("no-acls");
 };
 
 exports.deadLetters = async (browser) => {

@@ -6,7 +6,6 @@
 //   CONSOLE_PAGE         a folder from which the page is loaded, instead of from the binary
 "use strict";
 
-const assert = require("node:assert/strict");
 const { Browser } = require("./browser");
 const { seed } = require("./seed");
 
@@ -23,19 +22,7 @@ async function main() {
     seed(process.env.BOOTSTRAP),
     browser.open(`http://${process.env.ADMIN}`, process.env),
   ]);
-  try {
-    for (const [name, step] of Object.entries(STEPS)) {
-      console.log(name);
-      await step(browser, shop);
-      assert.deepEqual(browser.faults, []);
-    }
-    console.log(JSON.stringify({ steps: Object.keys(STEPS).length }));
-  } catch (error) {
-    console.log(browser.faults.join("\n"), await browser.page.locator("body").innerText());
-    throw error;
-  } finally {
-    await Promise.all([browser.chromium.close(), shop.disconnect()]);
-  }
+  await browser.walk(STEPS, shop);
 }
 
 main().catch((error) => {

@@ -1,12 +1,11 @@
 //! Tests the broker with every standard client, as `tests/clients/README.md` describes. Each client has its own test.
 
-use std::env;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 use crate::common::broker::{Kind, ringlog_binary};
-use crate::common::{Broker, Options, client, deps, kafka};
+use crate::common::{Broker, Options, browser, client, deps, kafka};
 
 /// The time limit of a client program. It normally takes 10 to 40 s on two busy cores.
 const LIMIT: Duration = Duration::from_secs(240);
@@ -119,31 +118,13 @@ fn kafkajs() {
 /// The web console in Chromium. `tests/browser/main.js` has the options.
 #[test]
 fn console() {
-    let modules = ["node", "browser"].map(|name| deps::dir().join(name).join("node_modules"));
-    let is_installed = deps::on_path("node") && modules.iter().all(|folder| folder.exists());
-    let Some(chromium) = chromium().filter(|_| is_installed) else {
-        return deps::skip("client_matrix::console", "Chromium, Node and Playwright");
+    let Some(mut command) = browser::walk("client_matrix::console", "main.js") else {
+        return;
     };
     let mut broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
-    let mut command = Command::new("node");
-    command
-        .arg(deps::root().join("tests/browser/main.js"))
-        .env("NODE_PATH", env::join_paths(modules).expect("plain paths"))
-        .env("KAFKAJS_NO_PARTITIONER_WARNING", "1")
-        .env("CHROMIUM", chromium)
-        .env("ADMIN", broker.admin().to_string());
+    command.env("ADMIN", broker.admin().to_string());
     client::run(&mut broker, command, LIMIT);
     broker.assert_alive();
-}
-
-/// The browser that `CHROMIUM` names, or else one on the path.
-fn chromium() -> Option<PathBuf> {
-    let path = env::var_os("PATH").unwrap_or_default();
-    let installed = ["chromium", "chromium-browser", "google-chrome"]
-        .into_iter()
-        .flat_map(|name| env::split_paths(&path).map(move |folder| folder.join(name)))
-        .find(|file| file.exists());
-    env::var_os("CHROMIUM").map(PathBuf::from).or(installed)
 }
 
 /// A program that `scripts/test.sh` has compiled into `.test-deps/bin`.

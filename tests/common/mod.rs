@@ -11,6 +11,7 @@
 
 pub mod alerts;
 pub mod broker;
+pub mod browser;
 pub mod client;
 pub mod codes;
 pub mod deps;

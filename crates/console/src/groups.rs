@@ -161,7 +161,15 @@ pub(super) async fn one(
     Query(paging): Query<Paging>,
     Query(asked): Query<Named>,
 ) -> Reply {
-    let work = move |cluster: &mut Cluster| describe(cluster, &asked.name, &paging);
+    let history = match brokers.visitor.sees_figures() {
+        true => brokers.console.lags().of(&asked.name),
+        false => json!([]),
+    };
+    let work = move |cluster: &mut Cluster| {
+        let mut answer = describe(cluster, &asked.name, &paging)?;
+        answer["history"] = history.clone();
+        Ok(answer)
+    };
     brokers.ask(work).await
 }
 

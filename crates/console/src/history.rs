@@ -97,7 +97,7 @@ pub(super) struct History {
 }
 
 /// True for the last hour. A time in the future is from before the clock was set back.
-fn is_recent(time: i64, now: i64) -> bool {
+pub(super) fn is_recent(time: i64, now: i64) -> bool {
     (now - CONSOLE_HISTORY_MS_MAX..=now).contains(&time)
 }
 

@@ -6,18 +6,22 @@
 //! | who may ask, and who may write | [`visitor`] |
 //! | parameters, answers and errors | [`http`] |
 //! | how the console asks the brokers as its visitor | [`login`], [`workers`] |
-//! | the last hour | [`history`] |
+//! | the last hour | [`history`], [`lags`] |
+//! | nodes, moves, users, quotas and transactions | [`cluster`], [`listing`] |
 //! | how records are found and shown | [`scan`], [`data`], [`schemas`] |
 //! | clients, shards, the host and benchmarks | [`node`] |
 #![forbid(unsafe_code)]
 
 mod assets;
+mod cluster;
 mod data;
 mod files;
 mod groups;
 mod history;
 mod http;
+mod lags;
 mod letters;
+mod listing;
 mod login;
 mod node;
 mod overview;
@@ -50,6 +54,7 @@ use crate::admin::web::Pages;
 use crate::metadata::ClusterImage;
 use history::History;
 use http::Failure;
+use lags::Lags;
 pub use node::HostCheck;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
@@ -73,6 +78,7 @@ struct Console {
     pages: Pages,
     workers: Workers,
     history: Mutex<History>,
+    lags: Mutex<Lags>,
     /// Two redrives at the same time could both write a record.
     redriving: Mutex<()>,
 }
@@ -80,6 +86,10 @@ struct Console {
 impl Console {
     fn history(&self) -> MutexGuard<'_, History> {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn lags(&self) -> MutexGuard<'_, Lags> {
+        self.lags.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -90,13 +100,23 @@ pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>, check: Ho
         pages,
         workers: Workers::new(),
         history: Mutex::default(),
+        lags: Mutex::default(),
         redriving: Mutex::default(),
     });
     tokio::spawn(overview::sample(console.clone()));
+    tokio::spawn(lags::sample(console.clone(), image.borrow().is_alone()));
     tokio::spawn(overview::follow(console.clone(), image));
     let api = Router::new()
         .route("/session", get(overview::session))
         .route("/overview", get(overview::overview))
+        .route("/cluster", get(cluster::nodes))
+        .route("/cluster/moves", get(cluster::moves))
+        .route("/cluster/totals", get(cluster::totals))
+        .route("/users", get(listing::users))
+        .route("/acls", get(listing::acls))
+        .route("/quotas", get(listing::quotas))
+        .route("/transactions", get(listing::transactions))
+        .route("/transactions/hanging", get(listing::hanging))
         .route("/topics", get(topics::list))
         .route("/topic", get(topics::one))
         .route("/topic/create", post(topics::create))

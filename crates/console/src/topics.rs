@@ -9,11 +9,9 @@ use serde_json::{Value, json};
 use super::http::{Body, Failure, Paging, Query};
 use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
-use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::admin::surveyor::Findings;
 use crate::base::CollectMap;
 use crate::limits::CONSOLE_GROUPS_MAX;
-use crate::protocol::ApiKey;
 use crate::tools::cluster::config::{Resource, Setting, describe_each};
 use crate::tools::cluster::groups::lags_by_topic;
 use crate::tools::cluster::nodes::{Cluster, Partition, Place, Topic};
@@ -41,14 +39,14 @@ pub(super) async fn list(
     Query(paging): Query<Paging>,
     Query(asked): Query<Listed>,
 ) -> Reply {
-    let findings = findings(&brokers).await;
+    let extras = extras(&brokers).await;
     let work = move |cluster: &mut Cluster| {
         let mut topics = cluster.topics()?;
         topics.retain(|it| (asked.internal || !it.is_internal) && paging.finds(&it.name));
         let total = topics.len();
         sort(cluster, &mut topics, paging.column())?;
         let mut topics = paging.page(topics);
-        let figures = Figures::read(cluster, &mut topics, findings.clone())?;
+        let figures = Figures::read(cluster, &mut topics, extras.clone())?;
         let rows = topics.iter().map(|it| figures.row(it, GROUPS_IN_LIST));
         Ok(json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>()}))
     };
@@ -78,10 +76,10 @@ pub(super) async fn one(
     Query(paging): Query<Paging>,
     Query(asked): Query<Named>,
 ) -> Reply {
-    let findings = findings(&brokers).await;
+    let extras = extras(&brokers).await;
     let work = move |cluster: &mut Cluster| {
         let mut topic = cluster.topic(&asked.name)?;
-        let figures = Figures::read(cluster, std::slice::from_mut(&mut topic), findings.clone())?;
+        let figures = Figures::read(cluster, std::slice::from_mut(&mut topic), extras.clone())?;
         let row = |partition: &Partition| {
             let place = (topic.name.clone(), partition.index);
             json!({
@@ -104,14 +102,25 @@ pub(super) async fn one(
     brokers.ask(work).await
 }
 
-/// This node's counters, for a visitor who may describe the cluster.
-async fn findings(brokers: &Brokers) -> Option<Arc<Findings>> {
-    let (caller, pages) = (&brokers.visitor.caller, &brokers.console.pages);
-    let access = || caller.access(ApiKey::DescribeLogDirs);
-    if !access().shows(Operation::Describe, ResourceType::Cluster, CLUSTER) {
-        return None;
+/// What a visitor who may describe the cluster sees, too.
+#[derive(Clone)]
+struct Extras {
+    has_sizes: bool,
+    /// The counters of this broker. Only if it is the only one are they those of the topics.
+    findings: Option<Arc<Findings>>,
+}
+
+async fn extras(brokers: &Brokers) -> Extras {
+    let (visitor, pages) = (&brokers.visitor, &brokers.console.pages);
+    let has_sizes = visitor.sees_figures();
+    let findings = match has_sizes && visitor.caller.image.registrations().nth(1).is_none() {
+        true => Some(pages.surveyor.findings(pages.metrics.clone()).await),
+        false => None,
+    };
+    Extras {
+        has_sizes,
+        findings,
     }
-    Some(pages.surveyor.findings(pages.metrics.clone()).await)
 }
 
 /// The figures of some topics. Those that the visitor may not see are missing.
@@ -125,11 +134,7 @@ struct Figures {
 }
 
 impl Figures {
-    fn read(
-        cluster: &mut Cluster,
-        topics: &mut [Topic],
-        findings: Option<Arc<Findings>>,
-    ) -> Outcome<Figures> {
+    fn read(cluster: &mut Cluster, topics: &mut [Topic], extras: Extras) -> Outcome<Figures> {
         let [starts, ends] = cluster.extents(topics)?;
         let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
         let settings = describe_each(
@@ -147,15 +152,15 @@ impl Figures {
         let committed = committed.unwrap_or_default();
         Ok(Figures {
             // A request that is certain to be refused would fill the audit log.
-            sizes: match findings {
-                Some(_) => cluster.sizes_of(Some(topics))?.0,
-                None => BTreeMap::new(),
+            sizes: match extras.has_sizes {
+                true => cluster.sizes_of(Some(topics))?.0,
+                false => BTreeMap::new(),
             },
             settings: settings.collect_map(),
             lags: lags_by_topic(&committed, &ends),
             starts,
             ends,
-            findings,
+            findings: extras.findings,
         })
     }
 
@@ -177,6 +182,7 @@ impl Figures {
             "offline": count(|it| it.leader < 0),
             "under_replicated": count(|it| it.isr.len() < it.replicas.len()),
             "records": records(topic, &self.starts, &self.ends),
+            "written": places(topic).try_fold(0_i64, |sum, it| sum.checked_add(*self.ends.get(&it)?)),
             "size": sum(topic, &self.sizes),
             "retention_ms": setting("retention.ms").and_then(|it| it.parse::<i64>().ok()),
             "cleanup": setting("cleanup.policy"),

@@ -11,7 +11,9 @@ use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
 use super::http::{Failure, Json};
+use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::admin::gate::{Caller, Denied, challenges};
+use crate::protocol::ApiKey;
 
 /// Writes need this header. A browser lets another site send it only if the server agrees, and this one never does.
 const OF_THE_CONSOLE: &str = "x-ringlog-console";
@@ -52,6 +54,12 @@ impl Visitor {
     /// The permission for figures of this process, which no broker checks. It is that of the metrics.
     pub(super) fn may_describe_cluster(&self) -> Result<(), Failure> {
         Ok(self.caller.describes_cluster()?)
+    }
+
+    /// The same for a page that does without those figures. It leaves no refusal in the audit log.
+    pub(super) fn sees_figures(&self) -> bool {
+        let access = self.caller.access(ApiKey::DescribeLogDirs);
+        access.shows(Operation::Describe, ResourceType::Cluster, CLUSTER)
     }
 }
 

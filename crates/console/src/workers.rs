@@ -178,7 +178,12 @@ impl From<ClientError> for Failure {
         let status = match &error {
             ClientError::Slow { .. } => return too_slow(),
             ClientError::Unknown { kind, name, .. } => {
-                let why = format!("The {kind} {name} does not exist.");
+                let or_down = if *kind == "node" {
+                    ", or it is down"
+                } else {
+                    ""
+                };
+                let why = format!("The {kind} {name} does not exist{or_down}.");
                 return Failure::new(StatusCode::NOT_FOUND, why);
             }
             ClientError::Refused { why, .. } => match why.split(':').next().unwrap_or_default() {

@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use super::{Cluster, LIMIT, skips_without_kcat};
 use crate::common::broker::ringlog_binary;
 use crate::common::client::feed;
-use crate::common::metrics::get;
 use crate::common::wait_until;
 
 impl Cluster {
@@ -25,7 +24,7 @@ impl Cluster {
     }
 
     /// The exit code, the output and the notes of a command.
-    fn try_run(&self, line: &str, input: &str) -> (i32, String, String) {
+    pub(super) fn try_run(&self, line: &str, input: &str) -> (i32, String, String) {
         let done = feed(self.command(line).stderr(Stdio::piped()), input);
         let [out, notes] =
             [done.stdout, done.stderr].map(|it| String::from_utf8(it).expect("text"));
@@ -39,7 +38,7 @@ impl Cluster {
     }
 
     /// One field of each row.
-    fn column(&self, line: &str, field: &str) -> Value {
+    pub(super) fn column(&self, line: &str, field: &str) -> Value {
         let rows: Vec<Value> =
             serde_json::from_str(&self.run(&format!("{line} --json"))).expect("JSON");
         rows.iter().map(|it| it[field].clone()).collect()
@@ -207,15 +206,6 @@ fn commands_outlast_a_rolling_restart_and_a_dead_node() {
             .refusal("cluster wait --within 0s")
             .contains("broker 1 is down")
     );
-    for (page, part) in [
-        ("topics", r#""name":"t""#),
-        ("topic?name=t", "partition"),
-        ("groups", "shop"),
-        ("group?name=shop", "shop"),
-    ] {
-        let answer = get(cluster.admin(2), &format!("/api/{page}"));
-        assert!(answer.contains(part), "{page}: {answer}");
-    }
 
     cluster.script(&["kill", "2"]);
     wait_until("a failure", LIMIT, || {
@@ -228,6 +218,19 @@ fn commands_outlast_a_rolling_restart_and_a_dead_node() {
 /// Moves replicas between four brokers.
 fn rearrange(cluster: &Cluster) {
     cluster.script(&["up", "3"]);
+    let (software, versions) = (
+        cluster.column("cluster", "software"),
+        cluster.column("cluster", "version"),
+    );
+    assert!(!software.to_string().contains("null"), "{software}");
+    assert!(
+        versions
+            .to_string()
+            .matches(env!("CARGO_PKG_VERSION"))
+            .count()
+            >= 3,
+        "{versions}"
+    );
     cluster.run("topic create t -p 6 -r 1");
     let lines = String::from_iter((0..600).map(|it| format!("{it}:{it}\n")));
     assert_eq!(cluster.try_run("produce t -K :", &lines).0, 0);

@@ -5,6 +5,7 @@ mod admin;
 mod audit;
 mod balance;
 mod commands;
+mod console;
 mod controllers;
 mod disks;
 mod followers;

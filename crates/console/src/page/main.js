@@ -5,16 +5,20 @@ import { useRoute } from "./lib/route.js";
 import { html, render, useFailure } from "./lib/view.js";
 import { Bench } from "./pages/bench.js";
 import { Clients } from "./pages/clients.js";
+import { Cluster } from "./pages/cluster.js";
 import { Group } from "./pages/group.js";
 import { Groups } from "./pages/groups.js";
 import { Host } from "./pages/host.js";
 import { Letters, LetterTopics } from "./pages/letters.js";
 import { Login } from "./pages/login.js";
 import { Overview } from "./pages/overview.js";
+import { Quotas } from "./pages/quotas.js";
 import { BrokerSettings } from "./pages/settings.js";
 import { Shards } from "./pages/shards.js";
 import { Topic } from "./pages/topic.js";
 import { Topics } from "./pages/topics.js";
+import { Transactions } from "./pages/transactions.js";
+import { Users } from "./pages/users.js";
 import { Heading } from "./parts/boxes.js";
 import { applyTheme, Frame } from "./parts/frame.js";
 import { Failure } from "./parts/states.js";
@@ -22,9 +26,13 @@ import { Failure } from "./parts/states.js";
 /** `All` is the page at #/path, and `One` the page at #/path/name. */
 const SECTIONS = [
   { path: "", title: "Overview", icon: "overview", All: Overview },
+  { path: "cluster", title: "Cluster", icon: "cluster", All: Cluster },
   { path: "topics", title: "Topics", icon: "topics", All: Topics, One: Topic },
   { path: "groups", title: "Groups", icon: "groups", All: Groups, One: Group },
+  { path: "transactions", title: "Transactions", icon: "transactions", All: Transactions },
   { path: "letters", title: "Dead letters", icon: "letters", All: LetterTopics, One: Letters },
+  { path: "users", title: "Users", icon: "lock", All: Users },
+  { path: "quotas", title: "Quotas", icon: "quotas", All: Quotas },
   { path: "clients", title: "Clients", icon: "clients", All: Clients, isApart: true },
   { path: "shards", title: "Shards", icon: "shards", All: Shards },
   { path: "host", title: "Host", icon: "host", All: Host },

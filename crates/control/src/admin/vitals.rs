@@ -109,13 +109,16 @@ impl Vitals {
 impl Contact {
     /// Why the node has no full part in its cluster. Everyone may read this, so it names no node and no address.
     pub fn trouble(&self) -> Option<String> {
-        match self.metadata_age_ms {
-            age_ms if age_ms > SILENCE_MS_MAX => Some(format!(
-                "no active controller has answered for {}",
-                duration(age_ms.cast_signed())
-            )),
-            _ => self.is_fenced.then(|| FENCED.to_owned()),
-        }
+        self.silence()
+            .or_else(|| self.is_fenced.then(|| FENCED.to_owned()))
+    }
+
+    /// The same, if the reason is that no controller answers.
+    pub fn silence(&self) -> Option<String> {
+        (self.metadata_age_ms > SILENCE_MS_MAX).then(|| {
+            let age = duration(self.metadata_age_ms.cast_signed());
+            format!("no active controller has answered for {age}")
+        })
     }
 }
 

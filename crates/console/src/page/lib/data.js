@@ -6,6 +6,10 @@ import { useEffect, useState } from "./view.js";
 
 export const RETRY_MS = 3000;
 
+/** After a slow answer, the pause is at least this many times as long, up to a limit. An open tab must not keep brokers busy. */
+const REST_FACTOR = 4;
+const REST_MS_MAX = 20_000;
+
 /**
  * Reads `path`, and again `everyMs` after each answer, and after each write. A path of null reads nothing.
  * Returns `{ data, error, isStale }`. Until a new query is answered, the previous answer stays, marked as stale.
@@ -17,7 +21,9 @@ export function useData(path, query = {}, everyMs = 0) {
     if (!url) return;
     return poll(everyMs, async (signal) => {
       try {
+        const began = performance.now();
         setLast({ path, url, data: await get(url, signal) });
+        return everyMs && Math.max(everyMs, Math.min((performance.now() - began) * REST_FACTOR, REST_MS_MAX));
       } catch (error) {
         if (signal.aborted) return;
         // The last figures are worth more than an empty page while the broker restarts.

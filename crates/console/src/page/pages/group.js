@@ -1,10 +1,12 @@
 // One group: its members, and its position in each partition.
 
 import { useData } from "../lib/data.js";
-import { count } from "../lib/format.js";
+import { clock, count } from "../lib/format.js";
 import { link } from "../lib/route.js";
+import { extendTrail } from "../lib/trails.js";
 import { html } from "../lib/view.js";
 import { Card, dimmed, Figures, Heading, Meter, Name } from "../parts/boxes.js";
+import { Chart } from "../parts/chart.js";
 import { Opens } from "../parts/dialog.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Pager, Table, useListQuery } from "../parts/table.js";
@@ -34,6 +36,7 @@ export function Group({ name, query }) {
     <${Loaded} from=${group}>
       ${(group) => html`
         <${Card}><${Figures} items=${figuresOf(group)} /><//>
+        <${Chart} title="Lag" tone="blue" points=${lagsOf(group)} value=${group.lag} format=${count} formatX=${clock} />
         ${
           group.members.length > 0 &&
           html`<${Card} title="Members">
@@ -46,6 +49,14 @@ export function Group({ name, query }) {
       `}
     <//>
   `;
+}
+
+/** Only its coordinator has the history of a group. What this tab has seen continues it, or stands in for it. */
+function lagsOf({ name, time, lag, history }) {
+  const seen = extendTrail(`group ${name}`, time, lag);
+  const known = history.findLastIndex(([, lag]) => lag != null);
+  const end = history[known]?.[0] ?? 0;
+  return [...history.slice(0, known + 1), ...seen.filter(([time]) => time > end)];
 }
 
 function figuresOf(group) {

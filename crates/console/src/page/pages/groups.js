@@ -2,7 +2,8 @@
 
 import { useData } from "../lib/data.js";
 import { count, duration } from "../lib/format.js";
-import { html } from "../lib/view.js";
+import { extendTrail } from "../lib/trails.js";
+import { html, useEffect } from "../lib/view.js";
 import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Filter, Pager, Table, useListQuery } from "../parts/table.js";
@@ -24,6 +25,9 @@ const COLUMNS = [
 
 export function Groups({ query }) {
   const groups = useData("groups", useListQuery(query), 3000);
+  useEffect(() => {
+    for (const { name, lag } of groups.data?.groups ?? []) extendTrail(`group ${name}`, groups.data.time, lag);
+  }, [groups.data]);
   const none = query.q
     ? html`<${Empty} title="No group matches the filter" />`
     : html`<${Empty} title="No groups yet">A group appears here when a consumer joins it or commits an offset.<//>`;

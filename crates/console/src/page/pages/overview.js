@@ -1,14 +1,16 @@
-// Health in one sentence, the traffic of the last hour, the disks, and what has changed.
+// Health in one sentence, the figures of the cluster, and apart from them those of this broker.
 
 import { session } from "../lib/api.js";
 import { useData } from "../lib/data.js";
 import { byteRate, bytes, clock, count, day, duration, visible } from "../lib/format.js";
 import { useRates } from "../lib/rates.js";
 import { link } from "../lib/route.js";
+import { extendTrail } from "../lib/trails.js";
 import { html } from "../lib/view.js";
 import { Badge, Card, Figures, Heading, Meter, Name } from "../parts/boxes.js";
 import { Chart } from "../parts/chart.js";
-import { Empty, Loaded, Notice } from "../parts/states.js";
+import { Absent } from "../parts/list.js";
+import { Empty, Failure, Loaded, Notice } from "../parts/states.js";
 import { Table } from "../parts/table.js";
 
 const TONES = { ok: "good", warning: "warn", critical: "bad" };
@@ -27,41 +29,94 @@ export function Overview() {
 }
 
 function Summary(overview) {
-  const { time, health, history, counters, disks, nodes, events } = overview;
+  const { health, nodes, events } = overview;
+  const changes = html`<${Card} title="Changes in the last hour"><${Events} events=${events} /><//>`;
+  const brokers = html`<${Card} title="Brokers" aside=${html`<a href=${link(["cluster"])}>Details</a>`}>
+    <${Table} label="Brokers" columns=${NODE_COLUMNS} rows=${nodes} />
+  <//>`;
+  const disks = html`<${Card} title="Disks">
+    <div class="stack padded">${overview.disks.map((disk) => html`<${Disk} ...${disk} now=${overview.time} />`)}</div>
+  <//>`;
+  const notice = html`<${Notice} tone=${TONES[health.level]}><strong>${health.text}</strong><//>`;
+  if (nodes.length === 1) {
+    return html`
+      ${notice}
+      <${Traffic} ...${overview} counts=${countsOf(overview)} />
+      <div class="columns halves">
+        ${changes}
+        <div class="stack">${disks}${brokers}</div>
+      </div>
+    `;
+  }
+  return html`
+    ${notice}
+    <${Totals} ...${overview} />
+    <div class="columns halves">${changes}${brokers}</div>
+    <h2 class="part">Only broker ${session.node}, with its replication</h2>
+    <${Traffic} ...${overview} counts=${[]} />
+    ${disks}
+  `;
+}
+
+function countsOf({ topics, partitions, offline_partitions, under_replicated_partitions }) {
+  const troubles = [
+    offline_partitions > 0 && `${count(offline_partitions)} offline`,
+    under_replicated_partitions > 0 && `${count(under_replicated_partitions)} under-replicated`,
+  ];
+  return [
+    ["Topics", count(topics)],
+    ["Partitions", count(partitions), troubles.filter(Boolean).join(", ")],
+  ];
+}
+
+/** The figures of all brokers together. */
+function Totals(overview) {
+  const { data: totals, error } = useData(session.why_no_cluster ? null : "cluster/totals", {}, 3000);
+  // Offsets are comparable only while the same partitions are counted.
+  const row = { ...totals, name: totals?.counted };
+  const rate = useRates(totals?.time, totals ? [row] : [])(row, "written");
+  const points = totals ? extendTrail("written", totals.time, rate) : [];
+  const { nodes } = overview;
+  const figures = [
+    ["Brokers up", `${nodes.filter((node) => !node.is_down).length} of ${nodes.length}`],
+    ...countsOf(overview),
+    ["On all disks", bytes(totals?.size), totals && `${bytes(totals.size_without_replicas)} without replicas`],
+    ["Least free disk", bytes(totals?.least_free)],
+  ];
+  return html`
+    ${error && html`<${Failure} error=${error} />`} ${totals && html`<${Absent} nodes=${totals.absent} />`}
+    <${Card}><${Figures} items=${figures} /><//>
+    <${Chart}
+      title="Records written per second, all brokers"
+      tone="accent"
+      points=${points}
+      format=${count}
+      formatX=${clock}
+    />
+  `;
+}
+
+/** The figures of this broker. */
+function Traffic({ time, history, counters, counts, ...overview }) {
   const rate = useRates(time, [counters]);
   const chart = (title, tone, format, name, value) => {
     const points = history.map((point) => [point.time, point[name]]);
     return html`<${Chart} ...${{ title, tone, format, points, value }} formatX=${clock} />`;
   };
-  const troubles = [
-    overview.offline_partitions > 0 && `${count(overview.offline_partitions)} offline`,
-    overview.under_replicated_partitions > 0 && `${count(overview.under_replicated_partitions)} under-replicated`,
-  ];
   const figures = [
-    ["Topics", count(overview.topics)],
-    ["Partitions", count(overview.partitions), troubles.filter(Boolean).join(", ")],
+    ...counts,
     ["Records in per second", count(rate(counters, "in_records") ?? history.at(-1)?.in_records)],
     ["Connections", count(overview.connections)],
     ["On disk", bytes(overview.size)],
     ["Up for", duration(time - overview.started)],
   ];
   return html`
-    <${Notice} tone=${TONES[health.level]}><strong>${health.text}</strong><//>
     <div class="columns">
       ${chart("In", "accent", byteRate, "in_bytes", rate(counters, "in_bytes"))}
       ${chart("Out", "blue", byteRate, "out_bytes", rate(counters, "out_bytes"))}
       ${chart("Produce latency, p99", "violet", duration, "produce_p99_ms", overview.produce_p99_ms)}
     </div>
     <${Card}><${Figures} items=${figures} /><//>
-    <div class="columns halves">
-      <${Card} title="Changes in the last hour"><${Events} events=${events} /><//>
-      <div class="stack">
-        <${Card} title="Disks">
-          <div class="stack padded">${disks.map((disk) => html`<${Disk} ...${disk} now=${time} />`)}</div>
-        <//>
-        <${Card} title="Brokers"><${Table} label="Brokers" columns=${NODE_COLUMNS} rows=${nodes} /><//>
-      </div>
-    </div>
   `;
 }
 

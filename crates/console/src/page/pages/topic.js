@@ -50,11 +50,12 @@ export function Topic({ name, query }) {
 
 function Summary({ topic }) {
   const rate = useRates(topic.time, [topic]);
+  const traffic = (title, counter) => [title, byteRate(rate(topic, counter))];
   const figures = [
     ["Records", rough(topic.records)],
     ["Size", bytes(topic.size)],
-    ["In", byteRate(rate(topic, "in_bytes"))],
-    ["Out", byteRate(rate(topic, "out_bytes"))],
+    ["Records/s", count(rate(topic, "written"))],
+    ...(topic.in_bytes != null ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
     [
       "Partitions",
       html`${count(topic.partitions)} <small class="inline">× ${plural(topic.replicas, "replica")}</small>`,

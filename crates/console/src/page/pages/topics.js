@@ -18,7 +18,7 @@ export function Topics({ query }) {
         Create the first one here, or in a terminal:
       <//>`;
   return html`
-    <${Heading} title="Topics" about="The topics of the cluster. The rates are those of this node.">
+    <${Heading} title="Topics" about="The topics of the cluster. A size counts one replica.">
       <${Opens} dialog="create" icon="plus" class="primary">New topic<//>
     <//>
     <${Card}>
@@ -31,6 +31,11 @@ export function Topics({ query }) {
 
 function List({ time, topics, total }) {
   const rate = useRates(time, topics);
+  const traffic = (title, counter) => ({
+    title,
+    kind: "number rate minor",
+    cell: (topic) => dimmed(rate(topic, counter), byteRate),
+  });
   const columns = [
     {
       title: "Topic",
@@ -40,8 +45,8 @@ function List({ time, topics, total }) {
     { title: "Partitions", sort: "partitions", kind: "number minor", cell: (topic) => count(topic.partitions) },
     { title: "Records", sort: "records", kind: "number", cell: (topic) => dimmed(topic.records, rough) },
     { title: "Size", sort: "size", kind: "number", cell: (topic) => dimmed(topic.size, bytes) },
-    { title: "In", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "in_bytes"), byteRate) },
-    { title: "Out", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "out_bytes"), byteRate) },
+    { title: "Records/s", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "written"), count) },
+    ...(topics.some((topic) => topic.in_bytes != null) ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
     { title: "Kept for", kind: "minor", cell: keptFor },
     {
       title: "Groups and their lag",

@@ -4,6 +4,9 @@ import { html } from "../lib/view.js";
 
 const PATHS = {
   overview: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
+  cluster: "M6 2h4v3.5H6zM1.5 10.5h4V14h-4zM10.5 10.5h4V14h-4zM8 5.5V8M3.5 10.5V8h9v2.5",
+  transactions: "M2.5 5.5h11L11 3M13.5 10.5h-11L5 13",
+  quotas: "M2 3h12L9.5 8.5V13l-3-1.5v-3z",
   topics: "M2 5l6-3 6 3-6 3zM2 8l6 3 6-3M2 11l6 3 6-3",
   groups:
     "M6 7.5a2.25 2.25 0 1 0 0-4.5 2.25 2.25 0 0 0 0 4.5zM1.5 13.5c0-4.7 9-4.7 9 0M10.5 3.2a2.2 2.2 0 0 1 0 4.1M12.3 10.2c1.4.6 2.2 1.7 2.2 3.3",

@@ -1,0 +1,91 @@
+//! `/api/cluster`: the nodes, the quorum, the moves of partitions, and the figures of all brokers together.
+
+use serde_json::{Value, json};
+
+use super::http::{Failure, Paging, Query};
+use super::listing::{answer, listed};
+use super::workers::{Brokers, Reply};
+use crate::net::client::ClientError;
+use crate::tools::cluster::health::Health;
+use crate::tools::cluster::nodes::Cluster;
+use crate::tools::cluster::roster::{Control, Follower, Quorum};
+use crate::tools::cluster::values::now_ms;
+use crate::tools::cluster::views;
+
+/// Set if this broker has not heard a controller for a while. A request to one would then only keep a thread for seconds.
+fn silence(brokers: &Brokers) -> Option<impl Fn() -> ClientError + use<>> {
+    let contact = brokers.console.pages.surveyor.vitals().read();
+    let why = contact.silence()?;
+    Some(move || ClientError::NotYet {
+        what: "asking the active controller".to_owned(),
+        why: why.clone(),
+    })
+}
+
+pub(super) async fn nodes(brokers: Brokers) -> Reply {
+    brokers.visitor.may_describe_cluster()?;
+    // A login that controllers do not know would fill their logs, once for each refresh.
+    let asks_controllers = !brokers.visitor.caller.has_login();
+    let silence = silence(&brokers);
+    let work = move |cluster: &mut Cluster| {
+        let health = match &silence {
+            Some(error) => Health::beside(cluster, Control::Lost(error()))?,
+            None => Health::read(cluster)?,
+        };
+        Ok(json!({
+            "nodes": views::nodes(cluster, &health, asks_controllers)?.json(),
+            "voters": health.control.quorum().map(voters),
+            "failures": health.failures(),
+            "warnings": health.warnings(),
+        }))
+    };
+    brokers.ask(work).await
+}
+
+fn voters(quorum: &Quorum) -> Value {
+    let age = |ms: i64| (ms >= 0).then(|| quorum.now_ms().saturating_sub(ms).max(0));
+    let voter = |it: &Follower| {
+        json!({
+            "node": it.id,
+            "address": quorum.listeners.get(&it.id).map(|it| &it.1),
+            "is_active": it.id == quorum.leader,
+            "is_silent": quorum.is_silent(it),
+            "lag": it.lag,
+            "heard_ms": age(it.heard_ms),
+            "caught_up_ms": age(it.caught_up_ms),
+        })
+    };
+    quorum.voters.iter().map(voter).collect()
+}
+
+pub(super) async fn moves(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
+    if let Some(error) = silence(&brokers) {
+        return Err(Failure::from(error()));
+    }
+    let work = move |cluster: &mut Cluster| {
+        let moves = views::reassignments(cluster)?;
+        Ok(answer(cluster, listed(moves, &paging)))
+    };
+    brokers.ask(work).await
+}
+
+/// The page takes the rate of records from two answers in which the same number of partitions is counted.
+pub(super) async fn totals(brokers: Brokers) -> Reply {
+    brokers.visitor.may_describe_cluster()?;
+    let work = |cluster: &mut Cluster| {
+        let mut topics = cluster.topics()?;
+        topics.retain(|it| !it.is_internal);
+        let (ends, time) = (cluster.ends(&mut topics)?, now_ms());
+        let (sizes, disks) = cluster.sizes()?;
+        Ok(json!({
+            "time": time,
+            "written": ends.values().copied().fold(0, i64::saturating_add),
+            "counted": ends.len(),
+            "size": disks.iter().map(|it| it.replica_bytes).fold(0, u64::saturating_add),
+            "size_without_replicas": sizes.into_values().fold(0, u64::saturating_add),
+            "least_free": disks.iter().filter_map(|it| it.usable_bytes).min(),
+            "absent": Vec::from_iter(cluster.absences().keys()),
+        }))
+    };
+    brokers.ask(work).await
+}
