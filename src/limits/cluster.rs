@@ -35,6 +35,9 @@ pub(crate) const ELECTION_LOOK_MS: u64 = 5;
 /// How much later than a client a broker may notice that another one has died.
 pub(crate) const NOTICE_MS: u64 = 5;
 
+/// Metadata requests of a connection with a shorter pause between them are one burst.
+pub(crate) const NOTICE_REST_MS: i64 = 50;
+
 /// The pause after a fetch that the leader has refused. After an election, the leader may need a moment.
 pub const FOLLOWER_RETRY_MS: u64 = 100;
 

@@ -17,6 +17,7 @@ use std::rc::Rc;
 
 use crate::access::{Access, CLUSTER, Operation, ResourceType};
 use crate::base::TopicId;
+use crate::io::clock;
 use crate::metadata::controller::missing_topics;
 use crate::metadata::{ClusterImage, Topic, topic_name};
 use crate::protocol::ErrorCode;
@@ -46,8 +47,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         hidden.extend(not_creatable(&shard, &request.access, names, &hidden));
         missing = create(&shard, &request, names.difference(&hidden)).await;
     }
-    // Other clients ask again soon if they get a dead leader.
-    if request.peer.is_librdkafka() {
+    if request.peer.begins_doubt(clock::now().mono) {
         shard.await_suspicions().await;
     }
     shard.await_elections().await;

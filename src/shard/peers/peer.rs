@@ -7,8 +7,10 @@ use std::sync::Arc;
 
 use crate::access::{self, Access, Principal};
 use crate::audit::{Actor, Event};
+use crate::base::MonoMs;
 use crate::certificates::{Rules, subject};
 use crate::io::tls::Channel;
+use crate::limits::NOTICE_REST_MS;
 use crate::metadata::ClusterImage;
 use crate::metrics::{Cause, Library};
 use crate::node::audit::{Audit, Decisions};
@@ -53,6 +55,8 @@ pub struct Peer {
     pub telemetry: Cell<Option<InstanceId>>,
     /// The cause, if a request ends the connection.
     pub fault: Cell<Cause>,
+    /// Until this time, its Metadata requests do not wait for suspicions again.
+    undoubted_until: Cell<MonoMs>,
 }
 
 /// The description that a client gives of itself. The texts are short, and may be empty.
@@ -90,13 +94,16 @@ impl Peer {
             allowance: Allowance::default(),
             telemetry: Cell::new(None),
             fault: Cell::default(),
+            undoubted_until: Cell::new(MonoMs(0)),
         }
     }
 
-    /// True for librdkafka and its bindings.
-    pub(crate) fn is_librdkafka(&self) -> bool {
+    /// True if a Metadata request at this time should wait for suspicions. Other clients than librdkafka and its bindings ask again
+    /// soon if they get a dead leader. The waits of a burst would add up, so only its first request has one.
+    pub(crate) fn begins_doubt(&self, now: MonoMs) -> bool {
         let name = self.client.get().map_or("", |it| &it.software_name);
-        name.contains("rdkafka") || name.starts_with("confluent-kafka")
+        let is_librdkafka = name.contains("rdkafka") || name.starts_with("confluent-kafka");
+        is_librdkafka && now >= self.undoubted_until.replace(now.plus_ms(NOTICE_REST_MS))
     }
 
     /// Who the client is at this moment. A request keeps to it, even if the client authenticates again meanwhile.
