@@ -23,17 +23,23 @@ fn path_of(directory: &Path, topic: &str, index: i32, part: &Part) -> PathBuf {
         })
 }
 
-/// Deletes the files of a topic's earlier generations.
+/// Deletes the files of a topic that belong to none of these copies.
 pub(super) fn remove_outdated(
     directory: &Path,
     topic: &str,
-    parts: &[Part],
+    copies: &[&[Part]],
 ) -> Result<(), CommandError> {
     let folder = directory.join(TOPICS).join(topic);
-    if parts.iter().all(|it| it.generation == 0) || !folder.exists() {
+    if copies
+        .iter()
+        .copied()
+        .flatten()
+        .all(|it| it.generation == 0)
+        || !folder.exists()
+    {
         return Ok(());
     }
-    let used = (0..).zip(parts);
+    let used = copies.iter().flat_map(|parts| (0..).zip(*parts));
     let used = BTreeSet::from_iter(used.map(|(index, it)| path_of(directory, topic, index, it)));
     let remove = || {
         for entry in fs::read_dir(&folder)? {

@@ -6,13 +6,14 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::epochs;
 use super::files::Scan;
 use super::manifest::{Manifest, SavedTopic, failed};
 use super::replay::{self, Source, view, whole};
 use crate::cluster::config::{Resource, Setting, applied, describe, of_any_node, store};
 use crate::cluster::groups::Group;
-use crate::cluster::nodes::{Cluster, EARLIEST, Isolation, LATEST, Topic};
-use crate::cluster::offsets::Offsets;
+use crate::cluster::nodes::{Cluster, EARLIEST, Isolation, LATEST, Place, Topic};
+use crate::cluster::offsets::{Offsets, places};
 use crate::cluster::reader::Reader;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::topic::{check_led, create_with};
@@ -205,23 +206,48 @@ fn plan(jobs: &[Job<'_>]) -> Table {
 
 /// A member would read the records while they arrive, and its commits would replace the restored ones.
 fn check_groups(cluster: &mut Cluster, jobs: &[Job<'_>], yes: bool) -> Result<(), CommandError> {
-    let is_restored = |group: &Group| jobs.iter().any(|it| it.groups.contains_key(&*group.name));
-    let Some(active) = cluster
-        .groups()?
-        .into_iter()
-        .find(|it| it.has_members() && is_restored(it))
-    else {
+    let obstacle = |group: Group| {
+        let job = jobs
+            .iter()
+            .find(|it| it.groups.contains_key(&*group.name))?;
+        let name = &group.name;
+        match group.is_share() == job.saved.groups[name].is_share {
+            false => Some(format!(
+                "the group {name} is now of another kind than in the backup: delete it first"
+            )),
+            true => group
+                .has_members()
+                .then(|| format!("the group {name} has members: stop them first")),
+        }
+    };
+    let Some(why) = cluster.groups()?.into_iter().find_map(obstacle) else {
         return Ok(());
     };
-    let why = format!(
-        "the group {} has members: stop them first, or give --no-groups",
-        active.name
-    );
+    let why = format!("{why}, or give --no-groups");
     match yes {
         true => return Err(CommandError::Usage(why)),
         false => terminal::note(format!("Warning: {why}.")),
     }
     Ok(())
+}
+
+/// Waits for the records of an interrupted run that are not replicated yet. Otherwise they would be written twice.
+fn settled_ends(cluster: &mut Cluster, topic: &Topic) -> Result<Offsets, ClientError> {
+    let written = epochs::log_ends(cluster, topic)?;
+    cluster.patiently(|cluster| {
+        let ends = cluster.offsets([topic], LATEST)?;
+        let is_behind = |place: &Place| {
+            ends.get(place)
+                .is_none_or(|end| written.get(&place.1) > Some(end))
+        };
+        match places(topic).find(is_behind) {
+            None => Ok(ends),
+            Some((name, index)) => Err(ClientError::NotYet {
+                what: format!("finding the end of {name}-{index}"),
+                why: "not all of its replicas have its last records".to_owned(),
+            }),
+        }
+    })
 }
 
 /// What a record has besides its offset.
@@ -314,8 +340,8 @@ impl<'a> Job<'a> {
                 self.saved.partitions.len()
             )));
         }
-        let ends = cluster.offsets([&topic], LATEST)?;
-        check_led(&topic, &ends)?;
+        check_led(&topic, &cluster.offsets([&topic], LATEST)?)?;
+        let ends = settled_ends(cluster, &topic)?;
         self.exists = true;
         self.replicas = topic
             .partitions

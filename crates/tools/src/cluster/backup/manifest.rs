@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 
 use crate::cluster::CommandError;
 use crate::cluster::table::{Cell, Table};
+use crate::io::terminal;
 use crate::metadata::topic_name;
 use crate::protocol::crc::crc32c;
 
@@ -58,6 +59,9 @@ pub(super) struct Part {
     pub checksum: u32,
     /// The time of the oldest batch.
     pub oldest_ms: Option<i64>,
+    /// The leader epoch of the last record, and the offset after it.
+    #[serde(default)]
+    pub last: Option<(i32, i64)>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -106,7 +110,15 @@ impl Manifest {
     /// The manifest of a backup that has ended at least once.
     pub(super) fn read_finished(directory: &Path) -> Result<Manifest, CommandError> {
         match Manifest::read(directory)? {
-            Some(manifest) if manifest.time.is_some() => Ok(manifest),
+            Some(manifest) if manifest.time.is_some() => {
+                let drafts = manifest.drafts.keys();
+                for name in drafts.filter(|it| !manifest.topics.contains_key(*it)) {
+                    terminal::note(format!(
+                        "Warning: the backup lacks {name}, because no run has finished it."
+                    ));
+                }
+                Ok(manifest)
+            }
             Some(_) => Err(failed(
                 "use",
                 directory,

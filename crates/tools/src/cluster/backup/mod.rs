@@ -4,6 +4,7 @@
 //! to those files, so it continues an interrupted backup and extends a finished one in the same way. [`load`] keeps no state:
 //! the end of a restored partition says how far it has come.
 
+mod epochs;
 mod files;
 mod load;
 pub(super) mod manifest;

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
+use super::epochs;
 use super::files::{self, Appender, Scan, check_present};
 use super::manifest::{self, Manifest, Part, SavedGroup, SavedTopic, failed};
 use super::replay::view;
@@ -21,6 +22,7 @@ use crate::cluster::values::{date, now_ms, some};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::topic_name::{self, CONSUMER_OFFSETS};
+use crate::net::client::ClientError;
 use crate::progress::Bar;
 use crate::protocol::records::BatchBuilder;
 
@@ -94,7 +96,7 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     // Offsets from before the ends never point beyond the backup.
     let mut groups = groups(cluster, &all)?;
     let resources = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
-    let (mut readers, mut refusals) = (Vec::new(), Vec::new());
+    let (mut readers, mut gaps) = (Vec::new(), Gaps::default());
     let mut files = Appender::new(directory);
     for (topic, settings) in topics.iter().zip(describe(cluster, &resources, None)?) {
         topic_name::validate(&topic.name).map_err(CommandError::Usage)?;
@@ -102,14 +104,24 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
             draft(&manifest, topic, settings, began_ms),
             manifest.topics.get(&topic.name),
         );
-        match unsaved(cluster, &mut files, topic, &mut draft, finished)? {
-            Ok(unsaved) => {
+        let unsaved = unsaved(cluster, &mut files, topic, &mut draft, finished);
+        match gaps.sift(cluster, &topic.name, unsaved)? {
+            Some(Ok(unsaved)) => {
+                // An abandoned copy may fill the disk that this one needs.
+                let copies = [
+                    &draft.partitions[..],
+                    finished.map_or(&[], |it| &it.partitions),
+                ];
+                files::remove_outdated(directory, &topic.name, &copies)?;
                 readers.push(Reader::new((*topic).clone(), unsaved, Isolation::Committed));
                 manifest.drafts.insert(topic.name.clone(), draft);
             }
-            Err(why) => refusals.push(why),
+            Some(Err(why)) => gaps.0.push(format!("{why}, so it needs a new directory")),
+            // A later run then knows that the topic is wanted, and a restore that it is missing.
+            None => drop(manifest.drafts.entry(topic.name.clone()).or_insert(draft)),
         }
     }
+    cluster.persist();
     let mut copy = Copy {
         directory,
         manifest,
@@ -120,12 +132,16 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     let (mut bar, mut done) = (Bar::new(readers.iter().map(Reader::left).sum()), 0);
     for reader in &mut readers {
         let all = reader.left();
-        while !reader.is_done() {
-            copy.round(cluster, reader)?;
+        let mut read = Ok(());
+        while read.is_ok() && !reader.is_done() {
+            read = copy.round(cluster, reader);
             bar.show(done + all - reader.left());
         }
         done += all;
         let name = &reader.topic.name;
+        if gaps.sift(cluster, name, read)?.is_none() {
+            continue;
+        }
         let finished = SavedTopic {
             groups: groups.remove(name).unwrap_or_default(),
             since_ms: began_ms,
@@ -136,20 +152,56 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     drop(bar);
     copy.manifest.time = Some(date(began_ms));
     copy.checkpoint()?;
-    for name in readers.iter().map(|it| &it.topic.name) {
-        files::remove_outdated(directory, name, &copy.manifest.topics[name].partitions)?;
+    let names = readers.iter().map(|it| &it.topic.name);
+    for name in names.filter(|it| !copy.manifest.drafts.contains_key(*it)) {
+        files::remove_outdated(directory, name, &[&copy.manifest.topics[name].partitions])?;
     }
     args.server.show(&copy.manifest.contents())?;
-    match refusals.is_empty() {
+    match gaps.0.is_empty() {
         true => Ok(ExitCode::SUCCESS),
         false => Err(failed(
             "extend",
             directory,
-            format!(
-                "{}. The other topics are saved: name a new directory",
-                refusals.join("; ")
-            ),
+            format!("{}. The other topics are saved", gaps.told()),
         )),
+    }
+}
+
+/// The reasons why topics are not saved.
+#[derive(Default)]
+struct Gaps(Vec<String>);
+
+impl Gaps {
+    fn told(&self) -> String {
+        const SHOWN: usize = 5;
+        let first = self.0[..self.0.len().min(SHOWN)].join("; ");
+        match self.0.len().saturating_sub(SHOWN) {
+            0 => first,
+            more => format!("{first}; and {more} more"),
+        }
+    }
+
+    /// `None` for a failure of this topic alone, which must not cost the others their backup.
+    fn sift<T>(
+        &mut self,
+        cluster: &mut Cluster,
+        name: &str,
+        result: Result<T, CommandError>,
+    ) -> Result<Option<T>, CommandError> {
+        match result {
+            Err(CommandError::Client(ClientError::Unknown { kind: "topic", .. })) => {
+                self.0
+                    .push(format!("the topic {name} was deleted during this run"));
+            }
+            Err(CommandError::Client(error)) if cluster.may_pass(&error) => {
+                // The same broker probably keeps further topics offline.
+                cluster.set_patience(cluster.timeout() / 10);
+                self.0
+                    .push(format!("{name} is left for a later run, because {error}"));
+            }
+            result => return result.map(Some),
+        }
+        Ok(None)
     }
 }
 
@@ -305,12 +357,25 @@ fn unsaved(
             None => Ok(all),
         }
     })?;
+    let lasts = (0..)
+        .zip(&saved.partitions)
+        .filter_map(|(index, it)| Some((index, it.last?.0)));
+    let epoch_ends = epochs::ends(
+        cluster,
+        topic,
+        &lasts.filter(|it| topic.partition(it.0).is_some()).collect(),
+    )?;
     let (mut unsaved, mut held_back) = (BTreeMap::new(), 0);
     for (place, part) in places(topic).zip(&mut saved.partitions) {
         let (index, [start, written, end]) = (place.1, all.each_ref().map(|it| it[&place]));
         check_present(files.directory, name, index, part)?;
         let old = finished.and_then(|it| it.partitions.get(index as usize));
-        if written < part.next.max(old.map_or(0, |it| it.next)) {
+        // After an unclean election, other records may have the offsets of the lost ones.
+        let is_replaced = part
+            .last
+            .zip(epoch_ends.get(&index))
+            .is_some_and(|(last, end)| *end < last.1);
+        if is_replaced || written < part.next.max(old.map_or(0, |it| it.next)) {
             return Ok(Err(format!(
                 "{name}-{index} has lost records that the backup has"
             )));
@@ -389,13 +454,21 @@ impl Copy<'_> {
             .or_default()
             .partitions;
         let mut read = BTreeMap::<i32, Vec<u8>>::new();
-        reader.round(cluster, &mut |piece| {
+        // A round that fails has still passed some records on.
+        let fetched = reader.round(cluster, &mut |piece| {
             let part = &mut parts[piece.partition as usize];
-            let time_ms = piece.batch.header().max_timestamp.0;
+            let header = piece.batch.header();
+            let (time_ms, epoch) = (header.max_timestamp.0, header.leader_epoch.get());
+            part.last =
+                (epoch >= 0).then(|| (epoch, header.next_offset().get().min(piece.wanted.end)));
             part.oldest_ms = Some(part.oldest_ms.map_or(time_ms, |it| it.min(time_ms)));
             part.records += take(&piece, read.entry(piece.partition).or_default())?;
             Ok(None)
-        })?;
+        });
+        let fetched = match fetched {
+            Err(CommandError::Client(error)) => Err(error),
+            other => Ok(other?),
+        };
         for (index, batches) in read.iter().filter(|it| !it.1.is_empty()) {
             self.files
                 .append(&name, *index, &mut parts[*index as usize], batches)?;
@@ -412,6 +485,7 @@ impl Copy<'_> {
         for (index, unread) in &reader.unread {
             parts[*index as usize].next = unread.start;
         }
+        fetched?;
         match self.saved.elapsed() > CHECKPOINT {
             true => self.checkpoint(),
             false => Ok(()),
