@@ -2,6 +2,7 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const { execFileSync } = require("node:child_process");
 const { Kafka, logLevel, Partitioners } = require("kafkajs");
 const { Browser } = require("./browser");
 const { HOSTILE } = require("./seed");
@@ -12,7 +13,7 @@ const STEPS = {
   async overview(browser, shop) {
     await browser.visit("");
     await browser.see("2 of 3");
-    await browser.see("Only broker 1");
+    await browser.see("Broker 1 alone");
     // The partition is on node 2 alone, so only a figure of the whole cluster has these records.
     const writing = setInterval(() => shop.write(), 100);
     const rate = browser.page.locator("figcaption", { hasText: "all brokers" });
@@ -31,7 +32,7 @@ const STEPS = {
     await browser.see("2 of 3 up, 2 needed");
     await browser.inspect("cluster-nodes");
     await browser.follow("Reassignments");
-    await browser.see("3 down", browser.row("moving/0"));
+    await browser.see("waits for broker 3", browser.row("moving/0"));
     await browser.inspect("cluster-moves");
   },
 
@@ -59,7 +60,9 @@ const STEPS = {
     await browser.press("abort");
     await browser.see("Copied");
     const command = await browser.page.evaluate(() => navigator.clipboard.readText());
-    assert.equal(command, `ringlog txn --server ${process.env.BOOTSTRAP} abort '${HOSTILE}'`);
+    assert.match(command, /^[ -~]+$/);
+    const words = execFileSync("bash", ["-c", `printf '%s\\n' ${command}`], { encoding: "utf8" });
+    assert.equal(words, `ringlog\ntxn\n--server\n${process.env.BOOTSTRAP}\nabort\n${HOSTILE}\n`);
     await browser.follow("Hanging");
     await browser.see("No transaction hangs");
     await browser.inspect("cluster-hanging");

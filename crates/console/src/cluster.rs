@@ -2,20 +2,22 @@
 
 use serde_json::{Value, json};
 
+use super::gaps;
 use super::http::{Failure, Paging, Query};
 use super::listing::{answer, listed};
+use super::visitor::Visitor;
 use super::workers::{Brokers, Reply};
+use crate::access::Operation;
 use crate::net::client::ClientError;
 use crate::tools::cluster::health::Health;
 use crate::tools::cluster::nodes::Cluster;
 use crate::tools::cluster::roster::{Control, Follower, Quorum};
 use crate::tools::cluster::values::now_ms;
-use crate::tools::cluster::views;
+use crate::tools::cluster::views::{self, Versions};
 
 /// Set if this broker has not heard a controller for a while. A request to one would then only keep a thread for seconds.
 fn silence(brokers: &Brokers) -> Option<impl Fn() -> ClientError + use<>> {
-    let contact = brokers.console.pages.surveyor.vitals().read();
-    let why = contact.silence()?;
+    let why = brokers.silence()?;
     Some(move || ClientError::NotYet {
         what: "asking the active controller".to_owned(),
         why: why.clone(),
@@ -24,8 +26,7 @@ fn silence(brokers: &Brokers) -> Option<impl Fn() -> ClientError + use<>> {
 
 pub(super) async fn nodes(brokers: Brokers) -> Reply {
     brokers.visitor.may_describe_cluster()?;
-    // A login that controllers do not know would fill their logs, once for each refresh.
-    let asks_controllers = !brokers.visitor.caller.has_login();
+    let asked = versions(&brokers.visitor);
     let silence = silence(&brokers);
     let work = move |cluster: &mut Cluster| {
         let health = match &silence {
@@ -33,13 +34,24 @@ pub(super) async fn nodes(brokers: Brokers) -> Reply {
             None => Health::read(cluster)?,
         };
         Ok(json!({
-            "nodes": views::nodes(cluster, &health, asks_controllers)?.json(),
+            "nodes": views::nodes(cluster, &health, asked)?.json(),
             "voters": health.control.quorum().map(voters),
             "failures": health.failures(),
             "warnings": health.warnings(),
         }))
     };
     brokers.ask(work).await
+}
+
+/// A request that is refused would fill the audit log or that of a controller, once for each refresh.
+fn versions(visitor: &Visitor) -> Versions {
+    let controllers = &visitor.caller.image.settings().peers().controllers;
+    let are_open = controllers.tls.is_none() && controllers.account.is_none();
+    match visitor.has_on_cluster(Operation::DescribeConfigs) {
+        false => Versions::OfNone,
+        true if are_open && !visitor.caller.has_login() => Versions::OfAll,
+        true => Versions::OfBrokers,
+    }
 }
 
 fn voters(quorum: &Quorum) -> Value {
@@ -64,7 +76,7 @@ pub(super) async fn moves(brokers: Brokers, Query(paging): Query<Paging>) -> Rep
     }
     let work = move |cluster: &mut Cluster| {
         let moves = views::reassignments(cluster)?;
-        Ok(answer(cluster, listed(moves, &paging)))
+        Ok(answer(listed(moves, &paging), gaps::of(cluster)))
     };
     brokers.ask(work).await
 }
@@ -84,7 +96,7 @@ pub(super) async fn totals(brokers: Brokers) -> Reply {
             "size": disks.iter().map(|it| it.replica_bytes).fold(0, u64::saturating_add),
             "size_without_replicas": sizes.into_values().fold(0, u64::saturating_add),
             "least_free": disks.iter().filter_map(|it| it.usable_bytes).min(),
-            "absent": Vec::from_iter(cluster.absences().keys()),
+            "gaps": gaps::of(cluster),
         }))
     };
     brokers.ask(work).await

@@ -7,12 +7,14 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::gaps;
 use super::http::{Body, Failure, Paging, Query};
 use super::records::position;
 use super::topics::Named;
 use super::workers::{Brokers, Outcome, Reply};
 use crate::base::CollectMap;
 use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX};
+use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::net::client::ClientError;
 use crate::tools::cluster::fetch::time_of_record;
 use crate::tools::cluster::group::read_topics;
@@ -84,6 +86,16 @@ impl Lags {
         known.reduce(i64::saturating_add)
     }
 
+    /// True for a partition whose leader has not answered.
+    fn lacks_end(&self, place: &Place) -> bool {
+        let is_listed = || {
+            self.topics
+                .binary_search_by(|it| it.name.cmp(&place.0))
+                .is_ok()
+        };
+        !self.ends.contains_key(place) && is_listed()
+    }
+
     /// The age of the oldest unread record of a partition.
     fn age(&self, cluster: &mut Cluster, place: &Place, it: &Progress) -> Outcome<Option<i64>> {
         let topic = self.topics.binary_search_by(|it| it.name.cmp(&place.0));
@@ -109,6 +121,7 @@ impl Lags {
             "kind": group.kind.to_lowercase(),
             "topics": topics.into_iter().take(CONSOLE_ROWS_MAX).collect::<Vec<_>>(),
             "lag": self.total(group),
+            "is_partial": self.of(group).any(|(place, it)| it.lag.is_none() && self.lacks_end(place)),
             "lag_ms": age.transpose()?.flatten(),
         }))
     }
@@ -123,6 +136,7 @@ fn unless_refused<T>(result: Result<T, ClientError>) -> Outcome<Option<T>> {
 }
 
 pub(super) async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
+    let image = brokers.visitor.caller.image.clone();
     let work = move |cluster: &mut Cluster| {
         let mut groups = cluster.groups()?;
         groups.retain(|group| paging.finds(&group.name));
@@ -151,7 +165,8 @@ pub(super) async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Repl
             };
             rows.push(row);
         }
-        Ok(json!({"time": now_ms(), "total": total, "groups": rows}))
+        let gaps = gaps::with_coordinators(cluster, &image, CONSUMER_OFFSETS);
+        Ok(json!({"time": now_ms(), "total": total, "groups": rows, "gaps": gaps}))
     };
     brokers.ask(work).await
 }

@@ -9,15 +9,13 @@ use tokio::time::sleep;
 
 use super::Console;
 use super::history::is_recent;
-use crate::metrics::GroupLag;
-use crate::protocol::ApiKey;
+use crate::metrics::Summary;
 use crate::tools::cluster::values::now_ms;
-use ringlog_node::metrics::ShardMetrics;
 
 const INTERVAL: Duration = Duration::from_secs(30);
 
 /// The lag of each group at one time, by name.
-type Round = Arc<[(Arc<str>, u64)]>;
+type Round = Vec<(Arc<str>, u64)>;
 
 /// The oldest comes first.
 #[derive(Debug, Default)]
@@ -40,62 +38,32 @@ impl Lags {
     }
 }
 
-/// Leaves out a group with a partition that is not on this broker, because its sum would be too small.
-fn round<'a>(lags: impl Iterator<Item = &'a GroupLag>) -> Round {
-    let mut lags = Vec::from_iter(lags);
-    lags.sort_by_key(|it| &it.group);
-    let sums = lags
-        .chunk_by(|a, b| a.group == b.group)
-        .filter_map(|topics| {
-            let sum = topics.iter().try_fold(0_u64, |sum, it| {
-                let lag = it.lag.filter(|_| it.unknown_partitions == 0)?;
-                Some(sum.saturating_add(lag.records))
-            });
-            Some((topics.first()?.group.clone(), sum?))
-        });
-    sums.collect()
+/// A group with a partition that is not on this broker is missing.
+fn round(summary: &Summary, is_alone: bool) -> Round {
+    let [groups, shares] = &summary.totals;
+    // In a cluster, the states of one share group are on all brokers.
+    let shares = shares.iter().filter(|_| is_alone);
+    let mut all = Vec::from_iter(groups.iter().chain(shares).cloned());
+    all.sort_unstable();
+    all
 }
 
-/// A number that grows with everything that changes a lag.
-fn activity(shards: &[ShardMetrics]) -> u64 {
-    const APIS: [ApiKey; 4] = [
-        ApiKey::OffsetCommit,
-        ApiKey::TxnOffsetCommit,
-        ApiKey::ShareFetch,
-        ApiKey::ShareAcknowledge,
-    ];
-    let of_shard = |shard: &ShardMetrics| {
-        let used = APIS.iter().filter_map(|api| shard.apis.if_used(*api));
-        let requests = used.flat_map(|it| &it.time.counts).map(|it| it.get());
-        requests.sum::<u64>() + shard.records_in.get()
-    };
-    shards.iter().map(of_shard).sum()
-}
-
-/// Takes samples until the process ends. A survey takes time for each partition, so an idle broker repeats its last one.
+/// Takes samples until the process ends.
 pub(super) async fn sample(console: Arc<Console>, is_alone: bool) {
-    let (pages, mut last) = (&console.pages, None);
+    let pages = &console.pages;
     loop {
         sleep(INTERVAL).await;
-        let activity = activity(&pages.metrics);
-        let round = match last.take() {
-            Some((before, round)) if before == activity => round,
-            _ => {
-                let findings = pages.surveyor.findings(pages.metrics.clone()).await;
-                // In a cluster, the states of one share group are on all brokers.
-                let shares = findings.summary.share_lags.iter().filter(|_| is_alone);
-                round(findings.summary.lags.iter().chain(shares))
-            }
-        };
-        console.lags().add(now_ms(), round.clone());
-        last = Some((activity, round));
+        let findings = pages.surveyor.findings(pages.metrics.clone()).await;
+        console
+            .lags()
+            .add(now_ms(), round(&findings.summary, is_alone));
     }
 }
 
 #[test]
 fn a_group_has_a_point_whenever_all_its_partitions_are_known() {
     use crate::limits::CONSOLE_HISTORY_MS_MAX;
-    use crate::metrics::Lag;
+    use crate::metrics::{GroupLag, Lag};
 
     let lag = |group: &str, records, unknown_partitions| GroupLag {
         group: group.into(),
@@ -103,16 +71,25 @@ fn a_group_has_a_point_whenever_all_its_partitions_are_known() {
         lag: Some(Lag { ms: 0, records }),
         unknown_partitions,
     };
+    let round = |all| round(&Summary::of(&mut [], all), true);
     let mut lags = Lags::default();
     for (time, all) in [
         (1, vec![lag("b", 1, 0)]),
-        (2, vec![lag("a", 5, 0), lag("b", 2, 0), lag("a", 7, 0)]),
+        (2, vec![lag("b", 2, 0), lag("a", 5, 0), lag("a", 7, 0)]),
         (3, vec![lag("a", 5, 0), lag("a", 7, 1)]),
     ] {
-        lags.add(time, round(all.iter()));
+        lags.add(time, round(all));
     }
     assert_eq!(lags.of("a"), json!([[2, 12], [3, null]]));
     assert_eq!(lags.of("c"), json!([]));
-    lags.add(CONSOLE_HISTORY_MS_MAX + 2, round([lag("b", 0, 0)].iter()));
+    lags.add(
+        CONSOLE_HISTORY_MS_MAX + 2,
+        round(vec![lag("b", 1, 0); 20_000]),
+    );
     assert_eq!(lags.of("b")[0], json!([2, 2]));
+    assert_eq!(
+        lags.of("b")[2][1],
+        20_000,
+        "more topics than the metrics show"
+    );
 }

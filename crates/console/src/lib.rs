@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | the files of the page | [`files`], [`assets`] |
 //! | who may ask, and who may write | [`visitor`] |
-//! | parameters, answers and errors | [`http`] |
+//! | parameters, answers and errors | [`http`], [`gaps`] |
 //! | how the console asks the brokers as its visitor | [`login`], [`workers`] |
 //! | the last hour | [`history`], [`lags`] |
 //! | nodes, moves, users, quotas and transactions | [`cluster`], [`listing`] |
@@ -16,6 +16,7 @@ mod assets;
 mod cluster;
 mod data;
 mod files;
+mod gaps;
 mod groups;
 mod history;
 mod http;

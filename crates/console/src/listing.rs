@@ -2,8 +2,10 @@
 
 use serde_json::{Value, json};
 
+use super::gaps;
 use super::http::{Paging, Query};
 use super::workers::{Brokers, Reply};
+use crate::metadata::topic_name::TRANSACTION_STATE;
 use crate::tools::cluster::nodes::Cluster;
 use crate::tools::cluster::views::{self, Cell, Listed, Table};
 
@@ -16,26 +18,33 @@ pub(super) fn listed(mut table: Table, paging: &Paging) -> (usize, Table) {
     (total, table)
 }
 
-pub(super) fn answer(cluster: &Cluster, (total, page): (usize, Table)) -> Value {
-    let absent = Vec::from_iter(cluster.absences().keys());
-    json!({"total": total, "rows": page.json(), "absent": absent})
+pub(super) fn answer((total, page): (usize, Table), gaps: Vec<String>) -> Value {
+    json!({"total": total, "rows": page.json(), "gaps": gaps})
+}
+
+/// Without one, each refresh would add a refusal to the page of clients.
+fn has_authorizer(brokers: &Brokers) -> bool {
+    brokers.visitor.caller.image.settings().authorizer.is_some()
 }
 
 pub(super) async fn users(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     brokers.visitor.may("see users")?;
+    let has_rules = has_authorizer(&brokers);
     let work = move |cluster: &mut Cluster| {
-        let users = views::users(cluster)?;
-        Ok(answer(cluster, listed(users, &paging)))
+        let users = views::users(cluster, has_rules)?;
+        Ok(answer(listed(users, &paging), Vec::new()))
     };
     brokers.ask(work).await
 }
 
 pub(super) async fn acls(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     brokers.visitor.may("see ACLs")?;
+    let has_rules = has_authorizer(&brokers);
     let work = move |cluster: &mut Cluster| {
-        Ok(match views::acls(cluster)? {
-            Some(acls) => answer(cluster, listed(acls, &paging)),
-            None => json!({"total": 0, "rows": [], "absent": [], "has_no_authorizer": true}),
+        let acls = has_rules.then(|| views::acls(cluster)).transpose()?;
+        Ok(match acls.flatten() {
+            Some(acls) => answer(listed(acls, &paging), Vec::new()),
+            None => json!({"total": 0, "rows": [], "gaps": [], "has_no_authorizer": true}),
         })
     };
     brokers.ask(work).await
@@ -44,13 +53,14 @@ pub(super) async fn acls(brokers: Brokers, Query(paging): Query<Paging>) -> Repl
 pub(super) async fn quotas(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     let work = move |cluster: &mut Cluster| {
         let quotas = views::quotas(cluster)?;
-        Ok(answer(cluster, listed(quotas, &paging)))
+        Ok(answer(listed(quotas, &paging), Vec::new()))
     };
     brokers.ask(work).await
 }
 
 /// The open ones come first.
 pub(super) async fn transactions(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
+    let image = brokers.visitor.caller.image.clone();
     let work = move |cluster: &mut Cluster| {
         let mut total = 0;
         let page = views::transactions(cluster, &mut |mut all: Vec<Listed>| {
@@ -59,15 +69,18 @@ pub(super) async fn transactions(brokers: Brokers, Query(paging): Query<Paging>)
             total = all.len();
             paging.page(all)
         })?;
-        Ok(answer(cluster, (total, page)))
+        Ok(answer(
+            (total, page),
+            gaps::with_coordinators(cluster, &image, TRANSACTION_STATE),
+        ))
     };
     brokers.ask(work).await
 }
 
 pub(super) async fn hanging(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     let work = move |cluster: &mut Cluster| {
-        let hanging = views::hanging(cluster)?;
-        Ok(answer(cluster, listed(hanging, &paging)))
+        let (hanging, gap) = views::hanging(cluster)?;
+        Ok(answer(listed(hanging, &paging), Vec::from_iter(gap)))
     };
     brokers.ask(work).await
 }

@@ -17,13 +17,16 @@ use super::login::{Route, listener};
 use super::visitor::Visitor;
 use crate::admin::surveyor::Findings;
 use crate::base::NodeId;
-use crate::metadata::{Broker, ClusterImage};
+use crate::metadata::{Broker, ClusterImage, PartitionInfo};
 use crate::tools::cluster::status::is_nearly_full;
 use crate::tools::cluster::values::{now_ms, size};
 use ringlog_node::metrics::{Cell, ShardMetrics};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
 const SAMPLES_PER_DISK_READING: usize = 6;
+
+/// The same as in the alert for a disk that hangs.
+const DISK_WAIT_US_MAX: u64 = 10_000_000;
 
 /// The least time between two comparisons of images. Each takes time for each topic.
 const COMPARISON_INTERVAL: Duration = Duration::from_secs(1);
@@ -153,6 +156,17 @@ fn total(shards: &[ShardMetrics], cell: fn(&ShardMetrics) -> &Cell) -> usize {
     shards.iter().map(|it| cell(it).get() as usize).sum()
 }
 
+/// The number of replicas without those that a reassignment adds.
+pub(super) fn settled_replicas(partition: &PartitionInfo) -> usize {
+    let adding = partition.standing.iter().flat_map(|it| &it.adding);
+    partition.replicas.len().saturating_sub(adding.count())
+}
+
+/// As for Kafka's metric, a new replica that is still being copied is no loss.
+pub(super) fn lacks_replica(partition: &PartitionInfo) -> bool {
+    partition.isr.len() < settled_replicas(partition)
+}
+
 /// The partitions of the cluster.
 #[derive(Default)]
 struct Census {
@@ -169,7 +183,7 @@ impl Census {
         for partition in image.topics().flat_map(|topic| &topic.partitions) {
             census.partitions += 1;
             census.offline += usize::from(partition.leader.get() < 0);
-            census.under_replicated += usize::from(partition.isr.len() < partition.replicas.len());
+            census.under_replicated += usize::from(lacks_replica(partition));
             for node in &partition.replicas {
                 let (leaders, replicas) = census.nodes.entry(*node).or_default();
                 *leaders += usize::from(*node == partition.leader);
@@ -216,6 +230,13 @@ fn health(census: &Census, failed: usize, findings: &Findings) -> (&'static str,
             "replica",
             "has had a disk error",
             "have had a disk error",
+        ),
+        (
+            "critical",
+            usize::from(findings.summary.disk_wait_us > DISK_WAIT_US_MAX),
+            "disk",
+            "of this broker hangs",
+            "",
         ),
         (
             "warning",

@@ -6,12 +6,15 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::gaps;
 use super::http::{Body, Failure, Paging, Query};
+use super::overview::{lacks_replica, settled_replicas};
 use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::admin::surveyor::Findings;
 use crate::base::CollectMap;
 use crate::limits::CONSOLE_GROUPS_MAX;
+use crate::metadata::ClusterImage;
 use crate::tools::cluster::config::{Resource, Setting, describe_each};
 use crate::tools::cluster::groups::lags_by_topic;
 use crate::tools::cluster::nodes::{Cluster, Partition, Place, Topic};
@@ -48,7 +51,9 @@ pub(super) async fn list(
         let mut topics = paging.page(topics);
         let figures = Figures::read(cluster, &mut topics, extras.clone())?;
         let rows = topics.iter().map(|it| figures.row(it, GROUPS_IN_LIST));
-        Ok(json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>()}))
+        Ok(
+            json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>(), "gaps": gaps::of(cluster)}),
+        )
     };
     brokers.ask(work).await
 }
@@ -102,25 +107,22 @@ pub(super) async fn one(
     brokers.ask(work).await
 }
 
-/// What a visitor who may describe the cluster sees, too.
+/// What this broker knows besides the answers to the visitor.
 #[derive(Clone)]
 struct Extras {
-    has_sizes: bool,
-    /// The counters of this broker. Only if it is the only one are they those of the topics.
+    image: Arc<ClusterImage>,
+    /// Its own counters, for a visitor who may describe the cluster.
     findings: Option<Arc<Findings>>,
 }
 
 async fn extras(brokers: &Brokers) -> Extras {
     let (visitor, pages) = (&brokers.visitor, &brokers.console.pages);
-    let has_sizes = visitor.sees_figures();
-    let findings = match has_sizes && visitor.caller.image.registrations().nth(1).is_none() {
+    let findings = match visitor.sees_figures() {
         true => Some(pages.surveyor.findings(pages.metrics.clone()).await),
         false => None,
     };
-    Extras {
-        has_sizes,
-        findings,
-    }
+    let image = visitor.caller.image.clone();
+    Extras { image, findings }
 }
 
 /// The figures of some topics. Those that the visitor may not see are missing.
@@ -130,7 +132,7 @@ struct Figures {
     sizes: BTreeMap<Place, u64>,
     settings: BTreeMap<String, Vec<Setting>>,
     lags: BTreeMap<String, Vec<(i64, String)>>,
-    findings: Option<Arc<Findings>>,
+    extras: Extras,
 }
 
 impl Figures {
@@ -152,7 +154,7 @@ impl Figures {
         let committed = committed.unwrap_or_default();
         Ok(Figures {
             // A request that is certain to be refused would fill the audit log.
-            sizes: match extras.has_sizes {
+            sizes: match extras.findings.is_some() {
                 true => cluster.sizes_of(Some(topics))?.0,
                 false => BTreeMap::new(),
             },
@@ -160,32 +162,44 @@ impl Figures {
             lags: lags_by_topic(&committed, &ends),
             starts,
             ends,
-            findings: extras.findings,
+            extras,
         })
     }
 
     fn row(&self, topic: &Topic, groups_max: usize) -> Value {
-        let count = |is: fn(&&Partition) -> bool| topic.partitions.iter().filter(is).count();
         let setting = |name: &str| {
             let mut settings = self.settings.get(&topic.name)?.iter();
             settings.find(|it| it.name == name)?.value.as_deref()
         };
-        let mut counters = self.findings.iter().flat_map(|it| &it.summary.topics);
+        let mut counters = self
+            .extras
+            .findings
+            .iter()
+            .flat_map(|it| &it.summary.topics);
         let counters = counters.find(|it| *it.0 == *topic.name).map(|it| it.1);
         let groups = self.lags.get(&topic.name).into_iter().flatten();
         let groups = groups.map(|(lag, name)| json!({"name": name, "lag": lag}));
+        // Only the image tells a replica that is being added from one that lags.
+        let image = &self.extras.image;
+        let known = || {
+            image
+                .topic_by_id(topic.id)
+                .into_iter()
+                .flat_map(|it| &it.partitions)
+        };
         json!({
             "name": topic.name,
             "internal": topic.is_internal,
             "partitions": topic.partitions.len(),
-            "replicas": topic.partitions.first().map(|it| it.replicas.len()),
-            "offline": count(|it| it.leader < 0),
-            "under_replicated": count(|it| it.isr.len() < it.replicas.len()),
+            "replicas": known().next().map(settled_replicas).or(topic.partitions.first().map(|it| it.replicas.len())),
+            "offline": topic.partitions.iter().filter(|it| it.leader < 0).count(),
+            "under_replicated": known().filter(|it| lacks_replica(it)).count(),
             "records": records(topic, &self.starts, &self.ends),
             "written": places(topic).try_fold(0_i64, |sum, it| sum.checked_add(*self.ends.get(&it)?)),
             "size": sum(topic, &self.sizes),
             "retention_ms": setting("retention.ms").and_then(|it| it.parse::<i64>().ok()),
             "cleanup": setting("cleanup.policy"),
+            "has_all_traffic": counters.is_some() && image.registrations().nth(1).is_none(),
             "in_bytes": counters.map(|it| it.in_bytes),
             "out_bytes": counters.map(|it| it.out_bytes),
             "in_records": counters.map(|it| it.in_records),

@@ -58,8 +58,12 @@ impl Visitor {
 
     /// The same for a page that does without those figures. It leaves no refusal in the audit log.
     pub(super) fn sees_figures(&self) -> bool {
+        self.has_on_cluster(Operation::Describe)
+    }
+
+    pub(super) fn has_on_cluster(&self, operation: Operation) -> bool {
         let access = self.caller.access(ApiKey::DescribeLogDirs);
-        access.shows(Operation::Describe, ResourceType::Cluster, CLUSTER)
+        access.shows(operation, ResourceType::Cluster, CLUSTER)
     }
 }
 

@@ -28,6 +28,9 @@ const CLIENT_ID: &str = "ringlog-console";
 const REQUEST_LIMIT: Duration = Duration::from_millis(CONSOLE_REQUEST_MS_MAX);
 const ANSWER_LIMIT: Duration = Duration::from_millis(CONSOLE_REQUEST_MS_MAX / 2);
 
+/// The same without an active controller. Nodes are probably silent then, and no new leader will come, so waiting only keeps a thread.
+const HURRIED_LIMIT: Duration = Duration::from_secs(2);
+
 /// The result of a handler that asks the cluster.
 pub(super) type Reply = Result<Response, Failure>;
 
@@ -73,10 +76,11 @@ impl Workers {
     fn work(
         &self,
         mut link: Link,
-        deadline: Instant,
+        (deadline, limit): (Instant, Duration),
         work: &dyn Fn(&mut Cluster) -> Outcome,
     ) -> Outcome {
         link.cluster.end_at(deadline);
+        link.cluster.renew(limit)?;
         let outcome = work(&mut link.cluster);
         if !matches!(&outcome, Err(failure) if failure.status.is_server_error()) {
             let mut idle = self.idle();
@@ -121,7 +125,13 @@ impl Brokers {
         self,
         work: impl Fn(&mut Cluster) -> Outcome + Send + 'static,
     ) -> Reply {
-        self.ask_boxed(Box::new(work)).await
+        let is_write = self.is_write;
+        self.ask_boxed(Box::new(work)).await.map_err(|mut failure| {
+            if is_write && failure.status == StatusCode::GATEWAY_TIMEOUT {
+                failure.why += " A change may still take effect.";
+            }
+            failure
+        })
     }
 
     async fn ask_boxed(self, work: Box<dyn Fn(&mut Cluster) -> Outcome + Send>) -> Reply {
@@ -148,10 +158,19 @@ impl Brokers {
     /// repeated, so it always gets a new one.
     fn run(&self, deadline: Instant, work: &dyn Fn(&mut Cluster) -> Outcome) -> Outcome {
         let (workers, route) = (&self.console.workers, self.route.clone());
+        let is_hurried = !self.is_write && self.silence().is_some();
+        let limits = (
+            deadline,
+            if is_hurried {
+                HURRIED_LIMIT
+            } else {
+                ANSWER_LIMIT
+            },
+        );
         if !self.is_write
             && let Some(link) = workers.take(&route)
         {
-            match workers.work(link, deadline, work) {
+            match workers.work(link, limits, work) {
                 Err(failure) if failure.status == StatusCode::BAD_GATEWAY => {}
                 outcome => return outcome,
             }
@@ -160,16 +179,22 @@ impl Brokers {
         let first = Client::connect_with(&address, CLIENT_ID, ANSWER_LIMIT, &route.security)?;
         let (nodes, remote) = (route.nodes.clone(), route.remote.clone());
         let link = Link {
-            cluster: Cluster::around(first, nodes, CLIENT_ID, ANSWER_LIMIT, remote)?,
+            cluster: Cluster::around(first, nodes, CLIENT_ID, ANSWER_LIMIT, remote)?
+                .with_first_security(route.security.clone()),
             route,
             opened: Instant::now(),
         };
-        workers.work(link, deadline, work)
+        workers.work(link, limits, work)
+    }
+
+    /// Says since when this broker has heard no active controller, if that is long.
+    pub(super) fn silence(&self) -> Option<String> {
+        self.console.pages.surveyor.vitals().read().silence()
     }
 }
 
 fn too_slow() -> Failure {
-    let why = "The cluster has not answered in time. A change may still take effect.";
+    let why = "The cluster has not answered in time.";
     Failure::new(StatusCode::GATEWAY_TIMEOUT, why)
 }
 

@@ -94,9 +94,14 @@ impl Admin {
 
     /// True if the broker serves clients.
     pub fn is_ready(&self) -> Result<bool, AdminError> {
+        Ok(self.why_not_ready()?.is_none())
+    }
+
+    /// The broker's own words, if it does not.
+    pub(crate) fn why_not_ready(&self) -> Result<Option<String>, AdminError> {
         match self.get(("/health/ready", HEALTH_TIME_LIMIT), None, None)? {
-            (200, _) => Ok(true),
-            (503, _) => Ok(false),
+            (200, _) => Ok(None),
+            (503, why) => Ok(Some(why)),
             (status, _) => Err(self.failed(format!("HTTP status {status}"))),
         }
     }

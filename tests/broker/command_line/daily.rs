@@ -1,6 +1,9 @@
 //! Reading, resets, quotas, transactions and backups, with Ringlog and with Apache Kafka.
 
+use crate::common::broker::Kind;
+use crate::common::client::Program;
 use std::fs;
+use std::io::Read;
 
 use serde_json::{Value, json};
 
@@ -23,6 +26,7 @@ pub(super) fn check(broker: &Broker) {
     transactions(broker);
     backups(broker);
     compacted_backup(broker);
+    topic_made_again(broker);
     one_node(broker);
 }
 
@@ -365,6 +369,62 @@ fn compacted_backup(broker: &Broker) {
     );
     let onto_itself = format!("restore {} --yes", home.path().display());
     fails(broker, &onto_itself, "has no records before offset 1");
+}
+
+/// The pipe holds the command up between its read and its commit.
+fn topic_made_again(broker: &Broker) {
+    let fill = || {
+        wait_until("the topic", PATIENCE, || {
+            run(broker, "topic create twice -p 1", "").ends_with('0')
+        });
+        ok(
+            broker,
+            "produce twice",
+            &format!("{}\n", "x".repeat(999)).repeat(200),
+        );
+    };
+    fill();
+    let mut reader = Program::start(
+        &mut broker.command(["consume", "twice", "--group", "late"]),
+        "",
+    );
+    let mut output = reader.0.stdout.take().expect("a pipe");
+    output.read_exact(&mut [0]).expect("a record");
+    ok(broker, "topic delete twice --yes", "");
+    fill();
+    output.read_to_end(&mut Vec::new()).expect("the rest");
+    assert!(!reader.0.wait().expect("an end").success());
+    assert_eq!(
+        ok(broker, "consume twice --group late", "").lines().count(),
+        200
+    );
+}
+
+#[test]
+fn a_transaction_that_acls_hide_does_not_hang() {
+    let options = options()
+        .with_acls()
+        .set("allow.everyone.if.no.acl.found", true);
+    let broker = &Broker::start_kind(Kind::Ringlog, options);
+    for line in [
+        "topic create ledger -p 1",
+        "topic create secret -p 1",
+        "acl add --user ANONYMOUS --allow describe --topic secret",
+    ] {
+        ok(broker, line, "");
+    }
+    begin_transaction(broker, "ledger", "known", true);
+    let search = "txn hanging --older-than 0s";
+    assert!(ok(broker, search, "").contains("1 topic that this user may not read, such as secret"));
+    ok(
+        broker,
+        "acl add --user other --allow all --transactional-id *",
+        "",
+    );
+    let abort = "txn abort --topic ledger -p 0 --offset 0 --older-than 0s --yes";
+    for line in [search, abort] {
+        fails(broker, line, "may not describe all transactional ids");
+    }
 }
 
 fn one_node(broker: &Broker) {

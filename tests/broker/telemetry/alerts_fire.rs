@@ -13,7 +13,7 @@ use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::client::Program;
 use crate::common::codes::KAFKA_STORAGE_ERROR;
 use crate::common::groups::await_coordinator;
-use crate::common::metrics::value;
+use crate::common::metrics::{get, value};
 use crate::common::mount::{self, broker_on};
 use crate::common::transactions::begin_transaction;
 use crate::common::wire::{batch, produce_request};
@@ -111,6 +111,12 @@ fn a_disk_fills_up() {
             "RinglogRequestsFail",
         ],
     );
+    let status = broker.command(["status"]).output().expect("ringlog starts");
+    let told = String::from_utf8_lossy(&status.stdout);
+    assert!(
+        !status.status.success() && told.contains("of node 1 is full"),
+        "{told}"
+    );
 }
 
 #[test]
@@ -131,6 +137,9 @@ fn a_disk_is_slow_and_hangs_and_fails() {
         let frozen = mount.freeze();
         connection.send(7, &produce_request("t", 0, -1, batch(&[b"slow"])));
         pages.push(wait_for_value(&broker, WAIT, |it| it > Some(seconds)));
+        if seconds == 10.0 {
+            assert!(get(broker.admin(), "/api/overview").contains("1 disk of this broker hangs"));
+        }
         drop(frozen);
         connection.answer::<ProduceRequest>(7, LIMIT);
         pages.push(wait_for_value(&broker, WAIT, |it| it < Some(1.0)));

@@ -1,7 +1,7 @@
 //! The commands for daily work, on a cluster whose nodes restart and die.
 
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 
 use super::{Cluster, LIMIT, skips_without_kcat};
 use crate::common::broker::ringlog_binary;
-use crate::common::client::feed;
+use crate::common::client::{Program, feed};
 use crate::common::wait_until;
 
 impl Cluster {
-    fn command(&self, line: &str) -> Command {
+    pub(super) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(ringlog_binary());
         // A busy machine must not pass for a broker that does not answer.
         command
@@ -44,7 +44,7 @@ impl Cluster {
         rows.iter().map(|it| it[field].clone()).collect()
     }
 
-    fn refusal(&self, line: &str) -> String {
+    pub(super) fn refusal(&self, line: &str) -> String {
         let (code, out, notes) = self.try_run(line, "");
         assert_eq!(code, 1, "{line}: {out}{notes}");
         out + &notes
@@ -98,16 +98,6 @@ impl Cluster {
     }
 }
 
-/// Ends a command that does not end by itself.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 #[test]
 fn commands_outlast_a_rolling_restart_and_a_dead_node() {
     if skips_without_kcat("commands_outlast_a_rolling_restart_and_a_dead_node") {
@@ -117,14 +107,14 @@ fn commands_outlast_a_rolling_restart_and_a_dead_node() {
     cluster.script(&["up", "3"]);
     cluster.run("topic create t -p 3 -r 3");
     cluster.run("group reset shop --topic t --to earliest --yes");
-    let mut producer = Running(
+    let mut producer = Program(
         cluster
             .command("produce t -K :")
             .stdin(Stdio::piped())
             .spawn()
             .expect("ringlog starts"),
     );
-    let mut follower = Running(
+    let mut follower = Program(
         cluster
             .command("consume t --follow -K :")
             .stdout(Stdio::piped())

@@ -75,6 +75,14 @@ fn every_page_outlasts_restarts_and_a_dead_node() {
             }
         }
     });
+    // No kept connection may still miss a broker that has returned.
+    assert_eq!(
+        get(admin, "/api/cluster/totals")
+            .matches("does not answer")
+            .count(),
+        0
+    );
+    assert!(get(admin, "/api/settings?node=3").contains("log.dirs"));
 
     // The throttle keeps the move under way until the node is dead.
     let filler = format!("{}\n", "x".repeat(500_000)).repeat(8);
@@ -92,7 +100,13 @@ fn every_page_outlasts_restarts_and_a_dead_node() {
         client::run_with(&bootstrap, command, Duration::from_secs(240), || {});
     }
 
+    wait_until("a sample of the lag", LIMIT, || {
+        let pages = [1, 2].map(|it| get(cluster.admin(it), "/api/group?name=shop"));
+        pages.concat().contains(r#""history":[["#)
+    });
+
     cluster.script(&["kill", "2"]);
+    assert!(get(admin, "/api/cluster").contains("down"));
     wait_until("the silence", LIMIT, || {
         answer(admin, "/health/cluster").0 == 503
     });

@@ -1,9 +1,11 @@
 //! What the pages of a node say while others die, and the alerts that fire on those pages.
 
 use std::net::SocketAddr;
+use std::process::Command;
 
 use super::{Cluster, LIMIT, skips_without_kcat};
 use crate::common::alerts::assert_firing;
+use crate::common::broker::ringlog_binary;
 use crate::common::metrics::{Page, answer, get, value};
 use crate::common::{wait_for, wait_until};
 
@@ -120,5 +122,31 @@ fn health_and_alerts_follow_the_loss_of_a_node_and_of_the_quorum() {
     );
     wait_until("the contact", LIMIT, || {
         answer(admin, "/health/cluster").0 == 200
+    });
+}
+
+#[test]
+fn a_broker_that_is_fenced_is_not_ready() {
+    if skips_without_kcat("a_broker_that_is_fenced_is_not_ready") {
+        return;
+    }
+    let cluster = Cluster::combined("");
+    cluster.script(&["up", "3"]);
+    // Its session ends long before its next heartbeat.
+    let settings = cluster.home.path().join("settings");
+    std::fs::write(settings, "broker.heartbeat.interval.ms=15000\n").expect("writable");
+    cluster.script(&["add"]);
+    let admin = cluster.admin(4);
+    wait_until("the fence", LIMIT, || {
+        let mut probe = Command::new(ringlog_binary());
+        let done = probe
+            .args(["health", "--admin", &admin.to_string()])
+            .output();
+        let done = done.expect("ringlog starts");
+        !done.status.success() && String::from_utf8_lossy(&done.stdout).contains("have fenced")
+    });
+    assert_eq!(answer(admin, "/health/live").0, 200);
+    wait_until("the return", LIMIT, || {
+        answer(admin, "/health/ready").0 == 200
     });
 }

@@ -12,6 +12,7 @@ mod followers;
 mod health;
 mod kerberos;
 mod memory;
+mod mishaps;
 mod oauth;
 mod old_certificates;
 mod quorum;

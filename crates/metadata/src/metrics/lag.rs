@@ -27,6 +27,20 @@ pub struct GroupLag {
     pub unknown_partitions: usize,
 }
 
+/// The lag of each group whose partitions are all known. The topics of a group must follow each other.
+pub(super) fn totals(lags: &[GroupLag]) -> Vec<(Arc<str>, u64)> {
+    let total = |topics: &[GroupLag]| {
+        let sum = topics.iter().try_fold(0_u64, |sum, it| {
+            let lag = it.lag.filter(|_| it.unknown_partitions == 0)?;
+            Some(sum.saturating_add(lag.records))
+        });
+        Some((topics.first()?.group.clone(), sum?))
+    };
+    lags.chunk_by(|a, b| a.group == b.group)
+        .filter_map(total)
+        .collect()
+}
+
 /// The lags of all groups while the shards answer. A partition counts as unknown until its shard has answered.
 #[derive(Debug)]
 pub struct LagSheet {

@@ -46,6 +46,9 @@ pub struct Summary {
     /// As `omitted`, for these.
     #[doc(hidden)]
     pub more_omitted: Vec<(&'static str, usize)>,
+    /// The whole lags of the consumer groups that lag most, and of such share groups. The other lists may lack some of their topics.
+    #[doc(hidden)]
+    pub totals: [Vec<(Arc<str>, u64)>; 2],
 }
 
 impl Summary {
@@ -65,6 +68,7 @@ impl Summary {
         let mut topics = image.map_or_else(Vec::new, |image| topics(surveys, image));
         let size_bytes = topics.iter().map(|it| it.1.size_bytes).sum();
         let not_surveyed: usize = surveys.iter().map(|it| it.omitted_groups).sum();
+        let totals = [largest_totals(&lags), Vec::new()];
         let by_lag = |it: &GroupLag| it.lag.map(|lag| (lag.ms, lag.records));
         let omitted = [
             (
@@ -108,6 +112,7 @@ impl Summary {
             details,
             share_lags: Vec::new(),
             more_omitted,
+            totals,
             topics,
             size_bytes,
             groups,
@@ -136,6 +141,7 @@ impl Summary {
             }
             is_same
         });
+        self.totals[1] = largest_totals(&lags);
         let omitted = keep(&mut lags, METRICS_LAGS_MAX, |it| {
             it.lag.map(|it| it.records)
         });
@@ -145,6 +151,12 @@ impl Summary {
             ..self
         }
     }
+}
+
+fn largest_totals(lags: &[GroupLag]) -> Vec<(Arc<str>, u64)> {
+    let mut totals = super::lag::totals(lags);
+    keep(&mut totals, METRICS_LAGS_MAX, |it| it.1);
+    totals
 }
 
 fn topics(surveys: &[Survey], image: &ClusterImage) -> Vec<(Arc<str>, TopicFigures)> {

@@ -344,7 +344,7 @@ pub(super) fn applied(
     let is_applied = |setting: &Setting| {
         let value = wanted.iter().find(|(name, _)| *name == setting.name);
         value.is_none_or(|(_, value)| match value.is_empty() {
-            true => ![TOPIC_SOURCE, GROUP_SOURCE].contains(&setting.source),
+            true => !setting.is_own(),
             false => setting.value.as_ref() == Some(value),
         })
     };

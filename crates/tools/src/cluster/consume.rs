@@ -250,6 +250,8 @@ impl Printer<'_> {
                 };
                 let offsets = reader.unread.iter().map(next).collect();
                 if offsets != committed {
+                    // A commit names its topic, and another one may have that name by now.
+                    cluster.refresh(&[&reader.topic])?;
                     cluster.commit(group, &offsets)?;
                     committed = offsets;
                 }

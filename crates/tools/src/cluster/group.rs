@@ -161,6 +161,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let committed = cluster.visible_committed(&groups)?;
     let mut topics = read_topics(cluster, committed.values().flat_map(BTreeMap::keys))?;
     let ends = cluster.ends(&mut topics)?;
+    note_unknown_ends(&topics, &ends);
     let row = |group: &Group| {
         let offsets = committed.get(&group.name);
         let lags = offsets
@@ -181,6 +182,16 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
             .map(row)
             .collect::<Result<_, CommandError>>()?,
     })
+}
+
+fn note_unknown_ends(topics: &[Topic], ends: &BTreeMap<Place, i64>) {
+    let all: usize = topics.iter().map(|it| it.partitions.len()).sum();
+    if all > ends.len() {
+        let unknown = super::values::some(all - ends.len(), "partition");
+        terminal::note(format!(
+            "The lags leave out {unknown} without a leader that answers."
+        ));
+    }
 }
 
 /// The topics with these partitions that still exist.

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::CommandError;
 use super::config::{Resource, describe_each};
-use super::nodes::{Cluster, Partition, Topic};
+use super::nodes::{Cluster, Partition, Place, Topic};
 use super::roster::{Broker, Control};
+use super::sizes::Disk;
+use super::{CommandError, operate};
 use crate::net::leaders;
+use crate::protocol::ErrorCode;
 
 #[derive(Debug)]
 pub struct Health {
@@ -17,6 +19,10 @@ pub struct Health {
     pub control: Control,
     /// `min.insync.replicas` of the topics that lack a replica, as far as the user may read it.
     min_in_sync: BTreeMap<String, usize>,
+    /// The data directories without their sizes, if the user may see them.
+    disks: Vec<Disk>,
+    /// The replicas that reassignments add. It is read only if a partition lacks one.
+    adding: BTreeMap<Place, Vec<i32>>,
 }
 
 /// The states of a partition, the worst one first.
@@ -62,7 +68,18 @@ impl Health {
                 .filter(|it| it.partitions.iter().any(is_short)),
         );
         let min_in_sync = min_in_sync(cluster, &short)?;
+        let disks = match cluster.sizes_of(Some(&[])) {
+            Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => Vec::new(),
+            sizes => sizes?.1,
+        };
+        let adding = match control.quorum().is_some() && !short.is_empty() {
+            // Without the list, a new replica only counts as one that lags.
+            true => operate::adding(cluster).unwrap_or_default(),
+            false => BTreeMap::new(),
+        };
         Ok(Health {
+            disks,
+            adding,
             topics,
             brokers,
             down,
@@ -131,8 +148,9 @@ impl Health {
         failures.extend(
             states
                 .into_iter()
-                .filter_map(|(state, told)| self.tell(state, told)),
+                .filter_map(|(state, words)| told(self.count(state), words)),
         );
+        failures.extend(self.tell_disks(Disk::is_full, "is full"));
         failures
     }
 
@@ -143,15 +161,40 @@ impl Health {
             .quorum()
             .map(|it| it.silent_voters())
             .unwrap_or_default();
+        let lacking = self
+            .partitions()
+            .filter(|it| self.lacks_old_replica(it.0, it.1));
         let warnings = [
-            self.tell(State::LacksReplica, "lack a replica"),
+            told(lacking.count(), "lack a replica"),
             self.is_guess().then(|| {
                 "this user may not read min.insync.replicas, so acks=all may be refused".to_owned()
             }),
             are_down("broker", &self.down),
             are_down("controller", &silent),
         ];
-        warnings.into_iter().flatten().collect()
+        let failed = self.tell_disks(|it| it.has_failed, "has failed");
+        warnings.into_iter().flatten().chain(failed).collect()
+    }
+
+    /// A new replica that is still being copied is no loss.
+    pub(super) fn lacks_old_replica(&self, topic: &Topic, partition: &Partition) -> bool {
+        self.state(topic, partition) == State::LacksReplica && {
+            let adding = self.adding.get(&(topic.name.clone(), partition.index));
+            let is_well = |id: &i32| {
+                partition.isr.contains(id) && !self.down.contains(id)
+                    || adding.is_some_and(|it| it.contains(id))
+            };
+            !partition.replicas.iter().all(is_well)
+        }
+    }
+
+    fn tell_disks(
+        &self,
+        is_meant: fn(&Disk) -> bool,
+        told: &'static str,
+    ) -> impl Iterator<Item = String> {
+        let disks = self.disks.iter().filter(move |it| is_meant(it));
+        disks.map(move |it| format!("the directory {} of node {} {told}", it.directory, it.node))
     }
 
     fn is_guess(&self) -> bool {
@@ -160,12 +203,11 @@ impl Health {
                 && !self.min_in_sync.contains_key(&topic.name)
         })
     }
+}
 
-    /// Programs read these sentences, so the number has no commas, and the words do not depend on it.
-    fn tell(&self, state: State, told: &str) -> Option<String> {
-        let count = self.count(state);
-        (count > 0).then(|| format!("{count} partitions {told}"))
-    }
+/// Programs read these sentences, so the number has no commas, and the words do not depend on it.
+fn told(count: usize, words: &str) -> Option<String> {
+    (count > 0).then(|| format!("{count} partitions {words}"))
 }
 
 pub(super) fn are_down(kind: &str, ids: &[i32]) -> Option<String> {

@@ -207,7 +207,9 @@ impl ServerArgs {
     /// The same for a plan that is printed already.
     fn confirms(&self, yes: bool) -> bool {
         if !yes {
-            terminal::note("Nothing was changed. Add --yes to do this.");
+            let has_end = std::env::args_os().any(|it| it == "--");
+            let place = if has_end { " before --" } else { "" };
+            terminal::note(format!("Nothing was changed. Add --yes{place} to do this."));
         }
         yes
     }

@@ -1,6 +1,6 @@
 //! The nodes of a cluster, the connections to them, and its topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::limits::CORE_NODE_ID_STEP;
@@ -28,6 +28,8 @@ pub struct Cluster {
     first: Client,
     /// True if `first` may have old metadata, because its broker is cut off.
     pub(super) doubts_first: bool,
+    /// The way to `first`, if it is another than that to the other nodes.
+    first_security: Option<PeerSecurity>,
     /// The nodes that `first` stands for, if they are known: a broker and its cores.
     first_nodes: Vec<i32>,
     id: String,
@@ -120,6 +122,7 @@ impl Cluster {
             servers,
             first,
             doubts_first: false,
+            first_security: None,
             first_nodes,
             id: String::new(),
             nodes: BTreeMap::new(),
@@ -133,6 +136,34 @@ impl Cluster {
     pub fn end_at(&mut self, deadline: Instant) {
         self.deadline = Some(deadline);
         self.absent.clear();
+    }
+
+    /// Lets a cluster from [`Cluster::around`] open its first connection again after it has stopped waiting on it.
+    #[doc(hidden)]
+    pub fn with_first_security(mut self, security: PeerSecurity) -> Cluster {
+        self.first_security = Some(security);
+        self
+    }
+
+    /// Changes the time limit of answers and the patience, and asks for the nodes again: some may have come back.
+    #[doc(hidden)]
+    pub fn renew(&mut self, timeout: Duration) -> Result<(), ClientError> {
+        (self.dialer.timeout, self.patience) = (timeout, timeout);
+        let clients = self.connections.values_mut().chain([&mut self.first]);
+        clients.for_each(|it| it.set_timeout(timeout));
+        self.describe(Some(&[])).map(drop)
+    }
+
+    /// For a broker that is well, but still holds a request. Otherwise the others would be tried first, which may be silent.
+    pub(super) fn redial_first(&mut self) {
+        let (dialer, address) = (&self.dialer, self.first.address());
+        let security = self.first_security.as_ref().unwrap_or(&dialer.security);
+        if let Ok(client) =
+            Client::connect_with(address, dialer.client_id, CONNECT_LIMIT_MIN, security)
+        {
+            self.first = client;
+            self.first.set_timeout(self.dialer.timeout);
+        }
     }
 
     pub(super) fn timeout(&self) -> Duration {
@@ -247,6 +278,17 @@ impl Cluster {
     pub fn topic(&mut self, name: &str) -> Result<Topic, ClientError> {
         let mut found = self.patiently(|cluster| cluster.describe(Some(&[name])))?;
         found.pop().ok_or_else(|| unknown_topic(name))
+    }
+
+    /// Those of these topics that still exist.
+    pub(super) fn existing(&mut self, names: &BTreeSet<&str>) -> Result<Vec<Topic>, ClientError> {
+        let listed = Vec::from_iter(names.iter().copied());
+        let mut topics = match self.patiently(|cluster| cluster.describe(Some(&listed))) {
+            Err(ClientError::Unknown { .. }) => self.topics()?,
+            topics => topics?,
+        };
+        topics.retain(|it| names.contains(&*it.name));
+        Ok(topics)
     }
 
     /// Asks once for the nodes, and for these topics or all.

@@ -150,7 +150,10 @@ impl Cluster {
             let described = describe_quorum(client);
             client.set_timeout(timeout);
             match described {
-                Err(error @ ClientError::Slow { .. }) => Ok(Control::Lost(error)),
+                Err(error @ ClientError::Slow { .. }) => {
+                    cluster.redial_first();
+                    Ok(Control::Lost(error))
+                }
                 Err(error @ ClientError::Unsupported { .. }) => Ok(Control::Unknown(error)),
                 Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => {
                     Ok(Control::Unknown(error))

@@ -19,6 +19,16 @@ pub struct Disk {
     pub usable_bytes: Option<u64>,
     /// True if it takes no new replicas.
     pub is_cordoned: bool,
+    pub has_failed: bool,
+}
+
+/// Below this, a broker cannot reserve the space for the next records.
+const FREE_BYTES_MIN: u64 = 4 << 20;
+
+impl Disk {
+    pub(super) fn is_full(&self) -> bool {
+        self.usable_bytes.is_some_and(|it| it < FREE_BYTES_MIN)
+    }
 }
 
 impl Cluster {
@@ -75,6 +85,7 @@ impl Cluster {
                         .map(|it| u64::try_from(it.partition_size).unwrap_or(0))
                         .fold(0, u64::saturating_add),
                     is_cordoned: directory.is_cordoned,
+                    has_failed: directory.error_code == ErrorCode::KafkaStorageError.code(),
                     node,
                     directory: directory.log_dir.to_owned(),
                     total_bytes: u64::try_from(directory.total_bytes).ok(),

@@ -10,7 +10,9 @@ use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs};
 use crate::io::terminal;
+use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::net::client::ClientError;
+use crate::protocol::ErrorCode;
 
 /// A disk with less free space needs attention.
 const FREE_PERCENT_MIN: u64 = 15;
@@ -38,7 +40,7 @@ fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandE
     };
     let health = Health::read(cluster)?;
     let (sizes, disks) = cluster.sizes()?;
-    let full = disks.iter().filter(|disk| {
+    let full = disks.iter().filter(|it| !it.is_full()).filter(|disk| {
         let free = disk.usable_bytes.zip(disk.total_bytes);
         free.is_some_and(|(free, total)| is_nearly_full(free, total))
     });
@@ -56,6 +58,24 @@ fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandE
         (!full.is_empty())
             .then(|| format!("less than {FREE_PERCENT_MIN}% free: {}", full.join(", "))),
     );
+    let listed = |name: &String| {
+        health
+            .topics
+            .binary_search_by(|it| it.name.cmp(name))
+            .is_ok()
+    };
+    let mut unlisted = sizes
+        .keys()
+        .map(|it| &it.0)
+        .filter(|it| !listed(it) && *it != CLUSTER_METADATA);
+    // The topic may also be new, or deleted.
+    let is_hidden = |name: &String| {
+        let described = cluster.topic(name);
+        described.is_err_and(|it| it.is(ErrorCode::TopicAuthorizationFailed))
+    };
+    if unlisted.next().is_some_and(is_hidden) {
+        troubles.push("this user may not describe all topics, so others may be offline".to_owned());
+    }
     let free = disks.iter().filter_map(|disk| disk.usable_bytes).min();
     let count = |count: usize| Cell::Count(count as i64);
     let quorum = health.control.quorum();

@@ -9,6 +9,9 @@ use crate::base::text::count;
 use crate::base::text::escaped;
 use crate::io::terminal;
 
+/// A longer cell shifts the rest of its own line, instead of widening all. The name of a topic has at most 249 characters.
+const COLUMN_CHARS_MAX: usize = 256;
+
 /// One value of a table.
 #[derive(Clone, Debug)]
 pub enum Cell {
@@ -110,7 +113,7 @@ impl Table {
         let lines: Vec<Vec<String>> = std::iter::once(head.collect()).chain(body).collect();
         let width = |column: usize| {
             let cells = lines.iter().map(|line| line[column].chars().count());
-            cells.max().unwrap_or(0)
+            cells.max().unwrap_or(0).min(COLUMN_CHARS_MAX)
         };
         let widths: Vec<usize> = (0..self.columns.len()).map(width).collect();
         let is_number = |column: usize| {
@@ -118,11 +121,12 @@ impl Table {
                 .iter()
                 .all(|row| !matches!(row[column], Cell::Text(_) | Cell::Nodes(_)))
         };
+        let are_numbers = Vec::from_iter((0..self.columns.len()).map(is_number));
         let mut text = String::new();
         for line in &lines {
             let cells = line.iter().enumerate().map(|(column, cell)| {
                 let width = widths[column];
-                match is_number(column) {
+                match are_numbers[column] {
                     true => format!("{cell:>width$}"),
                     false => format!("{cell:<width$}"),
                 }
@@ -152,6 +156,16 @@ mod tests {
     fn a_name_cannot_control_the_terminal() {
         let shown = Cell::text("é\u{1b}[2J\n\u{9b}").shown();
         assert_eq!(shown, r"é\u{1b}[2J\n\u{9b}");
+    }
+
+    #[test]
+    fn a_long_cell_widens_only_its_own_line() {
+        let row = |length| vec![Cell::Text("x".repeat(length)), Cell::Count(1)];
+        let table = Table {
+            columns: &["name", "n"],
+            rows: vec![row(100_000), row(1)],
+        };
+        assert!(table.text().lines().map(str::len).eq([259, 100_003, 259]));
     }
 
     #[test]

@@ -148,14 +148,18 @@ fn table(users: &BTreeMap<String, User>) -> Table {
 }
 
 /// The users with the numbers of their rules. One may have thousands.
-pub(super) fn counted(cluster: &mut Cluster) -> Result<Table, ClientError> {
+pub(super) fn counted(cluster: &mut Cluster, has_rules: bool) -> Result<Table, ClientError> {
+    let users = match has_rules {
+        true => users(cluster)?,
+        false => credentials(cluster)?,
+    };
     let row = |(name, user): (String, User)| {
         let rules = Cell::Count(user.acls.len() as i64);
         vec![Cell::Text(name), user.logins(), rules]
     };
     Ok(Table {
         columns: COLUMNS,
-        rows: users(cluster)?.into_iter().map(row).collect(),
+        rows: users.into_iter().map(row).collect(),
     })
 }
 

@@ -19,6 +19,7 @@ use crate::protocol::{ApiKey, ErrorCode, Records};
 
 /// The newest version that names topics, and does not need their ids.
 const PRODUCE_BY_NAME: i16 = 12;
+const PRODUCE_BY_ID: i16 = 13;
 
 /// Later versions are for transactions with two phases.
 const INIT_WITHOUT_TWO_PHASES: i16 = 5;
@@ -217,7 +218,7 @@ impl Writer {
             if !is_known && let Some((index, _)) = sent.iter().find(|it| doubtful.contains(&it.0)) {
                 return Err(unrepeatable(&topic.name, *index));
             }
-            let answers = produce(leader, &topic.name, &sent, timeout_ms);
+            let answers = produce(leader, topic, &sent, timeout_ms);
             let answers = answers.inspect_err(|_| doubtful.extend(led.iter().map(|it| it.1)))?;
             let mut refused = Refusals::new();
             for (index, written) in answers {
@@ -294,10 +295,11 @@ type Written = (i32, Result<i64, ClientError>);
 /// Sends one batch for each of these partitions. Returns one result for each.
 fn produce(
     leader: &mut Client,
-    name: &str,
+    topic: &Topic,
     batches: &[(i32, &[u8])],
     timeout_ms: i32,
 ) -> Result<Vec<Written>, ClientError> {
+    let name = &topic.name;
     let data = batches.iter().map(|&(index, bytes)| PartitionProduceData {
         index,
         records: Some(Records::Inline(bytes)),
@@ -309,10 +311,15 @@ fn produce(
         topic_data: vec![TopicProduceData {
             name,
             partition_data: data.collect(),
-            ..TopicProduceData::default()
+            topic_id: topic.id,
         }],
     };
-    let answer = leader.call_up_to(ApiKey::Produce, PRODUCE_BY_NAME, &request)?;
+    let newest = if topic.id.is_zero() {
+        PRODUCE_BY_NAME
+    } else {
+        PRODUCE_BY_ID
+    };
+    let answer = leader.call_up_to(ApiKey::Produce, newest, &request)?;
     let response: ProduceResponse<'_> = answer.read()?;
     let parts = response
         .responses

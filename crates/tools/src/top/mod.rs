@@ -9,8 +9,9 @@ mod reading;
 mod screen;
 
 use std::collections::VecDeque;
-use std::io::{IsTerminal, stdout};
+use std::io::{self, IsTerminal, stdout};
 use std::process::ExitCode;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -63,13 +64,15 @@ pub fn top(args: &TopArgs) -> Result<ExitCode, CommandError> {
     let is_live = stdout().is_terminal() && !server.json;
     std::thread::sleep(if is_live { FIRST_INTERVAL } else { interval });
     loop {
-        let failures = watch.read();
+        let failures = if is_live {
+            watch.read_visibly()?
+        } else {
+            watch.read()
+        };
         let mut screen = watch.screen(failures);
         screen.keep_rows(args.rows);
         match (is_live, server.json) {
-            (true, _) => {
-                terminal::draw(&screen.for_terminal(std::env::var_os("NO_COLOR").is_none()))
-            }
+            (true, _) => draw(&screen),
             (false, true) => terminal::print_json(screen.json()),
             (false, false) => terminal::print(&screen.text()),
         }?;
@@ -79,6 +82,13 @@ pub fn top(args: &TopArgs) -> Result<ExitCode, CommandError> {
         std::thread::sleep(interval);
     }
 }
+
+fn draw(screen: &Screen) -> io::Result<()> {
+    terminal::draw(&screen.for_terminal(std::env::var_os("NO_COLOR").is_none()))
+}
+
+/// A screen that waits longer for its next reading is replaced by a note.
+const STALE: Duration = Duration::from_secs(3);
 
 /// A longer wait for a broker would freeze the screen.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -99,6 +109,32 @@ struct Watch<'a> {
 impl Watch<'_> {
     fn read(&mut self) -> Failures {
         (self.read_cluster().err(), self.read_admin().err())
+    }
+
+    /// Silent nodes hold up a reading for long. The last screen must not say "healthy" meanwhile.
+    fn read_visibly(&mut self) -> io::Result<Failures> {
+        let (sender, receiver) = mpsc::channel();
+        std::thread::scope(|scope| {
+            scope.spawn(move || sender.send(self.read()).is_ok());
+            let began = Instant::now();
+            loop {
+                match receiver.recv_timeout(STALE) {
+                    Ok(failures) => return Ok(failures),
+                    Err(RecvTimeoutError::Disconnected) => {
+                        return Err(io::ErrorKind::BrokenPipe.into());
+                    }
+                    Err(RecvTimeoutError::Timeout) => {}
+                }
+                let why = format!(
+                    "some nodes have not answered for {} s",
+                    began.elapsed().as_secs()
+                );
+                draw(&Screen {
+                    headlines: vec![Headline::failed("cluster", why)],
+                    tables: Vec::new(),
+                })?;
+            }
+        })
     }
 
     fn read_cluster(&mut self) -> Result<(), CommandError> {

@@ -72,9 +72,15 @@ export const visible = known((text) =>
   text.replace(DECEPTIVE, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`),
 );
 
-/** A word that a shell reads as exactly this text. */
+/** A word that a shell reads as exactly this text. A terminal acts on control characters in a paste, even between quotes. */
 export function shellWord(text) {
-  return /^[\w.,:=@/+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  if (/^[\w.,:=@/+-]+$/.test(text)) return text;
+  if (visible(text) === text && !/[\t\n\\]/.test(text)) return `'${text.replaceAll("'", "'\\''")}'`;
+  const byte = (code) =>
+    /[\w .,:=@/+-]/.test(String.fromCharCode(code))
+      ? String.fromCharCode(code)
+      : `\\x${code.toString(16).padStart(2, "0")}`;
+  return `$'${Array.from(new TextEncoder().encode(text), byte).join("")}'`;
 }
 
 /** Begins with a capital letter and ends with a full stop. The broker's messages have neither. */

@@ -11,7 +11,7 @@ import { Empty, Loaded, Notice } from "../parts/states.js";
 import { Table } from "../parts/table.js";
 
 const TABS = { nodes: "Nodes", moves: "Reassignments" };
-const TONES = { up: "good", cordoned: "warn", down: "bad" };
+const TONES = { up: "good", cordoned: "warn" };
 
 export function Cluster({ query }) {
   const tab = currentTab(TABS, query);
@@ -24,7 +24,7 @@ export function Cluster({ query }) {
 
 const NODE_COLUMNS = [
   { title: "Node", cell: ({ node }) => html`${node} ${node === session.node && html`<${Badge}>this one<//>`}` },
-  { title: "State", cell: ({ state }) => html`<${Badge} tone=${TONES[state]}>${state}<//>` },
+  { title: "State", cell: ({ state }) => html`<${Badge} tone=${TONES[state] ?? "bad"}>${state}<//>` },
   { title: "Roles", kind: "minor", cell: ({ roles }) => roles.replace(",", ", ") },
   { title: "Address", kind: "minor", cell: ({ address }) => html`<${Name} text=${address} />` },
   { title: "Rack", kind: "minor", cell: ({ rack }) => html`<${Name} text=${rack} />` },
@@ -95,7 +95,7 @@ const MOVE_COLUMNS = [
     title: "To",
     cell: ({ new_replicas, waits_for }) =>
       html`${new_replicas.join(", ")}
-      ${waits_for.length > 0 && html`<${Badge} tone="bad">${waits_for.join(", ")} down<//>`}`,
+      ${waits_for.length > 0 && html`<${Badge} tone="bad">waits for broker ${waits_for.join(", ")}<//>`}`,
   },
   { title: "To copy", kind: "number minor", cell: (move) => dimmed(move.to_copy, bytes) },
   {

@@ -3,7 +3,6 @@
 import { useData } from "../lib/data.js";
 import { clock, count } from "../lib/format.js";
 import { link } from "../lib/route.js";
-import { extendTrail } from "../lib/trails.js";
 import { html } from "../lib/view.js";
 import { Card, dimmed, Figures, Heading, Meter, Name } from "../parts/boxes.js";
 import { Chart } from "../parts/chart.js";
@@ -11,7 +10,7 @@ import { Opens } from "../parts/dialog.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Pager, Table, useListQuery } from "../parts/table.js";
 import { DeleteGroup, ResetGroup } from "./group-dialogs.js";
-import { behind } from "./groups.js";
+import { behind, lagOf, noteLag } from "./groups.js";
 
 const MEMBER_COLUMNS = [
   {
@@ -36,7 +35,14 @@ export function Group({ name, query }) {
     <${Loaded} from=${group}>
       ${(group) => html`
         <${Card}><${Figures} items=${figuresOf(group)} /><//>
-        <${Chart} title="Lag" tone="blue" points=${lagsOf(group)} value=${group.lag} format=${count} formatX=${clock} />
+        <${Chart}
+          title="Lag over time"
+          tone="blue"
+          points=${lagsOf(group)}
+          value=${group.is_partial ? null : group.lag}
+          format=${count}
+          formatX=${clock}
+        />
         ${
           group.members.length > 0 &&
           html`<${Card} title="Members">
@@ -52,8 +58,8 @@ export function Group({ name, query }) {
 }
 
 /** Only its coordinator has the history of a group. What this tab has seen continues it, or stands in for it. */
-function lagsOf({ name, time, lag, history }) {
-  const seen = extendTrail(`group ${name}`, time, lag);
+function lagsOf({ time, history, ...group }) {
+  const seen = noteLag(group, time);
   const known = history.findLastIndex(([, lag]) => lag != null);
   const end = history[known]?.[0] ?? 0;
   return [...history.slice(0, known + 1), ...seen.filter(([time]) => time > end)];
@@ -61,7 +67,7 @@ function lagsOf({ name, time, lag, history }) {
 
 function figuresOf(group) {
   return [
-    ["Lag", count(group.lag)],
+    ["Lag", lagOf(group)],
     ["Behind by", behind(group)],
     ["State", group.state],
     ["Members", count(group.members.length)],

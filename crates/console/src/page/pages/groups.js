@@ -5,6 +5,7 @@ import { count, duration } from "../lib/format.js";
 import { extendTrail } from "../lib/trails.js";
 import { html, useEffect } from "../lib/view.js";
 import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
+import { Gaps } from "../parts/list.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Filter, Pager, Table, useListQuery } from "../parts/table.js";
 
@@ -19,14 +20,14 @@ const COLUMNS = [
   { title: "Kind", kind: "muted minor", cell: ({ kind }) => kind },
   { title: "Topics", kind: "prose minor", cell: ({ topics }) => html`<${TopicNames} topics=${topics} />` },
   { title: "Members", kind: "number minor", cell: ({ members }) => dimmed(members, count) },
-  { title: "Lag", sort: "lag", kind: "number", cell: ({ lag }) => dimmed(lag, count) },
+  { title: "Lag", sort: "lag", kind: "number", cell: lagOf },
   { title: "Behind by", kind: "number", cell: behind },
 ];
 
 export function Groups({ query }) {
   const groups = useData("groups", useListQuery(query), 3000);
   useEffect(() => {
-    for (const { name, lag } of groups.data?.groups ?? []) extendTrail(`group ${name}`, groups.data.time, lag);
+    for (const group of groups.data?.groups ?? []) noteLag(group, groups.data.time);
   }, [groups.data]);
   const none = query.q
     ? html`<${Empty} title="No group matches the filter" />`
@@ -38,6 +39,7 @@ export function Groups({ query }) {
     />
     <${Card}>
       <div class="bar"><${Filter} label="Filter groups" /></div>
+      <${Gaps} gaps=${groups.data?.gaps} />
       <${Loaded} from=${groups}>
         ${({ groups, total }) =>
           total === 0
@@ -56,6 +58,16 @@ export function Groups({ query }) {
 export function State({ state }) {
   const tone = state === "stable" ? "good" : state === "empty" || state === "dead" ? "muted" : "warn";
   return html`<${Badge} tone=${tone}>${state}<//>`;
+}
+
+/** The lag of a partition without a leader is not known. */
+export function lagOf({ lag, is_partial }) {
+  return is_partial && lag != null ? html`<span class="warn">at least ${count(lag)}</span>` : dimmed(lag, count);
+}
+
+/** Returns the lags that this tab has seen of a group. */
+export function noteLag({ name, lag, is_partial }, time) {
+  return extendTrail(`group ${name}`, time, is_partial ? null : lag);
 }
 
 export function behind({ lag_ms }) {

@@ -9,7 +9,7 @@ import { extendTrail } from "../lib/trails.js";
 import { html } from "../lib/view.js";
 import { Badge, Card, Figures, Heading, Meter, Name } from "../parts/boxes.js";
 import { Chart } from "../parts/chart.js";
-import { Absent } from "../parts/list.js";
+import { Gaps } from "../parts/list.js";
 import { Empty, Failure, Loaded, Notice } from "../parts/states.js";
 import { Table } from "../parts/table.js";
 
@@ -52,7 +52,7 @@ function Summary(overview) {
     ${notice}
     <${Totals} ...${overview} />
     <div class="columns halves">${changes}${brokers}</div>
-    <h2 class="part">Only broker ${session.node}, with its replication</h2>
+    <h2 class="part">Broker ${session.node} alone, including replication</h2>
     <${Traffic} ...${overview} counts=${[]} />
     ${disks}
   `;
@@ -64,7 +64,7 @@ function countsOf({ topics, partitions, offline_partitions, under_replicated_par
     under_replicated_partitions > 0 && `${count(under_replicated_partitions)} under-replicated`,
   ];
   return [
-    ["Topics", count(topics)],
+    ["Topics", count(topics), "with internal ones"],
     ["Partitions", count(partitions), troubles.filter(Boolean).join(", ")],
   ];
 }
@@ -80,11 +80,15 @@ function Totals(overview) {
   const figures = [
     ["Brokers up", `${nodes.filter((node) => !node.is_down).length} of ${nodes.length}`],
     ...countsOf(overview),
-    ["On all disks", bytes(totals?.size), totals && `${bytes(totals.size_without_replicas)} without replicas`],
-    ["Least free disk", bytes(totals?.least_free)],
+    [
+      nodes.some((node) => node.is_down) ? "On the brokers that are up" : "On all disks",
+      bytes(totals?.size),
+      totals && `${bytes(totals.size_without_replicas)} without replicas`,
+    ],
+    ["Free on the fullest disk", bytes(totals?.least_free)],
   ];
   return html`
-    ${error && html`<${Failure} error=${error} />`} ${totals && html`<${Absent} nodes=${totals.absent} />`}
+    ${error && html`<${Failure} error=${error} />`} <${Gaps} gaps=${totals?.gaps} />
     <${Card}><${Figures} items=${figures} /><//>
     <${Chart}
       title="Records written per second, all brokers"

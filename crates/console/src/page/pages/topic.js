@@ -55,7 +55,7 @@ function Summary({ topic }) {
     ["Records", rough(topic.records)],
     ["Size", bytes(topic.size)],
     ["Records/s", count(rate(topic, "written"))],
-    ...(topic.in_bytes != null ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
+    ...(topic.has_all_traffic ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
     [
       "Partitions",
       html`${count(topic.partitions)} <small class="inline">× ${plural(topic.replicas, "replica")}</small>`,

@@ -6,6 +6,7 @@ import { useRates } from "../lib/rates.js";
 import { html } from "../lib/view.js";
 import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
+import { Gaps } from "../parts/list.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Filter, Pager, Switch, Table, useListQuery } from "../parts/table.js";
 import { CreateTopic } from "./topic-dialogs.js";
@@ -23,6 +24,7 @@ export function Topics({ query }) {
     <//>
     <${Card}>
       <div class="bar"><${Filter} label="Filter topics" /><${Switch} label="Internal topics" name="internal" /></div>
+      <${Gaps} gaps=${topics.data?.gaps} />
       <${Loaded} from=${topics}>${(data) => (data.total === 0 ? none : html`<${List} ...${data} />`)}<//>
     <//>
     ${query.dialog === "create" && html`<${CreateTopic} />`}
@@ -46,7 +48,7 @@ function List({ time, topics, total }) {
     { title: "Records", sort: "records", kind: "number", cell: (topic) => dimmed(topic.records, rough) },
     { title: "Size", sort: "size", kind: "number", cell: (topic) => dimmed(topic.size, bytes) },
     { title: "Records/s", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "written"), count) },
-    ...(topics.some((topic) => topic.in_bytes != null) ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
+    ...(topics.some((topic) => topic.has_all_traffic) ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
     { title: "Kept for", kind: "minor", cell: keptFor },
     {
       title: "Groups and their lag",

@@ -61,6 +61,6 @@ export function Users({ query }) {
   return html`
     <${Heading} title="Users" about="Who may do what. The commands ringlog user and ringlog acl change it." />
     <${Tabs} path=${["users"]} tabs=${TABS} current=${tab} />
-    <${List} key=${tab} query=${query} ...${list} />
+    <${List} key=${tab} query=${query} everyMs=${30_000} ...${list} />
   `;
 }

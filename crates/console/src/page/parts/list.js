@@ -1,8 +1,8 @@
-// A list that the broker filters and cuts into pages, for the answers that have `rows`, `total` and `absent`.
+// A list that the broker filters and cuts into pages, for the answers that have `rows`, `total` and `gaps`.
 
 import { session } from "../lib/api.js";
 import { useData } from "../lib/data.js";
-import { shellWord } from "../lib/format.js";
+import { shellWord, visible } from "../lib/format.js";
 import { html } from "../lib/view.js";
 import { Card } from "./boxes.js";
 import { Copy } from "./copy.js";
@@ -17,7 +17,7 @@ export function List({ path, query, noun, columns, rowKey, none, everyMs = 5000 
     <div class="bar"><${Filter} label="Filter ${noun}" /></div>
     <${Loaded} from=${list}>
       ${(data) => html`
-        <${Absent} nodes=${data.absent} />
+        <${Gaps} gaps=${data.gaps} />
         ${
           data.total === 0
             ? empty(data)
@@ -29,17 +29,17 @@ export function List({ path, query, noun, columns, rowKey, none, everyMs = 5000 
   <//>`;
 }
 
-export function Absent({ nodes }) {
-  if (nodes.length === 0) return null;
-  const who = nodes.length === 1 ? `Broker ${nodes[0]} does` : `Brokers ${nodes.join(", ")} do`;
-  return html`<${Notice} tone="warn">${who} not answer, so a part may be missing.<//>`;
+/** The sentences that say what an answer lacks. */
+export function Gaps({ gaps }) {
+  return gaps?.length > 0 && html`<${Notice} tone="warn">${visible(gaps.join(" "))}<//>`;
 }
 
 /** A column with a button that copies a command for this cluster. `words(row)` are its arguments, or null for no button. */
 export function commandColumn(label, words) {
   const cell = (row) => {
     const given = words(row);
-    if (!given) return null;
+    // No shell can pass a NUL on: the command would be for another name.
+    if (!given || given.join().includes("\0")) return null;
     const server = session.kafka ? ["--server", session.kafka] : [];
     const [command, ...rest] = given;
     const text = ["ringlog", command, ...server, ...rest].map((word) => shellWord(String(word))).join(" ");

@@ -25,7 +25,8 @@ use super::nodes::Cluster;
 use super::{CommandError, ServerArgs, values};
 use layout::{Goal, Layout};
 use moves::{MovesArgs, Pace};
-pub use overview::nodes;
+pub use overview::{Versions, nodes};
+pub(super) use progress::adding;
 pub use progress::all as reassignments;
 
 #[derive(Clone, Debug, Args)]

@@ -12,7 +12,7 @@ use super::layout::{Goal, Layout, Targets};
 use super::progress::{self, Moving, under_way};
 use super::throttles;
 use crate::cluster::config::{Resource, store};
-use crate::cluster::nodes::{Cluster, Place};
+use crate::cluster::nodes::{Cluster, Place, Topic};
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values::{self, some};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
@@ -100,17 +100,18 @@ pub(super) fn run(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Names each broker once that should copy, and is down.
+/// Names each broker once that is down, and that a move needs.
 fn tell_stalled(
     cluster: &mut Cluster,
     moves: &BTreeMap<Place, Moving>,
     told: &mut BTreeSet<i32>,
 ) -> Result<(), ClientError> {
     cluster.patiently(|it| it.describe(Some(&[])))?;
-    let (running, copying) = (cluster.nodes(), moves.values().flat_map(|it| &it.adding));
-    for id in copying.filter(|id| !running.contains(id) && told.insert(**id)) {
+    cluster.forget_absences();
+    let down = moves.values().flat_map(|it| it.waits_for(cluster));
+    for id in down.filter(|id| told.insert(*id)) {
         terminal::note(format!(
-            "Broker {id} is down, so the moves to it wait. `ringlog cluster moves --cancel` ends them."
+            "Broker {id} is down, so the moves that need it wait. `ringlog cluster moves --cancel` ends them."
         ));
     }
     Ok(())
@@ -269,10 +270,12 @@ fn follow(
     while !running.is_empty() || !waiting.is_empty() {
         let room = parallel.saturating_sub(running.iter().filter(|it| copies(it)).count());
         running.extend(waiting.drain(waiting.len().saturating_sub(room)..));
+        let next = as_planned(cluster, layout, running.split_off(begun))?;
         reassign(
             cluster,
-            &Vec::from_iter(running[begun..].iter().map(|it| (it.0, Some(it.1)))),
+            &Vec::from_iter(next.iter().map(|it| (it.0, Some(it.1)))),
         )?;
+        running.extend(next);
         pause = if begun < running.len() {
             PAUSE_MIN
         } else {
@@ -285,7 +288,7 @@ fn follow(
         }
         let ended = Vec::from_iter(running.extract_if(.., |it| !moving.contains_key(it.0)));
         // The user may have cancelled the moves, and would not expect the next ones.
-        check_result(cluster, &ended)?;
+        check_result(cluster, layout, &ended)?;
         done += ended.iter().map(|it| weight(it.0)).sum::<u64>();
         bar.show(done);
         begun = running.len();
@@ -293,22 +296,61 @@ fn follow(
     Ok(())
 }
 
+/// A partition with its new replicas.
+type Move<'a> = (&'a Place, &'a Vec<i32>);
+
+/// The topics of these moves, without those that were deleted since the plan. Another one may have such a name now.
+fn remaining(
+    cluster: &mut Cluster,
+    layout: &Layout,
+    moves: &[Move<'_>],
+) -> Result<BTreeMap<String, Topic>, ClientError> {
+    let names = BTreeSet::from_iter(moves.iter().map(|it| it.0.0.as_str()));
+    let mut topics = cluster.existing(&names)?;
+    topics.retain(|now| layout.topic(&now.name).is_ok_and(|it| it.id == now.id));
+    Ok(topics.into_iter().map(|it| (it.name.clone(), it)).collect())
+}
+
+/// Leaves out the partitions that have changed since the plan, which may be hours old.
+fn as_planned<'a>(
+    cluster: &mut Cluster,
+    layout: &Layout,
+    mut moves: Vec<Move<'a>>,
+) -> Result<Vec<Move<'a>>, ClientError> {
+    if moves.is_empty() {
+        return Ok(moves);
+    }
+    let topics = remaining(cluster, layout, &moves)?;
+    moves.retain(|(place @ (name, index), _)| {
+        let now = topics.get(name).and_then(|it| it.partition(*index));
+        let is_same = now.is_some_and(|it| it.replicas == layout.partition(place).replicas);
+        if !is_same {
+            terminal::note(format!(
+                "{name}-{index} is left out: it was deleted or moved since the plan."
+            ));
+        }
+        is_same
+    });
+    Ok(moves)
+}
+
 /// Waits until a broker shows these replicas, and gives the partitions their preferred leaders.
-fn check_result(cluster: &mut Cluster, ended: &[(&Place, &Vec<i32>)]) -> Result<(), CommandError> {
+fn check_result(
+    cluster: &mut Cluster,
+    layout: &Layout,
+    ended: &[Move<'_>],
+) -> Result<(), CommandError> {
     if ended.is_empty() {
         return Ok(());
     }
-    let mut names = Vec::from_iter(ended.iter().map(|it| it.0.0.as_str()));
-    names.sort_unstable();
-    names.dedup();
     let patience = cluster.patience;
     cluster.set_patience(cluster.timeout());
     let misled = cluster.patiently(|cluster| {
-        let topics = cluster.describe(Some(&names))?;
-        let topics = BTreeMap::from_iter(topics.iter().map(|it| (&it.name, it)));
+        let topics = remaining(cluster, layout, ended)?;
         let mut misled = Vec::new();
         for (place @ (name, index), wanted) in ended {
             match topics.get(name).and_then(|it| it.partition(*index)) {
+                None => {}
                 Some(now) if now.replicas == **wanted => {
                     misled.extend(elect::has_other_leader(now).then(|| (*place).clone()))
                 }
@@ -360,10 +402,15 @@ fn reassign(
                 "moving partitions".to_owned()
             })?;
             for topic in &response.responses {
+                let needless = [
+                    ErrorCode::NoReassignmentInProgress,
+                    ErrorCode::UnknownTopicOrPartition,
+                ];
+                let is_needless = |code| needless.iter().any(|it| it.code() == code);
                 for it in topic
                     .partitions
                     .iter()
-                    .filter(|it| it.error_code != ErrorCode::NoReassignmentInProgress.code())
+                    .filter(|it| !is_needless(it.error_code))
                 {
                     check_with(it.error_code, it.error_message, || {
                         format!("moving {}-{}", topic.name, it.partition_index)

@@ -16,7 +16,7 @@ use crate::protocol::ErrorCode;
 
 pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
     let health = Health::read(cluster)?;
-    let shown = server.show(&server.sparse(nodes(cluster, &health, true)?, &["rack"]));
+    let shown = server.show(&server.sparse(nodes(cluster, &health, Versions::OfAll)?, &["rack"]));
     health
         .failures()
         .iter()
@@ -24,14 +24,25 @@ pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCod
     shown
 }
 
-/// With `asks_controllers`, it connects to those that are no brokers, for their versions.
+/// The nodes that are asked for their versions. That needs DescribeConfigs on the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Versions {
+    OfNone,
+    OfBrokers,
+    /// This also connects to the controllers that are no brokers.
+    OfAll,
+}
+
 pub fn nodes(
     cluster: &mut Cluster,
     health: &Health,
-    asks_controllers: bool,
+    asked: Versions,
 ) -> Result<Table, ClientError> {
-    let mut versions = versions::of_brokers(cluster)?;
-    if asks_controllers {
+    let mut versions = BTreeMap::new();
+    if asked != Versions::OfNone {
+        versions = versions::of_brokers(cluster)?;
+    }
+    if asked == Versions::OfAll {
         versions.extend(versions::of_controllers(cluster, health));
     }
     let disks = match cluster.sizes() {
@@ -123,6 +134,8 @@ fn state(health: &Health, cluster: &Cluster, id: i32, disks: &[&Disk]) -> &'stat
     match health.brokers.contains_key(&id) {
         true if health.down.contains(&id) || cluster.absences().contains_key(&id) => "down",
         false if is_silent => "down",
+        _ if disks.iter().any(|it| it.has_failed) => "disk failed",
+        _ if disks.iter().any(|it| it.is_full()) => "disk full",
         _ if !disks.is_empty() && disks.iter().all(|it| it.is_cordoned) => "cordoned",
         _ => "up",
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cluster::nodes::{Cluster, Place};
+use crate::cluster::nodes::{Cluster, Place, Topic};
 use crate::cluster::table::{Cell, Table};
 use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::{
@@ -13,7 +13,7 @@ use crate::protocol::{ApiKey, ErrorCode};
 pub(super) struct Moving {
     /// The old replicas and the new ones.
     replicas: Vec<i32>,
-    pub adding: Vec<i32>,
+    adding: Vec<i32>,
     removing: Vec<i32>,
 }
 
@@ -21,6 +21,17 @@ impl Moving {
     fn without(&self, others: &[i32]) -> Vec<i32> {
         let replicas = self.replicas.iter().copied();
         replicas.filter(|id| !others.contains(id)).collect()
+    }
+
+    /// The brokers that are down, although it needs them: all new replicas, and one of the old ones to copy from.
+    pub(super) fn waits_for(&self, cluster: &Cluster) -> Vec<i32> {
+        let has_source = self
+            .without(&self.adding)
+            .iter()
+            .any(|id| cluster.is_up(*id));
+        let mut needed = self.without(if has_source { &self.removing } else { &[] });
+        needed.retain(|id| !cluster.is_up(*id));
+        needed
     }
 }
 
@@ -51,6 +62,11 @@ pub(super) fn under_way(cluster: &mut Cluster) -> Result<BTreeMap<Place, Moving>
     })
 }
 
+pub(crate) fn adding(cluster: &mut Cluster) -> Result<BTreeMap<Place, Vec<i32>>, ClientError> {
+    let moves = under_way(cluster)?.into_iter();
+    Ok(moves.map(|(place, it)| (place, it.adding)).collect())
+}
+
 pub fn all(cluster: &mut Cluster) -> Result<Table, ClientError> {
     let moves = under_way(cluster)?;
     of(cluster, &moves)
@@ -60,14 +76,17 @@ pub(super) fn of(
     cluster: &mut Cluster,
     moves: &BTreeMap<Place, Moving>,
 ) -> Result<Table, ClientError> {
-    let sizes = sizes(cluster, moves)?;
+    let names = BTreeSet::from_iter(moves.keys().map(|it| it.0.as_str()));
+    let topics = cluster.existing(&names)?;
+    let sizes = sizes(cluster, &topics)?;
     let row = |(place, it): (&Place, &Moving)| {
-        let sizes = sizes.get(place);
-        let whole = sizes.and_then(|it| it.values().max());
-        let added = it.adding.iter().filter_map(|id| sizes?.get(id).copied());
+        let size_on = |id: i32| sizes.get(place)?.get(&id).copied();
+        // Only the leader certainly has all records.
+        let topic = topics.binary_search_by(|it| it.name.cmp(&place.0)).ok();
+        let whole = topic.and_then(|at| size_on(topics[at].partition(place.1)?.leader));
+        let added = it.adding.iter().filter_map(|id| size_on(*id).min(whole));
         let copied = added.fold(0, u64::saturating_add);
         let to_copy = whole.map(|whole| whole.saturating_mul(it.adding.len() as u64));
-        let down = it.adding.iter().copied().filter(|id| !cluster.is_up(*id));
         vec![
             Cell::text(&place.0),
             Cell::Count(place.1.into()),
@@ -75,7 +94,7 @@ pub(super) fn of(
             Cell::Nodes(it.without(&it.removing)),
             to_copy.map_or(Cell::None, Cell::Bytes),
             to_copy.map_or(Cell::None, |_| Cell::Bytes(copied)),
-            Cell::Nodes(down.collect()),
+            Cell::Nodes(it.waits_for(cluster)),
         ]
     };
     Ok(Table {
@@ -95,17 +114,13 @@ pub(super) fn of(
 /// The size of each replica, by its node. None for a user who may not describe the cluster.
 fn sizes(
     cluster: &mut Cluster,
-    moves: &BTreeMap<Place, Moving>,
+    topics: &[Topic],
 ) -> Result<BTreeMap<Place, BTreeMap<i32, u64>>, ClientError> {
     let mut sizes = BTreeMap::<_, BTreeMap<_, _>>::new();
-    if moves.is_empty() {
+    if topics.is_empty() {
         return Ok(sizes);
     }
-    // A request by names would fail for a topic that has just been deleted.
-    let mut topics = cluster.topics()?;
-    let names = BTreeSet::from_iter(moves.keys().map(|it| &it.0));
-    topics.retain(|it| names.contains(&it.name));
-    let read = cluster.each_size(Some(&topics), &mut |node, place, bytes| {
+    let read = cluster.each_size(Some(topics), &mut |node, place, bytes| {
         sizes.entry(place).or_default().insert(node, bytes);
     });
     match read {

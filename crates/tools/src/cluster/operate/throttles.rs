@@ -10,6 +10,7 @@ use crate::cluster::nodes::Cluster;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
+use crate::protocol::ErrorCode;
 
 /// The settings for those that send, and for those that copy.
 const RATES: [&str; 2] = [
@@ -32,7 +33,11 @@ impl Undo<'_> {
             .0
             .iter()
             .map(|(owner, settings)| store(cluster, *owner, settings));
-        let failure = stored.filter_map(Result::err).last();
+        let failure = stored.filter_map(Result::err);
+        // A topic may have been deleted meanwhile.
+        let failure = failure
+            .filter(|it| !it.is(ErrorCode::UnknownTopicOrPartition))
+            .last();
         failure.map_or(Ok(()), |error| {
             terminal::note("A throttle stays. `ringlog cluster moves --unthrottle` removes it.");
             Err(error.into())

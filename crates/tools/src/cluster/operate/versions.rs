@@ -25,9 +25,9 @@ const OWN_VERSION: &str = "ringlog.version";
 const VERSIONS_OF_ANY: i16 = 4;
 
 /// The software, its version, and the protocol.
-pub(super) type Versions = [Cell; 3];
+pub(super) type Cells = [Cell; 3];
 
-pub(super) fn of_brokers(cluster: &mut Cluster) -> Result<BTreeMap<i32, Versions>, ClientError> {
+pub(super) fn of_brokers(cluster: &mut Cluster) -> Result<BTreeMap<i32, Cells>, ClientError> {
     let mut all = BTreeMap::new();
     cluster.at_each_node(|node, client| {
         all.insert(node, ask(client, node)?);
@@ -37,7 +37,7 @@ pub(super) fn of_brokers(cluster: &mut Cluster) -> Result<BTreeMap<i32, Versions
 }
 
 /// Asks the voters that are no brokers. Their listeners are often closed to clients, so a failure only leaves the cells blank.
-pub(super) fn of_controllers(cluster: &Cluster, health: &Health) -> BTreeMap<i32, Versions> {
+pub(super) fn of_controllers(cluster: &Cluster, health: &Health) -> BTreeMap<i32, Cells> {
     let Some(quorum) = health.control.quorum() else {
         return BTreeMap::new();
     };
@@ -52,7 +52,7 @@ pub(super) fn of_controllers(cluster: &Cluster, health: &Health) -> BTreeMap<i32
     asked.collect()
 }
 
-fn ask(client: &mut Client, node: i32) -> Result<Versions, ClientError> {
+fn ask(client: &mut Client, node: i32) -> Result<Cells, ClientError> {
     let [software, version] = match client.version_of(ApiKey::DescribeConfigs) {
         Ok(_) => software(client, node)?,
         // Only the controllers of Kafka before 3.7 lack it.

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::progress::under_way;
 use crate::cluster::health::{Health, State, are_down, min_in_sync};
 use crate::cluster::nodes::{Cluster, Partition, Topic};
 use crate::cluster::roster::{Control, Follower};
@@ -123,17 +122,10 @@ fn reasons_to_wait(
                 .map(|it| format!("controller {} has not caught up", it.id)),
         );
         if health.count(State::LacksReplica) > 0 {
-            let moves = under_way(cluster)?;
             // The copy of a new replica may take days. It counts only if writes would depend on it.
             let lacks = |(topic, it): &(&Topic, &Partition)| {
-                let adding = moves
-                    .get(&(topic.name.clone(), it.index))
-                    .map_or(&[][..], |it| &it.adding);
-                let has_old = it
-                    .replicas
-                    .iter()
-                    .all(|id| it.isr.contains(id) || adding.contains(id));
-                !has_old || health.in_sync(it) <= health.needed(topic, it)
+                health.lacks_old_replica(topic, it)
+                    || health.in_sync(it) <= health.needed(topic, it)
             };
             let short = health
                 .partitions()

@@ -1,6 +1,7 @@
 //! `ringlog txn`.
 
 mod requests;
+mod search;
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
@@ -8,7 +9,6 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
-use super::config::of_any_node;
 use super::nodes::{Cluster, LATEST, Topic};
 use super::table::{Cell, Table};
 use super::topic::narrow;
@@ -19,9 +19,6 @@ use crate::metadata::topic_name::TRANSACTION_STATE;
 use crate::net::client::ClientError;
 pub use requests::Listed;
 use requests::{Transaction, Unended};
-
-/// Kafka's default of `transaction.max.timeout.ms`.
-const TIMEOUT_MAX_MS: i64 = 900_000;
 
 #[derive(Clone, Debug, Args)]
 pub struct TxnArgs {
@@ -78,13 +75,8 @@ pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
     let server = &args.server;
     server.on_cluster(|cluster| match (&args.command, &args.name) {
         (Some(_), Some(name)) => Err(name_before_command(name)),
-        (None, None) => server.show(&listed(&requests::list(cluster, &[])?)),
-        (Some(TxnCommand::List { open }), None) => {
-            let is_wanted = |it: &Listed| !open || it.is_open;
-            server.show(&chosen(cluster, &mut |all| {
-                all.into_iter().filter(is_wanted).collect()
-            })?)
-        }
+        (None, None) => show_all(server, cluster, false),
+        (Some(TxnCommand::List { open }), None) => show_all(server, cluster, *open),
         (None, Some(name)) | (Some(TxnCommand::Describe { name }), None) => {
             server.show(&listed(&[requests::one(cluster, name)?]))
         }
@@ -127,6 +119,25 @@ pub(super) fn run(args: &TxnArgs) -> Result<ExitCode, CommandError> {
     })
 }
 
+fn show_all(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    only_open: bool,
+) -> Result<ExitCode, CommandError> {
+    let is_wanted = |it: &Listed| !only_open || it.is_open;
+    let all = chosen(cluster, &mut |all| {
+        all.into_iter().filter(is_wanted).collect()
+    })?;
+    let states = cluster
+        .topics()?
+        .into_iter()
+        .filter(|it| it.name == TRANSACTION_STATE);
+    if states.flat_map(|it| it.partitions).any(|it| it.leader < 0) {
+        terminal::note("Some coordinators are offline, so their transactions are missing.");
+    }
+    server.show(&all)
+}
+
 /// The transactional ids that `choose` returns. It gets all, by name.
 pub fn chosen(
     cluster: &mut Cluster,
@@ -135,11 +146,14 @@ pub fn chosen(
     Ok(listed(&requests::list_some(cluster, &[], choose)?))
 }
 
-/// The transactions that hang in any topic.
-pub fn all_hanging(cluster: &mut Cluster) -> Result<Table, CommandError> {
+/// The transactions that hang in any topic, and what the search could not cover.
+pub fn all_hanging(cluster: &mut Cluster) -> Result<(Table, Option<String>), CommandError> {
     let topics = cluster.topics()?;
-    let (found, _) = old_and_young(cluster, &topics, None)?;
-    listed_hanging(cluster, &topics, &found)
+    let found = search::find(cluster, &topics, None)?;
+    Ok((
+        listed_hanging(cluster, &topics, &found.hanging)?,
+        found.gap(),
+    ))
 }
 
 fn listed(transactions: &[Transaction]) -> Table {
@@ -195,87 +209,16 @@ fn hanging(
     topics: &[Topic],
     older_than: Option<Duration>,
 ) -> Result<Vec<Unended>, CommandError> {
-    let (found, young) = old_and_young(cluster, topics, older_than)?;
-    young.into_iter().for_each(terminal::note);
-    Ok(found)
-}
-
-/// The transactions that no coordinator has, and that are too old for any. The ACLs may hide a younger one that is well, so those
-/// only get a note.
-fn old_and_young(
-    cluster: &mut Cluster,
-    topics: &[Topic],
-    older_than: Option<Duration>,
-) -> Result<(Vec<Unended>, Option<String>), CommandError> {
-    let mut found = unknown(cluster, topics)?;
-    let idle_ms = match older_than {
-        Some(time) => i64::try_from(time.as_millis()).unwrap_or(i64::MAX),
-        None => {
-            let settings = of_any_node(cluster, &["transaction.max.timeout.ms"])?;
-            let longest = settings.into_iter().find_map(|it| it.value?.parse().ok());
-            longest.unwrap_or(TIMEOUT_MAX_MS)
-        }
-    };
-    let before_ms = now_ms().saturating_sub(idle_ms);
-    let young = found
-        .extract_if(.., |it| idle_ms > 0 && it.written_ms > before_ms)
-        .count();
-    let note = (young > 0).then(|| {
-        format!(
+    let found = search::find(cluster, topics, older_than)?;
+    found.gap().into_iter().for_each(terminal::note);
+    if found.young > 0 {
+        terminal::note(format!(
             "Left out: {} with a record in the last {}, of which no coordinator tells this user. --older-than 0s counts all.",
-            values::some(young, "transaction"),
-            values::duration(idle_ms)
-        )
-    });
-    Ok((found, note))
-}
-
-/// The open transactions in these topics that no coordinator lists.
-fn unknown(cluster: &mut Cluster, topics: &[Topic]) -> Result<Vec<Unended>, CommandError> {
-    let mut open = requests::unended(cluster, &Vec::from_iter(topics))?;
-    if open.is_empty() {
-        return Ok(open);
-    }
-    let producers = Vec::from_iter(BTreeSet::from_iter(open.iter().map(|it| it.producer)));
-    let before = coordinators(cluster)?;
-    let known = requests::list(cluster, &producers)?;
-    if coordinators(cluster)? != before {
-        return Err(CommandError::Usage(
-            "a coordinator of transactions has moved during the search: try again".to_owned(),
+            values::some(found.young, "transaction"),
+            values::duration(found.idle_ms)
         ));
     }
-    let known = known
-        .iter()
-        .flat_map(|it| it.places.iter().map(|place| (it.producer, place)));
-    let known = BTreeSet::from_iter(known);
-    open.retain(|it| !known.contains(&(it.producer, &it.place)));
-    // A transaction that has ended meanwhile is unknown to its coordinator, too.
-    let names = BTreeSet::from_iter(open.iter().map(|it| &it.place.0));
-    let again = requests::unended(
-        cluster,
-        &Vec::from_iter(topics.iter().filter(|it| names.contains(&it.name))),
-    )?;
-    let again = BTreeSet::from_iter(again.into_iter().map(|it| (it.place, it.first_offset)));
-    open.retain(|it| again.contains(&(it.place.clone(), it.first_offset)));
-    Ok(open)
-}
-
-/// The leaders of the coordinators' partitions. Fails unless all answer: the transactions of a missing one would seem to hang.
-fn coordinators(cluster: &mut Cluster) -> Result<Vec<i32>, CommandError> {
-    let states = cluster
-        .topics()?
-        .into_iter()
-        .find(|it| it.name == TRANSACTION_STATE);
-    let leaders = Vec::from_iter(
-        states
-            .iter()
-            .flat_map(|it| &it.partitions)
-            .map(|it| it.leader),
-    );
-    match cluster.absences().is_empty() && leaders.iter().all(|it| cluster.is_up(*it)) {
-        true => Ok(leaders),
-        false => Err(CommandError::Usage("a coordinator of transactions is down, so open ones cannot be told from those that hang".to_owned())),
-    }
+    Ok(found.hanging)
 }
 
 fn listed_hanging(

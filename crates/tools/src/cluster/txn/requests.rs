@@ -133,6 +133,19 @@ pub(super) fn one(cluster: &mut Cluster, id: &str) -> Result<Transaction, Client
     })
 }
 
+/// False if the ACLs hide an id that nobody has named, because they may then hide any. A broker checks them before it looks for the id.
+pub(super) fn sees_all(cluster: &mut Cluster) -> Result<bool, ClientError> {
+    let request = DescribeTransactionsRequest {
+        transactional_ids: vec!["\u{1}any id"],
+    };
+    let answer = cluster.ask(ApiKey::DescribeTransactions, &request)?;
+    let states = answer
+        .read::<DescribeTransactionsResponse<'_>>()?
+        .transaction_states;
+    let hidden = ErrorCode::TransactionalIdAuthorizationFailed.code();
+    Ok(states.iter().all(|it| it.error_code != hidden))
+}
+
 /// Leaves out the ids that do not exist.
 fn describe(
     client: &mut Client,
@@ -171,10 +184,12 @@ fn describe(
     transactions.collect()
 }
 
-/// The transactions without a marker in the partitions of these topics that have a leader.
+/// The transactions without a marker in the partitions of these topics that have a leader. The topics that the user may not read go to
+/// `unreadable`.
 pub(super) fn unended(
     cluster: &mut Cluster,
     topics: &[&Topic],
+    unreadable: &mut BTreeSet<String>,
 ) -> Result<Vec<Unended>, ClientError> {
     let mut found = Vec::new();
     cluster.at_leaders(
@@ -199,6 +214,10 @@ pub(super) fn unended(
                         (topic.name, part.partition_index),
                         (part.error_code, part.error_message),
                     );
+                    if said.0 == ErrorCode::TopicAuthorizationFailed.code() {
+                        unreadable.insert(topic.name.to_owned());
+                        continue;
+                    }
                     if !accepts(&mut refused, place, said, "describing the producers of") {
                         continue;
                     }

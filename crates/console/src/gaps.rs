@@ -1,0 +1,26 @@
+//! Sentences that say what an answer may lack. Its field `gaps` has them.
+
+use crate::metadata::ClusterImage;
+use crate::tools::cluster::nodes::Cluster;
+
+/// For the brokers that the work so far has done without.
+pub(super) fn of(cluster: &Cluster) -> Vec<String> {
+    let absent = cluster.absences().keys();
+    let said = absent.map(|id| format!("Broker {id} does not answer, so its part is missing."));
+    said.collect()
+}
+
+/// The same for a list from all coordinators, which have their state in this topic.
+pub(super) fn with_coordinators(
+    cluster: &Cluster,
+    image: &ClusterImage,
+    topic: &str,
+) -> Vec<String> {
+    let mut partitions = image.topic(topic).into_iter().flat_map(|it| &it.partitions);
+    let has_offline = partitions.any(|it| it.leader.get() < 0);
+    let mut gaps = of(cluster);
+    gaps.extend(
+        has_offline.then(|| "Some coordinators are offline, so their part is missing.".to_owned()),
+    );
+    gaps
+}
