@@ -222,7 +222,13 @@ impl Census {
         self.damaged += u64::from(hosted.damages.first().is_some());
         if let Some(leader) = state.as_leader() {
             self.led += 1;
-            self.under_replicated += u64::from(!leader.are_all_in_sync());
+            let lacks_replica = || {
+                let topic = hosted.topic.borrow();
+                topic
+                    .partition(hosted.id.partition)
+                    .is_some_and(|it| it.lacks_replica())
+            };
+            self.under_replicated += u64::from(!leader.are_all_in_sync() && lacks_replica());
             self.under_min_isr += u64::from(!leader.accepts_all());
         }
         let new_bytes = hosted.new_bytes.take() as u64;

@@ -55,6 +55,19 @@ impl PartitionInfo {
         self.standing.as_ref()?.directories.get(place).copied()
     }
 
+    /// The number of replicas without those that a reassignment adds.
+    #[doc(hidden)]
+    pub fn settled_replicas(&self) -> usize {
+        let adding = self.standing.as_ref().map_or(0, |it| it.adding.len());
+        self.replicas.len().saturating_sub(adding)
+    }
+
+    /// A new replica that is still being copied is no loss (KIP-352).
+    #[doc(hidden)]
+    pub fn lacks_replica(&self) -> bool {
+        self.isr.len() < self.settled_replicas()
+    }
+
     /// True if the partition has a leader, and it is not this node.
     pub fn is_led_by_another(&self, node: NodeId) -> bool {
         self.leader.get() >= 0 && self.leader != node

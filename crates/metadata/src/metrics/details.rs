@@ -66,7 +66,7 @@ impl ReplicaFigures {
             .partition(self.partition)
             .filter(|_| self.leads)?;
         Some(IsrFigures {
-            replicas: info.replicas.len(),
+            replicas: info.settled_replicas(),
             in_sync: info.isr.len(),
             spare: spare_replicas(&self.topic, info),
         })
