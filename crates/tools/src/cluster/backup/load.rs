@@ -83,6 +83,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
     let manifest = Manifest::read_finished(&args.directory)?;
     args.server.on_cluster(|cluster| {
         let mut jobs = jobs(args, cluster, &manifest)?;
+        cluster.persist();
         let total = jobs
             .iter()
             .map(|it| it.saved.bytes())
@@ -102,7 +103,6 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
         if !args.server.confirms(args.yes) {
             return Ok(ExitCode::from(NOT_CONFIRMED));
         }
-        cluster.persist();
         let (mut bar, mut done) = (Bar::new(total), 0);
         for job in jobs.iter().filter(|it| !it.is_finished) {
             job.carry_out(cluster, &mut |bytes| {

@@ -6,6 +6,7 @@
 
 mod epochs;
 mod files;
+mod gaps;
 mod load;
 pub(super) mod manifest;
 mod replay;

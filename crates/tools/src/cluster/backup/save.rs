@@ -11,6 +11,7 @@ use clap::Args;
 
 use super::epochs;
 use super::files::{self, Appender, Scan, check_present};
+use super::gaps::Gaps;
 use super::manifest::{self, Manifest, Part, SavedGroup, SavedTopic, failed};
 use super::replay::view;
 use crate::cluster::config::{Resource, Setting, describe};
@@ -68,6 +69,7 @@ fn verify(args: &BackupArgs) -> Result<ExitCode, CommandError> {
         }
     }
     drop(bar);
+    terminal::note("All checksums are right.");
     args.server.show(&manifest.contents())
 }
 
@@ -82,6 +84,8 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
         }
     }
     let (_lock, mut manifest) = open(directory, cluster.id(), args.topics.is_empty())?;
+    let exists = |name: &String| all.binary_search_by(|it| it.name.cmp(name)).is_ok();
+    manifest.drafts.retain(|name, _| exists(name));
     cluster.persist();
     let is_wanted = |it: &&Topic| match args.topics.is_empty() {
         true => {
@@ -100,19 +104,29 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     let mut files = Appender::new(directory);
     for (topic, settings) in topics.iter().zip(describe(cluster, &resources, None)?) {
         topic_name::validate(&topic.name).map_err(CommandError::Usage)?;
+        let policy = settings.iter().find(|it| it.name == "cleanup.policy");
+        let is_compacted = policy
+            .and_then(|it| it.value.as_ref())
+            .is_none_or(|it| it.contains("compact"));
         let (mut draft, finished) = (
             draft(&manifest, topic, settings, began_ms),
             manifest.topics.get(&topic.name),
         );
-        let unsaved = unsaved(cluster, &mut files, topic, &mut draft, finished);
+        // An abandoned copy may fill the disk that this one needs.
+        let copies = [
+            &draft.partitions[..],
+            finished.map_or(&[], |it| &it.partitions),
+        ];
+        files::remove_outdated(directory, &topic.name, &copies)?;
+        let unsaved = unsaved(
+            cluster,
+            &mut files,
+            (topic, is_compacted),
+            &mut draft,
+            finished,
+        );
         match gaps.sift(cluster, &topic.name, unsaved)? {
             Some(Ok(unsaved)) => {
-                // An abandoned copy may fill the disk that this one needs.
-                let copies = [
-                    &draft.partitions[..],
-                    finished.map_or(&[], |it| &it.partitions),
-                ];
-                files::remove_outdated(directory, &topic.name, &copies)?;
                 readers.push(Reader::new((*topic).clone(), unsaved, Isolation::Committed));
                 manifest.drafts.insert(topic.name.clone(), draft);
             }
@@ -164,44 +178,6 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
             directory,
             format!("{}. The other topics are saved", gaps.told()),
         )),
-    }
-}
-
-/// The reasons why topics are not saved.
-#[derive(Default)]
-struct Gaps(Vec<String>);
-
-impl Gaps {
-    fn told(&self) -> String {
-        const SHOWN: usize = 5;
-        let first = self.0[..self.0.len().min(SHOWN)].join("; ");
-        match self.0.len().saturating_sub(SHOWN) {
-            0 => first,
-            more => format!("{first}; and {more} more"),
-        }
-    }
-
-    /// `None` for a failure of this topic alone, which must not cost the others their backup.
-    fn sift<T>(
-        &mut self,
-        cluster: &mut Cluster,
-        name: &str,
-        result: Result<T, CommandError>,
-    ) -> Result<Option<T>, CommandError> {
-        match result {
-            Err(CommandError::Client(ClientError::Unknown { kind: "topic", .. })) => {
-                self.0
-                    .push(format!("the topic {name} was deleted during this run"));
-            }
-            Err(CommandError::Client(error)) if cluster.may_pass(&error) => {
-                // The same broker probably keeps further topics offline.
-                cluster.set_patience(cluster.timeout() / 10);
-                self.0
-                    .push(format!("{name} is left for a later run, because {error}"));
-            }
-            result => return result.map(Some),
-        }
-        Ok(None)
     }
 }
 
@@ -336,7 +312,7 @@ fn groups(
 fn unsaved(
     cluster: &mut Cluster,
     files: &mut Appender<'_>,
-    topic: &Topic,
+    (topic, is_compacted): (&Topic, bool),
     saved: &mut SavedTopic,
     finished: Option<&SavedTopic>,
 ) -> Result<Result<BTreeMap<i32, Range<i64>>, String>, CommandError> {
@@ -357,25 +333,18 @@ fn unsaved(
             None => Ok(all),
         }
     })?;
-    let lasts = (0..)
-        .zip(&saved.partitions)
-        .filter_map(|(index, it)| Some((index, it.last?.0)));
-    let epoch_ends = epochs::ends(
-        cluster,
-        topic,
-        &lasts.filter(|it| topic.partition(it.0).is_some()).collect(),
-    )?;
+    let mark = |index: i32| {
+        let of = |copy: &SavedTopic| copy.partitions.get(index as usize)?.last;
+        Some((index, of(saved).or_else(|| of(finished?))?))
+    };
+    let marks = topic.partitions.iter().filter_map(|it| mark(it.index));
+    let forked = epochs::forked(cluster, topic, &marks.collect(), is_compacted)?;
     let (mut unsaved, mut held_back) = (BTreeMap::new(), 0);
     for (place, part) in places(topic).zip(&mut saved.partitions) {
         let (index, [start, written, end]) = (place.1, all.each_ref().map(|it| it[&place]));
         check_present(files.directory, name, index, part)?;
         let old = finished.and_then(|it| it.partitions.get(index as usize));
-        // After an unclean election, other records may have the offsets of the lost ones.
-        let is_replaced = part
-            .last
-            .zip(epoch_ends.get(&index))
-            .is_some_and(|(last, end)| *end < last.1);
-        if is_replaced || written < part.next.max(old.map_or(0, |it| it.next)) {
+        if forked == Some(index) || written < part.next.max(old.map_or(0, |it| it.next)) {
             return Ok(Err(format!(
                 "{name}-{index} has lost records that the backup has"
             )));
@@ -454,9 +423,11 @@ impl Copy<'_> {
             .or_default()
             .partitions;
         let mut read = BTreeMap::<i32, Vec<u8>>::new();
+        let mut before = BTreeMap::<i32, Part>::new();
         // A round that fails has still passed some records on.
         let fetched = reader.round(cluster, &mut |piece| {
             let part = &mut parts[piece.partition as usize];
+            before.entry(piece.partition).or_insert(*part);
             let header = piece.batch.header();
             let (time_ms, epoch) = (header.max_timestamp.0, header.leader_epoch.get());
             part.last =
@@ -469,6 +440,12 @@ impl Copy<'_> {
             Err(CommandError::Client(error)) => Err(error),
             other => Ok(other?),
         };
+        if let Err(error) = check_elections(cluster, &reader.topic, &before, parts) {
+            before
+                .into_iter()
+                .for_each(|(index, it)| parts[index as usize] = it);
+            return Err(error.into());
+        }
         for (index, batches) in read.iter().filter(|it| !it.1.is_empty()) {
             self.files
                 .append(&name, *index, &mut parts[*index as usize], batches)?;
@@ -497,6 +474,26 @@ impl Copy<'_> {
         self.manifest.write(self.directory)?;
         self.saved = Instant::now();
         Ok(())
+    }
+}
+
+/// Fails if a round has reached a new leader's records, and that leader lacks those from `before` the round.
+fn check_elections(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    before: &BTreeMap<i32, Part>,
+    after: &[Part],
+) -> Result<(), ClientError> {
+    let marks = before.iter().filter_map(|(index, it)| {
+        let (old, new) = it.last.zip(after[*index as usize].last)?;
+        (old.0 != new.0).then_some((*index, old))
+    });
+    match epochs::forked(cluster, topic, &marks.collect(), true)? {
+        None => Ok(()),
+        Some(index) => Err(ClientError::NotYet {
+            what: format!("continuing {}-{index}", topic.name),
+            why: "it has lost records that the backup has".to_owned(),
+        }),
     }
 }
 
