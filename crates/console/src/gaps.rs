@@ -1,7 +1,9 @@
 //! Sentences that say what an answer may lack. Its field `gaps` has them.
 
 use crate::metadata::ClusterImage;
-use crate::tools::cluster::nodes::Cluster;
+use crate::tools::cluster::nodes::{Cluster, Topic};
+use crate::tools::cluster::offsets::Offsets;
+use crate::tools::cluster::views::unknown_ends;
 
 /// For the brokers that the work so far has done without.
 pub(super) fn of(cluster: &Cluster) -> Vec<String> {
@@ -23,4 +25,12 @@ pub(super) fn with_coordinators(
         has_offline.then(|| "Some coordinators are offline, so their part is missing.".to_owned()),
     );
     gaps
+}
+
+/// The same for figures from the ends of these topics.
+pub(super) fn with_ends(cluster: &Cluster, topics: &[Topic], ends: &Offsets) -> Vec<String> {
+    of(cluster)
+        .into_iter()
+        .chain(unknown_ends(topics, ends))
+        .collect()
 }

@@ -269,8 +269,10 @@ impl Reset {
         for topic in &topics {
             after.extend(cluster.positions(topic, to)?);
         }
+        let all: usize = topics.iter().map(|it| it.partitions.len()).sum();
         let why_not = match group.has_members() {
             true => Some("The group has members: stop them first."),
+            false if after.len() < all => Some("A partition has no leader: wait for one."),
             false if after.is_empty() => Some("The group has no offsets: name a topic."),
             false => None,
         };

@@ -17,7 +17,7 @@ use super::login::{Route, listener};
 use super::visitor::Visitor;
 use crate::admin::surveyor::Findings;
 use crate::base::NodeId;
-use crate::metadata::{Broker, ClusterImage, PartitionInfo};
+use crate::metadata::{Broker, ClusterImage};
 use crate::tools::cluster::status::is_nearly_full;
 use crate::tools::cluster::values::{now_ms, size};
 use ringlog_node::metrics::{Cell, ShardMetrics};
@@ -156,17 +156,6 @@ fn total(shards: &[ShardMetrics], cell: fn(&ShardMetrics) -> &Cell) -> usize {
     shards.iter().map(|it| cell(it).get() as usize).sum()
 }
 
-/// The number of replicas without those that a reassignment adds.
-pub(super) fn settled_replicas(partition: &PartitionInfo) -> usize {
-    let adding = partition.standing.iter().flat_map(|it| &it.adding);
-    partition.replicas.len().saturating_sub(adding.count())
-}
-
-/// As for Kafka's metric, a new replica that is still being copied is no loss.
-pub(super) fn lacks_replica(partition: &PartitionInfo) -> bool {
-    partition.isr.len() < settled_replicas(partition)
-}
-
 /// The partitions of the cluster.
 #[derive(Default)]
 struct Census {
@@ -183,7 +172,7 @@ impl Census {
         for partition in image.topics().flat_map(|topic| &topic.partitions) {
             census.partitions += 1;
             census.offline += usize::from(partition.leader.get() < 0);
-            census.under_replicated += usize::from(lacks_replica(partition));
+            census.under_replicated += usize::from(partition.lacks_replica());
             for node in &partition.replicas {
                 let (leaders, replicas) = census.nodes.entry(*node).or_default();
                 *leaders += usize::from(*node == partition.leader);

@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 
 use super::gaps;
 use super::http::{Body, Failure, Paging, Query};
-use super::overview::{lacks_replica, settled_replicas};
 use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::admin::surveyor::Findings;
@@ -52,7 +51,7 @@ pub(super) async fn list(
         let figures = Figures::read(cluster, &mut topics, extras.clone())?;
         let rows = topics.iter().map(|it| figures.row(it, GROUPS_IN_LIST));
         Ok(
-            json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>(), "gaps": gaps::of(cluster)}),
+            json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>(), "gaps": gaps::with_ends(cluster, &topics, &figures.ends)}),
         )
     };
     brokers.ask(work).await
@@ -100,6 +99,8 @@ pub(super) async fn one(
         let rows = paging.page(topic.partitions.iter().collect());
         let mut answer = figures.row(&topic, GROUPS_OF_ONE);
         answer["time"] = now_ms().into();
+        answer["gaps"] =
+            gaps::with_ends(cluster, std::slice::from_ref(&topic), &figures.ends).into();
         answer["total"] = topic.partitions.len().into();
         answer["rows"] = rows.into_iter().map(row).collect();
         Ok(answer)
@@ -191,9 +192,9 @@ impl Figures {
             "name": topic.name,
             "internal": topic.is_internal,
             "partitions": topic.partitions.len(),
-            "replicas": known().next().map(settled_replicas).or(topic.partitions.first().map(|it| it.replicas.len())),
+            "replicas": known().next().map(|it| it.settled_replicas()).or(topic.partitions.first().map(|it| it.replicas.len())),
             "offline": topic.partitions.iter().filter(|it| it.leader < 0).count(),
-            "under_replicated": known().filter(|it| lacks_replica(it)).count(),
+            "under_replicated": known().filter(|it| it.lacks_replica()).count(),
             "records": records(topic, &self.starts, &self.ends),
             "written": places(topic).try_fold(0_i64, |sum, it| sum.checked_add(*self.ends.get(&it)?)),
             "size": sum(topic, &self.sizes),

@@ -258,7 +258,7 @@ impl Replication {
                 partitions,
                 first,
                 "these replicas lack records, and do not lead before they have copied them: if a partition stays without a \
-                 leader, elect another replica with kafka-leader-election.sh --election-type unclean"
+                 leader, elect another replica with `ringlog cluster elect --unclean`"
             ),
             _ => {
                 tracing::info!(partitions, first, "these replicas may be elected again");

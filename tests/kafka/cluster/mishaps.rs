@@ -40,6 +40,8 @@ fn a_drain_spares_a_new_topic_with_the_name_of_a_planned_one() {
         cluster.column("cluster moves", "topic") == json!(["a"])
     });
     assert!(cluster.run("status").contains("healthy"));
+    let screen = cluster.run(&format!("top --interval 1 --admin {}", cluster.admin(2)));
+    assert!(!screen.contains("under-replicated"), "{screen}");
     for line in [
         "topic delete b --yes",
         "topic delete c --yes",
@@ -92,6 +94,9 @@ fn lost_partitions_are_named_by_moves_groups_and_backups() {
     cluster.script(&["stop", "2"]);
     assert_eq!(cluster.try_run("produce forked", "lost\n").0, 0);
     cluster.run(&format!("backup {directory} forked"));
+    let table = cluster.home.path().join("table");
+    let copy_anew = format!("backup {} forked", table.display());
+    cluster.run(&copy_anew);
     cluster.script(&["kill", "3"]);
     cluster.script(&["start", "2"]);
     wait_until("the fence", LIMIT, || {
@@ -111,6 +116,12 @@ fn lost_partitions_are_named_by_moves_groups_and_backups() {
     assert_eq!(cluster.try_run("produce forked", "new\nnewer\n").0, 0);
     let told = cluster.refusal(&format!("backup {directory}"));
     assert!(told.contains("forked-0 has lost records"), "{told}");
+    cluster.run("topic set forked cleanup.policy=compact delete.retention.ms=0");
+    assert!(
+        cluster
+            .refusal(&copy_anew)
+            .contains("forked-0 has lost records")
+    );
 
     // It waits six times as long for a partition that is offline.
     let line = format!(

@@ -353,7 +353,7 @@ pub(super) fn applied(
         let settings = describe(cluster, &[resource], Some(&names))?.remove(0);
         // The defaults of all brokers have only the settings that someone has set.
         let is_there = |(name, value): &(String, String)| {
-            value.is_empty() || settings.iter().any(|it| it.name == *name)
+            value.is_empty() != settings.iter().any(|it| it.name == *name)
         };
         let has_all = !matches!(resource, Resource::AllNodes) || wanted.iter().all(is_there);
         if has_all && settings.iter().all(is_applied) || Instant::now() > deadline {

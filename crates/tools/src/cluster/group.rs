@@ -14,6 +14,7 @@ use super::offsets::Offsets;
 use super::table::{Cell, Table};
 use super::topic::{check_led, narrow};
 use super::values::{self, Position};
+use super::views::unknown_ends;
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::base::text::count;
 use crate::io::terminal;
@@ -161,7 +162,9 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let committed = cluster.visible_committed(&groups)?;
     let mut topics = read_topics(cluster, committed.values().flat_map(BTreeMap::keys))?;
     let ends = cluster.ends(&mut topics)?;
-    note_unknown_ends(&topics, &ends);
+    unknown_ends(&topics, &ends)
+        .into_iter()
+        .for_each(terminal::note);
     let row = |group: &Group| {
         let offsets = committed.get(&group.name);
         let lags = offsets
@@ -184,16 +187,6 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     })
 }
 
-fn note_unknown_ends(topics: &[Topic], ends: &BTreeMap<Place, i64>) {
-    let all: usize = topics.iter().map(|it| it.partitions.len()).sum();
-    if all > ends.len() {
-        let unknown = super::values::some(all - ends.len(), "partition");
-        terminal::note(format!(
-            "The lags leave out {unknown} without a leader that answers."
-        ));
-    }
-}
-
 /// The topics with these partitions that still exist.
 pub fn read_topics<'a>(
     cluster: &mut Cluster,
@@ -213,6 +206,9 @@ fn one(
     let (name, offsets) = (&group.name, cluster.committed_by(group)?);
     let mut topics = read_topics(cluster, offsets.keys())?;
     let ends = cluster.ends(&mut topics)?;
+    unknown_ends(&topics, &ends)
+        .into_iter()
+        .for_each(terminal::note);
     let members = match group.has_members() {
         true => members(cluster, group)?,
         false => Vec::new(),

@@ -7,6 +7,7 @@ use super::nodes::{Cluster, Partition, Place, Topic};
 use super::roster::{Broker, Control};
 use super::sizes::Disk;
 use super::{CommandError, operate};
+use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::net::leaders;
 use crate::protocol::ErrorCode;
 
@@ -72,11 +73,7 @@ impl Health {
             Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => Vec::new(),
             sizes => sizes?.1,
         };
-        let adding = match control.quorum().is_some() && !short.is_empty() {
-            // Without the list, a new replica only counts as one that lags.
-            true => operate::adding(cluster).unwrap_or_default(),
-            false => BTreeMap::new(),
-        };
+        let adding = added_replicas(cluster, &control, !short.is_empty());
         Ok(Health {
             disks,
             adding,
@@ -203,6 +200,35 @@ impl Health {
                 && !self.min_in_sync.contains_key(&topic.name)
         })
     }
+}
+
+/// The replicas that reassignments add, if that `matters`. Without the list, a new replica only counts as one that lags.
+pub(crate) fn added_replicas(
+    cluster: &mut Cluster,
+    control: &Control,
+    matters: bool,
+) -> BTreeMap<Place, Vec<i32>> {
+    match matters && control.quorum().is_some() {
+        true => operate::adding(cluster).unwrap_or_default(),
+        false => BTreeMap::new(),
+    }
+}
+
+/// True if the brokers have partitions of a topic that the ACLs hide from this user.
+pub(super) fn hides_topics(
+    cluster: &mut Cluster,
+    seen: &[Topic],
+    sizes: &BTreeMap<Place, u64>,
+) -> bool {
+    let is_seen = |name: &String| seen.binary_search_by(|it| it.name.cmp(name)).is_ok();
+    let mut others = sizes.keys().map(|it| &it.0);
+    // The topic may also be new, or deleted.
+    let other = others.find(|it| !is_seen(it) && *it != CLUSTER_METADATA);
+    other.is_some_and(|name| {
+        cluster
+            .topic(name)
+            .is_err_and(|it| it.is(ErrorCode::TopicAuthorizationFailed))
+    })
 }
 
 /// Programs read these sentences, so the number has no commas, and the words do not depend on it.

@@ -115,11 +115,23 @@ pub struct ServerArgs {
     #[arg(long, value_name = "FILE", global = true)]
     command_config: Option<PathBuf>,
     /// The time limit for each answer of a broker.
-    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..), global = true)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = seconds, global = true)]
     timeout: u64,
     /// Print JSON.
     #[arg(long, global = true)]
     pub json: bool,
+}
+
+/// A plain number, or a time with a unit as in the other options.
+fn seconds(text: &str) -> Result<u64, String> {
+    let seconds = match text.parse() {
+        Ok(seconds) => seconds,
+        Err(_) => values::span(text).map_err(|why| why.to_string())?.as_secs(),
+    };
+    match seconds {
+        0 => Err("give at least one second".to_owned()),
+        _ => Ok(seconds),
+    }
 }
 
 /// The reasons why a command fails.

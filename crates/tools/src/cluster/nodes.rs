@@ -15,6 +15,9 @@ const CLIENT_ID: &str = "ringlog-cli";
 const HASTE: u32 = 3;
 const CONNECT_LIMIT_MIN: Duration = Duration::from_secs(1);
 
+/// The brokers that are tried instead of one that holds a request. One of them may be that one under another address.
+const OTHERS_TRIED: usize = 2;
+
 /// A cluster, with a connection to each node that was asked something.
 #[derive(Debug)]
 pub struct Cluster {
@@ -154,16 +157,30 @@ impl Cluster {
         self.describe(Some(&[])).map(drop)
     }
 
-    /// For a broker that is well, but still holds a request. Otherwise the others would be tried first, which may be silent.
-    pub(super) fn redial_first(&mut self) {
+    /// For a first broker that still holds a request. Another one takes its place if it passes `test` at once. Otherwise it gets a new
+    /// connection: the others may be silent.
+    pub(super) fn replace_first<T>(
+        &mut self,
+        test: impl Fn(&mut Client) -> Option<T>,
+    ) -> Option<T> {
         let (dialer, address) = (&self.dialer, self.first.address());
+        let others = self
+            .nodes
+            .values()
+            .filter(|it| *it != address && !self.servers.is_empty());
+        let passed = others.take(OTHERS_TRIED).find_map(|it| {
+            let mut other = self.try_briefly(it).ok()?;
+            Some((test(&mut other)?, other))
+        });
+        let (passed, other) = passed.unzip();
         let security = self.first_security.as_ref().unwrap_or(&dialer.security);
-        if let Ok(client) =
-            Client::connect_with(address, dialer.client_id, CONNECT_LIMIT_MIN, security)
-        {
-            self.first = client;
+        let again =
+            || Client::connect_with(address, dialer.client_id, CONNECT_LIMIT_MIN, security).ok();
+        if let Some(next) = other.or_else(again) {
+            self.first = next;
             self.first.set_timeout(self.dialer.timeout);
         }
+        passed
     }
 
     pub(super) fn timeout(&self) -> Duration {

@@ -16,6 +16,9 @@ use crate::protocol::{ApiKey, ErrorCode};
 /// The active controller hears each voter at least twice a second.
 const SILENCE_MS_MAX: i64 = 3_000;
 
+/// The fewest voters that keep a majority without one of them.
+pub(super) const VOTERS_WITH_SPARE: usize = 3;
+
 /// The first version of DescribeCluster that lists fenced brokers (KIP-1073).
 const FENCED_SINCE: i16 = 2;
 
@@ -151,8 +154,9 @@ impl Cluster {
             client.set_timeout(timeout);
             match described {
                 Err(error @ ClientError::Slow { .. }) => {
-                    cluster.redial_first();
-                    Ok(Control::Lost(error))
+                    // Perhaps only this broker is cut off from the controllers.
+                    let quorum = cluster.replace_first(|other| describe_quorum(other).ok());
+                    Ok(quorum.map_or(Control::Lost(error), Control::Led))
                 }
                 Err(error @ ClientError::Unsupported { .. }) => Ok(Control::Unknown(error)),
                 Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => {

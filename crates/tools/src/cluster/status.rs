@@ -5,14 +5,12 @@ use std::process::ExitCode;
 use clap::Args;
 use serde_json::Value;
 
-use super::health::{Health, State};
+use super::health::{Health, State, hides_topics};
 use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::net::client::ClientError;
-use crate::protocol::ErrorCode;
 
 /// A disk with less free space needs attention.
 const FREE_PERCENT_MIN: u64 = 15;
@@ -58,22 +56,7 @@ fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandE
         (!full.is_empty())
             .then(|| format!("less than {FREE_PERCENT_MIN}% free: {}", full.join(", "))),
     );
-    let listed = |name: &String| {
-        health
-            .topics
-            .binary_search_by(|it| it.name.cmp(name))
-            .is_ok()
-    };
-    let mut unlisted = sizes
-        .keys()
-        .map(|it| &it.0)
-        .filter(|it| !listed(it) && *it != CLUSTER_METADATA);
-    // The topic may also be new, or deleted.
-    let is_hidden = |name: &String| {
-        let described = cluster.topic(name);
-        described.is_err_and(|it| it.is(ErrorCode::TopicAuthorizationFailed))
-    };
-    if unlisted.next().is_some_and(is_hidden) {
+    if hides_topics(cluster, &health.topics, &sizes) {
         troubles.push("this user may not describe all topics, so others may be offline".to_owned());
     }
     let free = disks.iter().filter_map(|disk| disk.usable_bytes).min();
@@ -120,6 +103,11 @@ fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandE
             count(health.count(State::RefusesWrites)),
         ),
     ];
+    // A dash would also stand for "none".
+    let of_clusters = of_clusters.map(|(name, value)| match value {
+        Cell::None if !server.json => (name, Cell::text("unknown")),
+        value => (name, value),
+    });
     let is_alone = cluster.is_one_host()
         && health.down.is_empty()
         && quorum.is_some_and(|it| health.brokers.contains_key(&it.leader) && it.voters.len() == 1);

@@ -11,6 +11,7 @@ use super::nodes::{Cluster, EARLIEST, Place, Topic};
 use super::offsets::{Offsets, places, records};
 use super::table::{Cell, Table};
 use super::values::{self, Position};
+use super::views::unknown_ends;
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::io::terminal;
 use crate::net::client::{ClientError, check_with};
@@ -147,6 +148,9 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let topics = cluster.topics()?;
     let mut topics: Vec<_> = topics.into_iter().filter(|it| !it.is_internal).collect();
     let [starts, ends] = cluster.extents(&mut topics)?;
+    unknown_ends(&topics, &ends)
+        .into_iter()
+        .for_each(terminal::note);
     let sizes = cluster.visible_sizes()?;
     let kept = retention(cluster, &topics)?;
     let mut worst = worst_lags(cluster, &ends)?;
@@ -154,7 +158,7 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
         vec![
             Cell::text(&topic.name),
             Cell::Count(topic.partitions.len() as i64),
-            Cell::Count(records(topic, &starts, &ends).unwrap_or(0)),
+            records(topic, &starts, &ends).map_or(Cell::None, Cell::Count),
             match sizes.is_empty() {
                 true => Cell::None,
                 false => Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),

@@ -321,6 +321,9 @@ fn produce(
     };
     let answer = leader.call_up_to(ApiKey::Produce, newest, &request)?;
     let response: ProduceResponse<'_> = answer.read()?;
+    // The broker would hold the next request for this time, and write it even if the command were interrupted meanwhile.
+    let throttle_ms = u64::try_from(response.throttle_time_ms.min(timeout_ms)).unwrap_or(0);
+    std::thread::sleep(std::time::Duration::from_millis(throttle_ms));
     let parts = response
         .responses
         .iter()

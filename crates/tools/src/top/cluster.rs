@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use super::broker::Figures;
 use super::{Headline, count, name, some};
 use crate::cluster::groups::{Committed, Group, ahead_by_topic};
-use crate::cluster::nodes::{Cluster, Place, Topic};
+use crate::cluster::health::added_replicas;
+use crate::cluster::nodes::{Cluster, Partition, Place, Topic};
 use crate::cluster::roster::Control;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values;
@@ -26,6 +27,7 @@ pub(crate) struct Snapshot {
     /// The brokers that have replicas, but are fenced or do not answer.
     down: usize,
     lacks_controller: bool,
+    under_replicated: usize,
     topics: Vec<Topic>,
     ends: BTreeMap<Place, i64>,
     sizes: BTreeMap<Place, u64>,
@@ -35,7 +37,8 @@ pub(crate) struct Snapshot {
 
 impl Snapshot {
     pub(crate) fn take(cluster: &mut Cluster) -> Result<Snapshot, ClientError> {
-        let lacks_controller = matches!(cluster.control_within(ELECTION)?, Control::Lost(_));
+        let control = cluster.control_within(ELECTION)?;
+        let lacks_controller = matches!(control, Control::Lost(_));
         let mut topics = cluster.topics()?;
         // A wait for coordinators would freeze the screen.
         let groups = cluster.list_groups()?;
@@ -50,10 +53,15 @@ impl Snapshot {
             ends,
             down,
             lacks_controller,
+            under_replicated: under_replicated(cluster, &topics, &control),
             at: Instant::now(),
             sizes: cluster.visible_sizes()?,
             cluster_id: cluster.id().to_owned(),
-            nodes: cluster.nodes().len(),
+            nodes: cluster
+                .nodes()
+                .into_iter()
+                .filter(|it| cluster.is_up(*it))
+                .count(),
             topics,
             groups,
             committed,
@@ -64,8 +72,10 @@ impl Snapshot {
         let topics = || self.topics.iter().filter(|it| !it.is_internal);
         let all = || self.topics.iter().flat_map(|it| &it.partitions);
         let offline = all().filter(|it| it.leader < 0).count();
-        let short = all().filter(|it| it.leader >= 0 && it.isr.len() < it.replicas.len());
-        let counts = [(offline, "offline"), (short.count(), "under-replicated")];
+        let counts = [
+            (offline, "offline"),
+            (self.under_replicated, "under-replicated"),
+        ];
         let counts = counts.into_iter().filter(|(count, _)| *count > 0);
         let written = self.rates(&self.ends, &earlier.ends, earlier);
         let rate: f64 = topics().filter_map(|it| written.get(&*it.name)).sum();
@@ -180,6 +190,22 @@ impl Snapshot {
         let growth = ahead_by_topic(now, before).into_iter();
         growth.map(|(it, by)| (it, by as f64 / seconds)).collect()
     }
+}
+
+fn under_replicated(cluster: &mut Cluster, topics: &[Topic], control: &Control) -> usize {
+    let all = topics
+        .iter()
+        .flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+    let short =
+        Vec::from_iter(all.filter(|(_, it)| it.leader >= 0 && it.isr.len() < it.replicas.len()));
+    let adding = added_replicas(cluster, control, !short.is_empty());
+    let lacks_old = |(topic, it): &&(&Topic, &Partition)| {
+        let added = adding
+            .get(&(topic.name.clone(), it.index))
+            .map_or(0, Vec::len);
+        it.isr.len() + added < it.replicas.len()
+    };
+    short.iter().filter(lacks_old).count()
 }
 
 fn trend(lag: f64, read: f64, written: f64) -> String {

@@ -7,6 +7,7 @@ import { link } from "../lib/route.js";
 import { html } from "../lib/view.js";
 import { Badge, Card, currentTab, dimmed, Figures, Heading, Meter, Name, Tabs } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
+import { Gaps } from "../parts/list.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Pager, Table, useListQuery } from "../parts/table.js";
 import { Messages } from "./messages.js";
@@ -34,6 +35,7 @@ export function Topic({ name, query }) {
     <//>
     <${Loaded} from=${topic}>
       ${(topic) => html`
+        <${Gaps} gaps=${topic.gaps} />
         <${Summary} topic=${topic} />
         <${Tabs} path=${["topics", name]} tabs=${TABS} current=${tab} />
         ${tab === "messages" && html`<${Messages} topic=${topic} query=${query} />`}

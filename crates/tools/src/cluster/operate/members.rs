@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use clap::Subcommand;
 
 use crate::cluster::nodes::Cluster;
+use crate::cluster::roster::VOTERS_WITH_SPARE;
 use crate::cluster::roster::{Follower, Quorum};
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values::some;
@@ -131,6 +132,11 @@ pub(super) fn change_voters(
             .chain(listener.iter().map(|_| node.id)),
     );
     after.sort_unstable();
+    if after.len() < VOTERS_WITH_SPARE {
+        terminal::note(
+            "Warning: so few voters have none to spare. While one restarts, no leader can be replaced.",
+        );
+    }
     let plan = Table {
         columns: &["node", "directory", "voters", "new_voters"],
         rows: vec![vec![

@@ -89,13 +89,16 @@ pub(super) fn run(
     cluster.persist();
     let mut stalled = BTreeSet::new();
     tell_stalled(cluster, &moves, &mut stalled)?;
-    let (mut bar, mut left) = (Bar::new(moves.len() as u64), moves.len());
+    // Each move has a hundred steps.
+    let (all, mut left) = (moves.len(), moves.len());
+    let mut bar = Bar::new(100 * all as u64);
     while asked.wait && left > 0 {
-        bar.show(moves.len().saturating_sub(left) as u64);
         thread::sleep(PAUSE_MAX);
         let moves = under_way(cluster)?;
         tell_stalled(cluster, &moves, &mut stalled)?;
         left = moves.len();
+        let shares = progress::shares(cluster, &moves).unwrap_or_default();
+        bar.show((100.0 * (all.saturating_sub(left) as f64 + shares.values().sum::<f64>())) as u64);
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -185,6 +188,10 @@ pub(super) fn carry_out(
             "Broker {id} gets no new replicas until `ringlog config set --node {id} cordoned.log.dirs=`."
         ));
     }
+    if let Some(rate) = pace.throttle {
+        let rate = values::size(rate.unsigned_abs());
+        terminal::note(format!("Each broker copies at most {rate} in a second."));
+    }
     if !server.confirms(pace.yes) {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
@@ -267,10 +274,11 @@ fn follow(
     let (mut waiting, mut running): (Vec<_>, Vec<_>) = targets.iter().rev().partition(copies);
     let (mut bar, mut done) = (Bar::new(targets.keys().map(weight).sum()), 0);
     let (mut begun, mut pause, mut stalled) = (0, PAUSE_MIN, BTreeSet::new());
+    let (mut changed, mut shares) = (0, BTreeMap::new());
     while !running.is_empty() || !waiting.is_empty() {
         let room = parallel.saturating_sub(running.iter().filter(|it| copies(it)).count());
         running.extend(waiting.drain(waiting.len().saturating_sub(room)..));
-        let next = as_planned(cluster, layout, running.split_off(begun))?;
+        let next = as_planned(cluster, layout, running.split_off(begun), &mut changed)?;
         reassign(
             cluster,
             &Vec::from_iter(next.iter().map(|it| (it.0, Some(it.1)))),
@@ -290,10 +298,21 @@ fn follow(
         // The user may have cancelled the moves, and would not expect the next ones.
         check_result(cluster, layout, &ended)?;
         done += ended.iter().map(|it| weight(it.0)).sum::<u64>();
-        bar.show(done);
+        if pause == PAUSE_MAX {
+            // The bar is no reason to give up the moves.
+            shares = progress::shares(cluster, &moving).unwrap_or_default();
+        }
+        let part = |it: &Move<'_>| (weight(it.0) as f64 * shares.get(it.0).unwrap_or(&0.0)) as u64;
+        bar.show(done + running.iter().map(part).sum::<u64>());
         begun = running.len();
     }
-    Ok(())
+    match changed {
+        0 => Ok(()),
+        _ => Err(CommandError::Usage(format!(
+            "someone else has moved {} meanwhile: run this command again",
+            some(changed, "partition")
+        ))),
+    }
 }
 
 /// A partition with its new replicas.
@@ -311,11 +330,12 @@ fn remaining(
     Ok(topics.into_iter().map(|it| (it.name.clone(), it)).collect())
 }
 
-/// Leaves out the partitions that have changed since the plan, which may be hours old.
+/// Leaves out the partitions that have changed since the plan, which may be hours old. Counts those that still exist in `changed`.
 fn as_planned<'a>(
     cluster: &mut Cluster,
     layout: &Layout,
     mut moves: Vec<Move<'a>>,
+    changed: &mut usize,
 ) -> Result<Vec<Move<'a>>, ClientError> {
     if moves.is_empty() {
         return Ok(moves);
@@ -325,6 +345,7 @@ fn as_planned<'a>(
         let now = topics.get(name).and_then(|it| it.partition(*index));
         let is_same = now.is_some_and(|it| it.replicas == layout.partition(place).replicas);
         if !is_same {
+            *changed += usize::from(now.is_some());
             terminal::note(format!(
                 "{name}-{index} is left out: it was deleted or moved since the plan."
             ));
@@ -412,9 +433,15 @@ fn reassign(
                     .iter()
                     .filter(|it| !is_needless(it.error_code))
                 {
-                    check_with(it.error_code, it.error_message, || {
-                        format!("moving {}-{}", topic.name, it.partition_index)
-                    })?;
+                    let what = || format!("moving {}-{}", topic.name, it.partition_index);
+                    // The controllers hear of a lifted cordon only with the broker's next heartbeat.
+                    if let Some(why) = it.error_message.filter(|it| it.contains("cordoned")) {
+                        return Err(ClientError::NotYet {
+                            what: what(),
+                            why: why.to_owned(),
+                        });
+                    }
+                    check_with(it.error_code, it.error_message, what)?;
                 }
             }
             Ok(())

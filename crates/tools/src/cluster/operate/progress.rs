@@ -23,13 +23,18 @@ impl Moving {
         replicas.filter(|id| !others.contains(id)).collect()
     }
 
-    /// The brokers that are down, although it needs them: all new replicas, and one of the old ones to copy from.
+    /// The brokers that are down, although it needs them: those that it adds, and an old one to copy from. If the number of replicas
+    /// falls, all that stay must be in sync.
     pub(super) fn waits_for(&self, cluster: &Cluster) -> Vec<i32> {
         let has_source = self
             .without(&self.adding)
             .iter()
             .any(|id| cluster.is_up(*id));
-        let mut needed = self.without(if has_source { &self.removing } else { &[] });
+        let mut needed = match has_source {
+            false => self.replicas.clone(),
+            true if self.adding.len() < self.removing.len() => self.without(&self.removing),
+            true => self.adding.clone(),
+        };
         needed.retain(|id| !cluster.is_up(*id));
         needed
     }
@@ -76,24 +81,18 @@ pub(super) fn of(
     cluster: &mut Cluster,
     moves: &BTreeMap<Place, Moving>,
 ) -> Result<Table, ClientError> {
-    let names = BTreeSet::from_iter(moves.keys().map(|it| it.0.as_str()));
-    let topics = cluster.existing(&names)?;
-    let sizes = sizes(cluster, &topics)?;
+    let copies = copies(cluster, moves)?;
     let row = |(place, it): (&Place, &Moving)| {
-        let size_on = |id: i32| sizes.get(place)?.get(&id).copied();
-        // Only the leader certainly has all records.
-        let topic = topics.binary_search_by(|it| it.name.cmp(&place.0)).ok();
-        let whole = topic.and_then(|at| size_on(topics[at].partition(place.1)?.leader));
-        let added = it.adding.iter().filter_map(|id| size_on(*id).min(whole));
-        let copied = added.fold(0, u64::saturating_add);
-        let to_copy = whole.map(|whole| whole.saturating_mul(it.adding.len() as u64));
+        let [copied, to_copy] = copies
+            .get(place)
+            .map_or([const { Cell::None }; 2], |it| it.map(Cell::Bytes));
         vec![
             Cell::text(&place.0),
             Cell::Count(place.1.into()),
             Cell::Nodes(it.without(&it.adding)),
             Cell::Nodes(it.without(&it.removing)),
-            to_copy.map_or(Cell::None, Cell::Bytes),
-            to_copy.map_or(Cell::None, |_| Cell::Bytes(copied)),
+            to_copy,
+            copied,
             Cell::Nodes(it.waits_for(cluster)),
         ]
     };
@@ -109,6 +108,39 @@ pub(super) fn of(
         ],
         rows: moves.iter().map(row).collect(),
     })
+}
+
+/// The part of each move that is copied, from 0 to 1, where that is known.
+pub(super) fn shares(
+    cluster: &mut Cluster,
+    moves: &BTreeMap<Place, Moving>,
+) -> Result<BTreeMap<Place, f64>, ClientError> {
+    let copies = copies(cluster, moves)?.into_iter();
+    Ok(copies
+        .map(|(place, [copied, all])| (place, copied as f64 / all.max(1) as f64))
+        .collect())
+}
+
+/// The bytes that each move has copied, and all that it must copy. Only the leader certainly has all records.
+fn copies(
+    cluster: &mut Cluster,
+    moves: &BTreeMap<Place, Moving>,
+) -> Result<BTreeMap<Place, [u64; 2]>, ClientError> {
+    let names = BTreeSet::from_iter(moves.keys().map(|it| it.0.as_str()));
+    let topics = cluster.existing(&names)?;
+    let sizes = sizes(cluster, &topics)?;
+    let of_move = |(place, it): (&Place, &Moving)| {
+        let size_on = |id: i32| sizes.get(place)?.get(&id).copied();
+        let at = topics.binary_search_by(|it| it.name.cmp(&place.0)).ok()?;
+        let whole = size_on(topics[at].partition(place.1)?.leader)?;
+        let added = it
+            .adding
+            .iter()
+            .filter_map(|id| Some(size_on(*id)?.min(whole)));
+        let all = whole.saturating_mul(it.adding.len() as u64);
+        Some((place.clone(), [added.fold(0, u64::saturating_add), all]))
+    };
+    Ok(moves.iter().filter_map(of_move).collect())
 }
 
 /// The size of each replica, by its node. None for a user who may not describe the cluster.

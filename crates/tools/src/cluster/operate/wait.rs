@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::cluster::health::{Health, State, are_down, min_in_sync};
+use crate::cluster::health::{Health, State, are_down, hides_topics, min_in_sync};
 use crate::cluster::nodes::{Cluster, Partition, Topic};
-use crate::cluster::roster::{Control, Follower};
+use crate::cluster::roster::{Control, Follower, VOTERS_WITH_SPARE};
 use crate::cluster::values::some;
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
@@ -57,7 +57,24 @@ pub(super) fn wait(server: &ServerArgs, within: Duration) -> Result<ExitCode, Co
     };
     let is_ready = reasons.is_empty();
     let without_spare = match connection.filter(|it| is_ready && !it.is_one_host()) {
-        Some(mut cluster) => without_spare(&mut cluster)?,
+        Some(mut cluster) => {
+            let (topics, sizes) = (cluster.topics()?, cluster.visible_sizes()?);
+            if hides_topics(&mut cluster, &topics, &sizes) {
+                let why =
+                    "this user may not describe all topics, so their replicas may be out of sync";
+                return Err(CommandError::Usage(why.to_owned()));
+            }
+            let control = cluster.control()?;
+            if control
+                .quorum()
+                .is_some_and(|it| it.voters.len() < VOTERS_WITH_SPARE)
+            {
+                terminal::note(
+                    "Warning: no voter is spare. While a controller restarts, no leader can be replaced.",
+                );
+            }
+            without_spare(&mut cluster)?
+        }
         None => Vec::new(),
     };
     if let Some(first) = without_spare.first() {

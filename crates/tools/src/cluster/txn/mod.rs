@@ -269,7 +269,7 @@ fn abort(
         );
         return Err(CommandError::Usage(why));
     }
-    terminal::note("Its producer is fenced, and must be started again.");
+    terminal::note("This fences its producer, which must then be started again.");
     if !server.is_confirmed(yes, &listed(std::slice::from_ref(&transaction)))? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
@@ -294,6 +294,9 @@ fn abort_hanging(
              ends one that its coordinator knows"
         )));
     };
+    terminal::note(
+        "If an ACL hides its id from this user, it may be well, and then loses its records in this partition.",
+    );
     if !server.is_confirmed(yes, &listed_hanging(cluster, &topics, &found)?)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }

@@ -9,6 +9,7 @@ use crate::cluster::config::of_any_node;
 use crate::cluster::nodes::{Cluster, Topic};
 use crate::cluster::values::{now_ms, some};
 use crate::metadata::topic_name::TRANSACTION_STATE;
+use crate::net::client::ClientError;
 
 /// Kafka's default of `transaction.max.timeout.ms`.
 const TIMEOUT_MAX_MS: i64 = 900_000;
@@ -107,6 +108,12 @@ fn coordinators(cluster: &mut Cluster) -> Result<Vec<i32>, CommandError> {
         .topics()?
         .into_iter()
         .find(|it| it.name == TRANSACTION_STATE);
+    // The ACLs may hide the topic, and with it a coordinator that is offline.
+    if states.is_none()
+        && let Err(error @ ClientError::Refused { .. }) = cluster.topic(TRANSACTION_STATE)
+    {
+        return Err(error.into());
+    }
     let leaders = Vec::from_iter(
         states
             .iter()

@@ -107,8 +107,7 @@ fn until(rest: Rest) -> &'static str {
     match rest {
         Rest::Reassigning => "until another reassignment has ended",
         Rest::OutOfSync => {
-            "until all replicas are in sync: if a broker is gone for good, remove it with kafka-cluster.sh unregister. Its replicas are \
-             then replaced if ringlog.reassign.mode is drain or balance"
+            "until all replicas are in sync: if a broker is gone for good, move its replicas with `ringlog cluster drain`"
         }
     }
 }
@@ -127,7 +126,7 @@ fn cure(obstacle: Obstacle) -> &'static str {
              they have moved"
         }
         Obstacle::Fixed => {
-            "their topics have tiered storage. Move them with kafka-reassign-partitions.sh"
+            "their topics have tiered storage. Move them with `ringlog cluster move`"
         }
     }
 }
