@@ -85,7 +85,14 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     }
     let (_lock, mut manifest) = open(directory, cluster.id(), args.topics.is_empty())?;
     let exists = |name: &String| all.binary_search_by(|it| it.name.cmp(name)).is_ok();
-    manifest.drafts.retain(|name, _| exists(name));
+    // A run may have deleted the files of an outdated draft, and then have failed.
+    let has_files = |name: &str, draft: &SavedTopic| {
+        let mut parts = (0..).zip(&draft.partitions);
+        parts.all(|(index, it)| check_present(directory, name, index, it).is_ok())
+    };
+    manifest
+        .drafts
+        .retain(|name, it| exists(name) && has_files(name, it));
     cluster.persist();
     let is_wanted = |it: &&Topic| match args.topics.is_empty() {
         true => {
