@@ -72,7 +72,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} lack a replica"
-          description: A follower is stopped, lags behind, or still copies a partition. Read its log, and stop no other broker.
+          description: A follower is stopped, lags behind, or still fills a new disk. Read its log, and stop no other broker.
 
       - alert: RinglogRecordsDamaged
         expr: sum without (shard) (ringlog_damaged_partitions) > 0

@@ -78,7 +78,7 @@ pub enum MetadataLogError {
     /// Other brokers have replicas. They would need a controller.
     #[error(
         "partition {partition} of topic {topic} has replicas on the nodes {replicas}, but the settings are those of a single \
-         node: set ringlog.quorum.enable=true, or first move all partitions to this node with `ringlog cluster drain`"
+         node: set ringlog.quorum.enable=true, or first move all partitions to this node with `ringlog cluster replicas` and `drain`"
     )]
     Cluster {
         topic: String,

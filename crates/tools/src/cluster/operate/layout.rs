@@ -347,7 +347,8 @@ fn refuse_rest(plan: &Plan) -> Result<(), CommandError> {
     let why = match obstacle {
         Obstacle::NoLeader => "there is no leader to copy from",
         Obstacle::TooFewBrokers => {
-            "too few brokers can take its replicas. Each needs one that is up, not cordoned, and in --to if you give that"
+            "too few brokers can take its replicas. Each needs one that is up, not cordoned, and in --to if you give that. \
+             `ringlog cluster replicas` changes their number"
         }
         Obstacle::NoRoom => "the brokers that would keep the racks apart are full or down",
         Obstacle::PausesWrites => "writes would pause",

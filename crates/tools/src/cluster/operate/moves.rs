@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 
@@ -31,6 +31,9 @@ use crate::protocol::{ApiKey, ErrorCode};
 /// The first and the longest pause between two looks at the moves.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// The controllers hear of a lifted cordon only with the broker's next heartbeat, by default within two seconds.
+const CORDON_LAG: Duration = Duration::from_secs(3);
 
 /// How moves are carried out.
 #[derive(Clone, Debug, Args)]
@@ -397,6 +400,7 @@ fn reassign(
     cluster: &mut Cluster,
     moves: &[(&Place, Option<&Vec<i32>>)],
 ) -> Result<(), ClientError> {
+    let began = Instant::now();
     for moves in moves.chunks(PARTITIONS_PER_REQUEST) {
         let mut topics = BTreeMap::<&str, Vec<_>>::new();
         for ((name, partition_index), replicas) in moves {
@@ -434,8 +438,10 @@ fn reassign(
                     .filter(|it| !is_needless(it.error_code))
                 {
                     let what = || format!("moving {}-{}", topic.name, it.partition_index);
-                    // The controllers hear of a lifted cordon only with the broker's next heartbeat.
-                    if let Some(why) = it.error_message.filter(|it| it.contains("cordoned")) {
+                    if let Some(why) = it
+                        .error_message
+                        .filter(|it| it.contains("cordoned") && began.elapsed() < CORDON_LAG)
+                    {
                         return Err(ClientError::NotYet {
                             what: what(),
                             why: why.to_owned(),
