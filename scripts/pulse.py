@@ -46,8 +46,9 @@ def repeat(one_round: Callable[[], None], producer: Producer, milliseconds: int)
 def main(servers: str, topic: str, partitions: str, milliseconds: str, kind: str, timeout: str = "") -> None:
     timeouts = ["socket.timeout.ms", "request.timeout.ms", "socket.connection.setup.timeout.ms"] if timeout else []
     named = {"transactional.id": "librdkafka"} if kind == "transactions" else {}
+    settings = {"bootstrap.servers": servers, "enable.idempotence": True, **named, **dict.fromkeys(timeouts, timeout)}
     while True:
-        producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, **named, **dict.fromkeys(timeouts, timeout)})
+        producer = Producer(settings)
         try:
             if named:
                 producer.init_transactions()

@@ -170,6 +170,20 @@ exports.quietPages = async (browser) => {
   await browser.inspect("no-acls");
 };
 
+/** No client library lets a transaction hang, so the answer is made up. */
+exports.hangingTransaction = async (browser) => {
+  const row = { topic: "orders", partition: 3, offset: 81220, producer: 7, idle_for: 7_200_000, held_back: 15_000 };
+  const json = { total: 1, rows: [row], gaps: ["Left out: 1 topic that this user may not read, such as secret."] };
+  await browser.page.route("**/api/transactions/hanging*", (route) => route.fulfill({ json }));
+  await browser.visit("transactions?tab=hanging");
+  await browser.see("15,000", browser.row("orders/3"));
+  await browser.see("such as secret");
+  await browser.press("abort");
+  await browser.see("Copied the command, which");
+  const command = await browser.page.evaluate(() => navigator.clipboard.readText());
+  assert.equal(command, `ringlog txn --server ${process.env.BOOTSTRAP} abort --topic=orders -p 3 --offset 81220`);
+};
+
 exports.deadLetters = async (browser) => {
   await browser.visit("letters");
   await browser.inspect("letter-topics");
