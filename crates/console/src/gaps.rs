@@ -2,8 +2,7 @@
 
 use crate::metadata::ClusterImage;
 use crate::tools::cluster::nodes::{Cluster, Topic};
-use crate::tools::cluster::offsets::Offsets;
-use crate::tools::cluster::views::unknown_ends;
+use crate::tools::cluster::offsets::{Offsets, unknown_ends};
 
 /// For the brokers that the work so far has done without.
 pub(super) fn of(cluster: &Cluster) -> Vec<String> {

@@ -21,6 +21,7 @@ use crate::tools::cluster::group::read_topics;
 use crate::tools::cluster::groups::Group;
 use crate::tools::cluster::members::{Member, members};
 use crate::tools::cluster::nodes::{Cluster, Place, Topic};
+use crate::tools::cluster::offsets::unknown_ends;
 use crate::tools::cluster::values::now_ms;
 
 /// The progress of a group in a partition.
@@ -269,10 +270,11 @@ impl Reset {
         for topic in &topics {
             after.extend(cluster.positions(topic, to)?);
         }
-        let all: usize = topics.iter().map(|it| it.partitions.len()).sum();
         let why_not = match group.has_members() {
             true => Some("The group has members: stop them first."),
-            false if after.len() < all => Some("A partition has no leader: wait for one."),
+            false if unknown_ends(&topics, &after).is_some() => {
+                Some("A partition has no leader: wait for one.")
+            }
             false if after.is_empty() => Some("The group has no offsets: name a topic."),
             false => None,
         };

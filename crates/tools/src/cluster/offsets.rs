@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::nodes::{Cluster, EARLIEST, Isolation, LATEST, Place, Topic};
 use super::routes::{Reach, Refusals, accepts, partitions_of};
-use super::values::Position;
+use super::values::{Position, some};
 use crate::net::client::ClientError;
 use crate::net::leaders;
 use crate::protocol::ErrorCode;
@@ -145,4 +145,17 @@ pub fn records(topic: &Topic, starts: &Offsets, ends: &Offsets) -> Option<i64> {
 pub fn places(topic: &Topic) -> impl Iterator<Item = Place> {
     let partitions = topic.partitions.iter();
     partitions.map(|partition| (topic.name.clone(), partition.index))
+}
+
+/// The sentence for figures from these ends, if some are missing.
+#[doc(hidden)]
+pub fn unknown_ends(topics: &[Topic], ends: &Offsets) -> Option<String> {
+    let all: usize = topics.iter().map(|it| it.partitions.len()).sum();
+    let unknown = some(
+        all.checked_sub(ends.len()).filter(|it| *it > 0)?,
+        "partition",
+    );
+    Some(format!(
+        "The figures leave out {unknown} without a leader that answers."
+    ))
 }

@@ -22,7 +22,7 @@ pub struct Disk {
     pub has_failed: bool,
 }
 
-/// Below this, a broker cannot reserve the space for the next records.
+/// A disk with less counts as full. Writes fail before the last block is taken, and no request tells when.
 const FREE_BYTES_MIN: u64 = 4 << 20;
 
 impl Disk {
