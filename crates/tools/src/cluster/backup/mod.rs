@@ -11,7 +11,7 @@ mod files;
 mod gaps;
 mod load;
 pub(super) mod manifest;
-mod objects;
+pub(super) mod objects;
 mod replay;
 mod restore;
 mod save;

@@ -12,13 +12,13 @@ use crate::store::{Failure, Reply, Store, explained};
 
 const URL: &str = "ringlog.remote.url";
 
-pub(super) struct Objects {
+pub(crate) struct Objects {
     url: String,
     pub store: Store,
 }
 
 /// Begins a job of the store.
-pub(super) fn ask<T: Send + 'static>(start: impl FnOnce(Reply<T>)) -> Receiver<T> {
+pub(crate) fn ask<T: Send + 'static>(start: impl FnOnce(Reply<T>)) -> Receiver<T> {
     let (sender, receiver) = channel();
     start(Box::new(move |it| drop(sender.send(it))));
     receiver
@@ -58,7 +58,7 @@ fn access(file: Option<&Path>) -> Result<Vec<Given>, String> {
 }
 
 impl Objects {
-    pub(super) fn open(url: &str, config: Option<&Path>) -> Result<Objects, CommandError> {
+    pub(crate) fn open(url: &str, config: Option<&Path>) -> Result<Objects, CommandError> {
         let given = access(config).map_err(|why| CommandError::Usage(format!("--config {why}")))?;
         let pairs = given.iter().map(|it| (&*it.name, &*it.value));
         let config = BrokerConfig::parse(&Vec::from_iter(pairs.chain([(URL, url)])));
@@ -76,11 +76,11 @@ impl Objects {
         })
     }
 
-    pub(super) fn failed(&self, why: impl Display) -> CommandError {
+    pub(crate) fn failed(&self, why: impl Display) -> CommandError {
         CommandError::Usage(format!("cannot read {}: {why}", self.url))
     }
 
-    pub(super) fn answer<T>(&self, job: &Receiver<Result<T, Failure>>) -> Result<T, CommandError> {
+    pub(crate) fn answer<T>(&self, job: &Receiver<Result<T, Failure>>) -> Result<T, CommandError> {
         job.recv()
             .map_err(|why| self.failed(why))?
             .map_err(|why| match why {
