@@ -9,6 +9,7 @@ use super::data_dirs::{DataDirs, DataPaths};
 use super::images::Duties;
 use super::recover::METADATA_DIRECTORY;
 use super::{BootConfig, BootError};
+use crate::access::Principal;
 use crate::admin::web::{self, Launch};
 use crate::control::run::ControlError;
 use crate::control::voter::{Home, Voter};
@@ -70,19 +71,31 @@ pub(super) fn answer_probes(
     Ok(probes.transpose().map_err(ControlError::from)?)
 }
 
-/// Warns of a listener at which everyone on the network may do everything.
+/// Warns of a listener that other hosts can use without authentication. An authorizer may still give them every permission.
 pub(super) fn warn_if_open(config: &BrokerConfig, listener: &str, address: SocketAddr) {
     let asks_who = config.security(listener).is_some_and(|security| {
         let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
         security.logins.is_some() || certificates == Some(ClientCertificates::Required)
     });
-    if config.authorizer.is_none() && !asks_who && !address.ip().to_canonical().is_loopback() {
-        tracing::warn!(
-            target: "ringlog::boot",
-            %address,
-            "everyone who reaches this address may read, write and delete everything: see docs/security.md"
-        );
+    if asks_who || address.ip().to_canonical().is_loopback() {
+        return;
     }
+    let anonymous = Principal::anonymous().to_string();
+    let exposure = match &config.authorizer {
+        None => "everyone who reaches this address may read, write and delete everything",
+        Some(authorizer) if authorizer.super_users.contains(&anonymous) => {
+            "everyone who reaches this address may read, write and delete everything, because the listener has no authentication \
+             and User:ANONYMOUS is a super user"
+        }
+        Some(authorizer) if authorizer.opens_unprotected => {
+            "everyone who reaches this address may read, write and delete everything that has no ACL, because the listener has no \
+             authentication and allow.everyone.if.no.acl.found is true"
+        }
+        Some(_) => {
+            "this listener has no authentication, so ACLs for User:ANONYMOUS and User:* apply to all of its clients"
+        }
+    };
+    tracing::warn!(target: "ringlog::boot", %address, "{exposure}: see docs/security.md");
 }
 
 /// Gives the directories their owner, which must be durable before the metadata log has a file.

@@ -74,7 +74,7 @@ impl Site {
             Err(BenchError::Options(_)) => {
                 site.delete()?;
                 return Err(BenchError::Options(format!(
-                    "--idle-partitions {partitions}: the topic {name} exists with another number of partitions; delete it, or choose another --topic"
+                    "--idle-partitions {partitions}: the topic {name} exists with another number of partitions; choose another --topic"
                 )));
             }
             prepared => prepared?,

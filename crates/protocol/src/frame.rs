@@ -35,7 +35,7 @@ pub enum FrameError {
     Http,
     /// The first bytes of a TLS handshake.
     #[error(
-        "it speaks TLS, but this listener is PLAINTEXT; set security.protocol=PLAINTEXT in the client"
+        "it speaks TLS, but this listener is PLAINTEXT; connect the client to a listener with TLS, or give this listener TLS"
     )]
     Tls,
     /// The length exceeds `socket.request.max.bytes`.

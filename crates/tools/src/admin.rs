@@ -74,8 +74,8 @@ impl Admin {
             (401 | 403, _) if tls.is_some() => get(tls, account)?,
             // Unlike SCRAM, HTTP shows the password to whoever has the port.
             (401, _) if account.is_some() && !self.is_named => {
-                let why =
-                    "the port wants the password without TLS: name it with --admin to send it";
+                let why = "the port wants the password without TLS, so the network could read it: set ringlog.admin.listener.name \
+                           to a listener with TLS. Only on a trusted network, name the port with --admin to send it anyway";
                 return Err(self.failed(why));
             }
             (401, _) if account.is_some() => get(None, account)?,

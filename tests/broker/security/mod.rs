@@ -1,6 +1,7 @@
 //! The audit log, `ringlog user`, and what protects a broker from strangers.
 
 mod admin_port;
+mod advice;
 mod audit;
 mod changes;
 mod clients;

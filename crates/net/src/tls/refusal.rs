@@ -70,7 +70,7 @@ fn reason(der: &[u8], certificate: &Certificate<'_>, cause: Cause<'_>) -> String
                 short(&names.join(", "))
             };
             format!(
-                "it names {names}, but has no subjectAltName {host}: add one, or leave ssl.endpoint.identification.algorithm empty"
+                "it names {names}, but has no subjectAltName {host}: issue it again with that name, or connect to a host that it names"
             )
         }
         Cause::Proof => format!(

@@ -316,7 +316,8 @@ pub(in crate::control) async fn described_cluster(
         )),
         "" if response.error_code == ErrorCode::ClusterAuthorizationFailed.code() => {
             Err(io::Error::other(
-                "the controller names its cluster only to a user with Alter on it: allow that, or format this directory",
+                "the controller names its cluster only to a user with Alter on it: let this node authenticate, with SASL or mTLS, as \
+                 a user with that permission, or format this empty directory with the cluster's id",
             ))
         }
         "" => Err(io::Error::other("the controller does not know its cluster")),

@@ -121,7 +121,8 @@ pub(super) fn check_code(code: i16) -> io::Result<()> {
             "it belongs to another cluster: check the addresses and the data directories"
         }
         Some(ErrorCode::ClusterAuthorizationFailed) => {
-            "it denies ClusterAction to this node: add the node's user to super.users"
+            "it denies ClusterAction to this node: require SASL or mTLS on the controller listener of all nodes, and give that \
+             permission only to the user that they authenticate as, by making it a super user. See docs/security.md"
         }
         other => other.unwrap_or(ErrorCode::UnknownServerError).name(),
     }))

@@ -77,10 +77,17 @@ impl Machine {
             asked.audit_denial(api);
         }
         if !is_allowed && let Some(suppressed) = self.refusals.admit(self.now.mono) {
+            // Any right of the anonymous user belongs to everyone who reaches the listener.
+            let advice = if principal.is_anonymous() {
+                "the client has not authenticated. If it is a node, require SASL or mTLS on the controller listener of all nodes: \
+                 see docs/security.md"
+            } else {
+                "if this principal is the user of a node, add it to super.users"
+            };
             tracing::warn!(
                 target: "ringlog::control::voter",
                 %principal, %host, request = ?api, needs = ?api.needs(), suppressed = (suppressed > 0).then_some(suppressed),
-                "denied a request to the controller: add the users of nodes to super.users"
+                "denied a request to the controller: {advice}"
             );
         }
         is_allowed

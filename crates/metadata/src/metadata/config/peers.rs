@@ -65,12 +65,12 @@ impl Settings<'_> {
         const MAP: &str = "listener.security.protocol.map";
         let (listener, name) = (self.listener, security_protocol(map, self.listener));
         SecurityProtocol::by_name(name).or(unmapped).ok_or_else(|| {
-            let fault = match name == listener {
-                true => format!("has no entry for {listener}, the listener of other nodes"),
-                false => format!("has {listener}:{name}"),
+            let why = if name == listener {
+                let advice = self.protocol_advice(map);
+                format!("{MAP} has no entry for {listener}, the listener of other nodes. Use the protocol that they have. In a new cluster, {advice}")
+            } else {
+                format!("{MAP} has {listener}:{name}: choose from SASL_SSL, SSL, SASL_PLAINTEXT and PLAINTEXT")
             };
-            let why =
-                format!("{MAP} {fault}: choose from PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL");
             self.problem(MAP, why)
         })
     }

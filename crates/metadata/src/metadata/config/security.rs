@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::authorizer::AUTHORIZER;
 use super::def::{ConfigProblem, Value};
-use super::listener::{Listener, security_protocol};
+use super::listener::{Listener, listener_names, security_protocol};
 use super::provider::Tokens;
 use super::tls::{ClientCertificates, Tls};
 use super::values::all_defs;
@@ -208,16 +209,57 @@ impl Settings<'_> {
         let name = security_protocol(map, self.listener);
         SecurityProtocol::by_name(name).ok_or_else(|| {
             let of_http = match self.listener {
-                "HTTP" | "HTTPS" => ". For a schema registry, set ringlog.registry.listeners instead",
+                "HTTP" | "HTTPS" => {
+                    ". For a schema registry, set ringlog.registry.listeners instead"
+                }
                 _ => "",
             };
             let why = format!(
-                "listeners: {listener} has no security protocol: add {}:PLAINTEXT, or another protocol, to \
-                 listener.security.protocol.map{of_http}",
-                self.listener
+                "listeners: {listener} has no security protocol: {}{of_http}",
+                self.protocol_advice(map)
             );
             self.problem("listeners", why)
         })
+    }
+
+    /// Says how to give this listener a protocol that is as secure as the node's other listeners. One open listener would be a
+    /// way around all of them.
+    pub(super) fn protocol_advice(&self, map: &str) -> String {
+        let text_of = |name| self.given(name).map_or("", |it| it.1.trim());
+        // A node that is only a controller has the brokers' listeners in its map. An entry such as SSL:SSL says nothing.
+        let mapped = map.split(',').filter_map(|it| it.split_once(':'));
+        let custom_names = mapped
+            .filter(|(name, protocol)| name.trim() != protocol.trim())
+            .map(|(name, _)| name.trim());
+        let used: Vec<SecurityProtocol> = listener_names(text_of("listeners"))
+            .chain(custom_names)
+            .filter_map(|name| SecurityProtocol::by_name(security_protocol(map, name)))
+            .collect();
+        let has_tls = used.iter().any(|it| it.has_tls());
+        let has_logins = used.iter().any(|it| it.has_logins());
+        let protocol = match (has_tls, has_logins) {
+            (true, true) => SecurityProtocol::SaslSsl,
+            (true, false) => SecurityProtocol::Ssl,
+            (false, true) => SecurityProtocol::SaslPlaintext,
+            (false, false) if text_of(AUTHORIZER).is_empty() => SecurityProtocol::Plaintext,
+            (false, false) => SecurityProtocol::SaslSsl,
+        };
+        let condition = match protocol {
+            SecurityProtocol::Plaintext => {
+                " if everyone who reaches the listener may do everything, and otherwise use SASL_SSL".to_owned()
+            }
+            SecurityProtocol::Ssl => {
+                format!(", and set {}=required", self.own_name("ssl.client.auth"))
+            }
+            SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl => {
+                ", so that it requires authentication".to_owned()
+            }
+        };
+        format!(
+            "add {}:{} to listener.security.protocol.map{condition}",
+            self.listener,
+            protocol.name()
+        )
     }
 
     fn logins(&self) -> Result<Logins, ConfigProblem> {

@@ -51,7 +51,7 @@ pub(super) fn doors(
     let urls = urls.or(named.get("schema.registry.url").map(String::as_str));
     let login = login(&named, file)?;
     if urls.is_none() && matches!(&login, Some(Login::Inherited(it)) if it.tls.is_some()) {
-        return Err("the login of the brokers would reach the registry without TLS: name its address with --registry URL or schema.registry.url".into());
+        return Err("the login of the brokers would reach the registry without TLS: name its https:// address with --registry URL or schema.registry.url".into());
     }
     let first = servers.split(',').next().unwrap_or_default().trim();
     let host = first.rsplit_once(':').map_or(first, |it| it.0);

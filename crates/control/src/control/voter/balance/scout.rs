@@ -69,7 +69,7 @@ async fn ask(
             Ok(())
         }
         ErrorCode::None | ErrorCode::ClusterAuthorizationFailed => Err(io::Error::other(
-            "it denies Describe on the cluster to this node: add the node's user to super.users",
+            "it denies Describe on the cluster to this node: nodes must authenticate, with SASL or mTLS, as a user with that permission",
         )),
         other => Err(io::Error::other(other.name())),
     }
@@ -87,7 +87,7 @@ fn address(image: &ClusterImage, broker: &Broker) -> io::Result<String> {
         false => (
             all.filter(|it| it.security_protocol == PLAINTEXT)
                 .min_by_key(|it| is_other(&it.listener)),
-            "a node that is only a controller needs a listener with PLAINTEXT for that",
+            "a node that is only a controller cannot authenticate at the listeners of brokers",
         ),
     };
     let found = found.ok_or_else(|| io::Error::other(why))?;
