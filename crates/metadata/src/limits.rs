@@ -245,6 +245,9 @@ pub const QUICK_SESSION_MS: i64 = 2_000;
 /// The listeners, the features and the data directories of one node's registration, each. Decisions compare them in pairs.
 pub(crate) const REGISTERED_ITEMS_MAX: usize = 1_000;
 
+/// The deleted topics that an image remembers, in 1 MiB. A broker needs an id only until it has marked the topic's remote segments.
+pub(crate) const DELETED_TOPICS_MAX: usize = 1 << 16;
+
 /// The share of a disk that automatic moves may fill. The rest is for the growth of its partitions.
 pub(crate) const DISK_SHARE_MAX: f64 = 0.9;
 

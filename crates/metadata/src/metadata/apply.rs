@@ -329,6 +329,9 @@ impl Draft {
     }
 
     fn remove_topic(&mut self, id: TopicId) -> Result<(), ApplyError> {
+        if self.image.settings.remote().is_some() {
+            self.image.deleted_topics.push(id);
+        }
         if let Some(topic) = self.image.topics.remove(id) {
             self.image.spread.remove(&topic.partitions);
             return Ok(());

@@ -9,6 +9,7 @@ use super::config::{
     BrokerConfig, ConsumerGroupSettings, InvalidValue, ShareGroupSettings, StreamsGroupSettings,
     TopicConfig,
 };
+use super::deleted_topics::DeletedTopics;
 use super::resource;
 use super::spread::{Spread, spread};
 use super::tokens::Tokens;
@@ -85,6 +86,7 @@ pub struct ClusterImage {
     /// The versions of the cluster's active controller.
     pub(super) controller_versions: ApiRanges,
     pub(super) topics: Topics,
+    pub(super) deleted_topics: DeletedTopics,
     pub(super) features: BTreeMap<String, i16>,
     pub(super) next_producer_id: ProducerId,
     pub(super) quotas: ClientQuotas,
@@ -124,6 +126,7 @@ impl ClusterImage {
             kafka_brokers: BTreeSet::new(),
             controller_versions: ApiRanges::default(),
             topics: Topics::default(),
+            deleted_topics: DeletedTopics::default(),
             features: BTreeMap::new(),
             next_producer_id: ProducerId(0),
             quotas: ClientQuotas::default(),

@@ -10,6 +10,7 @@ pub mod balance;
 mod carried;
 pub mod config;
 pub mod controller;
+mod deleted_topics;
 mod directories;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]

@@ -108,8 +108,18 @@ impl Topic {
     /// True if it has `remote.storage.enable`.
     #[doc(hidden)]
     pub fn is_tiered(&self) -> bool {
-        let enabled = self.overrides.get("remote.storage.enable");
-        enabled.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+        self.has_flag("remote.storage.enable")
+    }
+
+    /// True if its settings ask for the deletion of all its remote segments.
+    #[doc(hidden)]
+    pub fn discards_remote_segments(&self) -> bool {
+        !self.is_tiered() && self.has_flag("remote.log.delete.on.disable")
+    }
+
+    fn has_flag(&self, name: &str) -> bool {
+        let value = self.overrides.get(name);
+        value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
     }
 
     /// True if its oldest records may be in remote storage, which this broker does not have.

@@ -34,6 +34,10 @@ pub(super) const SETTINGS: &[ConfigDef] = defs! {
         in_effect("Allows topics with remote.storage.enable.");
     long "ringlog.remote.cache.bytes" = "268435456", at_least(16777216), dynamic,
         in_effect("The memory of the broker for records from remote storage.");
+    list "ringlog.remote.confirm" = "", dynamic,
+        in_effect("Codes from the broker's log that confirm a moved data directory as the owner of its remote objects, or a store that lacks earlier copies.");
+    long "ringlog.remote.orphan.retention.ms" = "86400000", at_least(0),
+        in_effect("How long the objects of an incomplete upload that no record names are kept after the broker has reported them.");
     string "ringlog.remote.url",
         in_effect("Allows topics with remote.storage.enable, and names their store: s3://BUCKET/PREFIX, the same with gs:// or az://, or file://DIRECTORY.");
 };

@@ -53,6 +53,18 @@ impl BrokerConfig {
         remote::is_on(&self.values)
     }
 
+    /// True if the operator has put this code from the broker's log into `ringlog.remote.confirm`.
+    pub fn confirms_remote(&self, code: &str) -> bool {
+        let codes = self.values.items("ringlog.remote.confirm");
+        codes.iter().any(|it| it == code)
+    }
+
+    pub fn remote_orphan_retention_ms(&self) -> u64 {
+        self.values
+            .number("ringlog.remote.orphan.retention.ms")
+            .unsigned_abs()
+    }
+
     pub fn remote_limits(&self) -> RemoteLimits {
         let number = |name| self.values.number(name).unsigned_abs();
         RemoteLimits {
