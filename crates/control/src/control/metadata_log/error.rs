@@ -11,6 +11,10 @@ use crate::log::files::RECOVERY_POINT;
 use crate::metadata::ApplyError;
 use crate::metadata::upgrade::UpgradeError;
 
+/// What going back to an older log costs.
+const RESTORE_WARNING: &str = "Save the data directories first: later topics are then unknown, though their files and remote objects \
+    are kept, and older settings apply again, including a shorter retention";
+
 #[derive(Debug, Error)]
 pub enum MetadataLogError {
     /// The disk's error.
@@ -21,7 +25,7 @@ pub enum MetadataLogError {
         why: io::Error,
     },
     /// Batches are damaged, not just incomplete at the end.
-    #[error("the metadata log {} is damaged at byte {position} ({reason}): restore it from a copy", path.display())]
+    #[error("the metadata log {} is damaged at byte {position} ({reason}): restore it from a copy. {RESTORE_WARNING}", path.display())]
     Damaged {
         path: PathBuf,
         position: u64,
@@ -30,7 +34,7 @@ pub enum MetadataLogError {
     /// Synced changes are missing.
     #[error(
         "the metadata log {} ends at offset {end}, but changes up to {synced} were synced: restore it from a \
-         copy, or accept the loss by removing the file {RECOVERY_POINT} in it",
+         copy, or accept the loss by removing the file {RECOVERY_POINT} in it. {RESTORE_WARNING}",
         path.display()
     )]
     Missing {
@@ -53,7 +57,7 @@ pub enum MetadataLogError {
     #[error("the metadata log {}: {why}", path.display())]
     Record { path: PathBuf, why: RecordError },
     /// A record of an earlier release is damaged.
-    #[error("the metadata log {}: {why}: restore it from a copy", path.display())]
+    #[error("the metadata log {}: {why}: restore it from a copy. {RESTORE_WARNING}", path.display())]
     Earlier { path: PathBuf, why: UpgradeError },
     /// Records do not fit the state before them.
     #[error("the metadata log {}: {why}", path.display())]
