@@ -91,6 +91,29 @@ pub struct IsrChange {
     pub proposal: Proposal,
 }
 
+#[doc(hidden)]
+impl IsrChange {
+    /// No partition has this epoch, so the controller never makes such a change.
+    const PROBE_EPOCH: i32 = -1;
+
+    /// Asks the controller whether this broker leads a partition in an epoch. If it does not, the change is
+    /// [refused](IsrAltered::refused). Kafka's controller and Ringlog's check the leader before the partition epoch.
+    pub fn leadership_probe(partition: TopicPartition, leader_epoch: LeaderEpoch) -> IsrChange {
+        IsrChange {
+            partition,
+            leader_epoch,
+            proposal: Proposal {
+                partition_epoch: IsrChange::PROBE_EPOCH,
+                others: Vec::new(),
+            },
+        }
+    }
+
+    pub fn is_leadership_probe(&self) -> bool {
+        self.proposal.partition_epoch == IsrChange::PROBE_EPOCH
+    }
+}
+
 /// A client's request that changes the cluster's state, without its header.
 #[derive(Clone, Debug)]
 pub struct ForwardedRequest {

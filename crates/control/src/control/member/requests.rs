@@ -280,7 +280,10 @@ impl Asker<'_> {
         let decided = answered.and_then(|answer| {
             let response: AlterPartitionResponse = answer.read()?;
             match known(response.error_code) {
-                ErrorCode::None => Ok(isr_altered(&response, changes)),
+                ErrorCode::None => Ok(match changes {
+                    [probe] if probe.is_leadership_probe() => leadership_probed(&response, probe),
+                    _ => isr_altered(&response, changes),
+                }),
                 code => Err(io::Error::other(code.name())),
             }
         });
@@ -447,6 +450,16 @@ fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrA
     let unsent = changes.iter().filter(|it| failed.contains(&it.partition));
     let unsent = unsent.cloned().collect();
     IsrAltered { refused, unsent }
+}
+
+/// Only the current leader gets as far as the check of the partition epoch.
+fn leadership_probed(response: &AlterPartitionResponse, probe: &IsrChange) -> IsrAltered {
+    let mut results = response.topics.iter().flat_map(|it| &it.partitions);
+    let leads = results.any(|it| known(it.error_code) == ErrorCode::InvalidUpdateVersion);
+    IsrAltered {
+        refused: Vec::from_iter((!leads).then_some(probe.partition)),
+        unsent: Vec::new(),
+    }
 }
 
 /// The result for the topic of a coordinator.
