@@ -8,6 +8,7 @@ use super::BootError;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::config::remote::{Location, RemoteSettings};
 use crate::shard::tiered::Tiered;
+use crate::shard::tiered::ownership::Ownership;
 use crate::store::{self, Store};
 
 /// The open files that it may use.
@@ -32,7 +33,12 @@ pub(crate) fn start(config: &BrokerConfig) -> Result<Option<Arc<Tiered>>, BootEr
             target: "ringlog::remote", "{settings} is below the working directory: an absolute path has three slashes, as in file:///mnt/archive"
         );
     }
-    Ok(Some(Arc::new(Tiered::new(store))))
+    let ownership = Ownership::load(config, settings).map_err(|why| {
+        BootError::Service(format!(
+            "cannot tell whether this data directory owns the objects at {settings}: {why}"
+        ))
+    })?;
+    Ok(Some(Arc::new(Tiered::new(store, ownership))))
 }
 
 /// A store that refuses the probe does not stop a start, but nothing could be copied.

@@ -59,8 +59,19 @@ pub(crate) const REMOTE_WRITE_MS_MAX: u64 = 30_000;
 pub(crate) const REMOTE_LEDGER_ATTEMPTS: u32 = 20;
 pub(crate) const REMOTE_LEDGER_PAUSE_MS: u64 = 250;
 
-/// A topic that a broker does not know is deleted if a copy of it began this long before the broker's start. Clocks differ by less.
-pub(crate) const REMOTE_CLOCK_SKEW_MS: i64 = 10 * 60 * 1000;
+/// The time in which the controller must confirm a leader. It may need several slow syncs, and the partition's copies wait meanwhile.
+pub(crate) const REMOTE_PROBE_MS_MAX: u64 = 5000;
+
+/// The partitions of which a broker looks for a copy, to recognize its store. One is enough, but some may have lost their objects.
+pub(crate) const REMOTE_STORE_SAMPLES_MAX: usize = 8;
+
+/// The disk space that a data directory keeps for `__remote_log_metadata`: the first files of its 50 partitions, twice. A small disk
+/// gives no more than this share of its size.
+pub(crate) const REMOTE_RESERVE_BYTES: u64 = if cfg!(feature = "sim") { 0 } else { 8 << 20 };
+pub(crate) const REMOTE_RESERVE_DISK_DIVISOR: u64 = 32;
+
+/// The part of that space that is freed at a time. Other partitions take whatever the topic does not need at once.
+pub(crate) const REMOTE_RESERVE_STEP_BYTES: u64 = 256 << 10;
 
 /// The rounds until a new leader looks for objects without a record, and between later looks: by default five minutes, and a day.
 pub(crate) const REMOTE_SWEEP_FIRST_ROUNDS: u64 = 10;

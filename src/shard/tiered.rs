@@ -1,13 +1,17 @@
 //! What all shards of a broker with tiered storage share.
 
+pub(crate) mod ownership;
+
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex};
 
 use crate::store::Store;
 use crate::tier::catalog::Catalog;
+use ownership::Ownership;
 
 pub(crate) struct Tiered {
     pub store: Store,
+    pub(super) ownership: Ownership,
     pub(super) catalog: Mutex<Catalog>,
     pub(super) budget: Arc<Budget>,
 }
@@ -23,9 +27,10 @@ pub(super) struct Budget {
 }
 
 impl Tiered {
-    pub(crate) fn new(store: Store) -> Tiered {
+    pub(crate) fn new(store: Store, ownership: Ownership) -> Tiered {
         Tiered {
             store,
+            ownership,
             catalog: Mutex::default(),
             budget: Arc::default(),
         }

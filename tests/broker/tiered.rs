@@ -1,9 +1,12 @@
 //! Tiered storage on one node, with a directory as its store.
 
+mod clones;
 mod clouds;
 mod damage;
+mod deletion_orders;
 mod restore;
 mod s3;
+mod store_faults;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -34,6 +37,24 @@ fn filled(options: Options) -> (Broker, PathBuf) {
     });
     let store = broker.data_dir().with_file_name("data-remote");
     (broker, store)
+}
+
+/// The warning of a round that has failed.
+const TROUBLE: &str = "cannot keep the remote segments";
+
+/// Follows the advice in the log that has this kind of code.
+fn confirm(broker: &Broker, kind: &str) {
+    let marker = format!("ringlog.remote.confirm={kind}-");
+    broker.await_log(&[&marker]);
+    let log = broker.log();
+    let mut quoted = log.split('`');
+    let command = quoted.rfind(|it| it.contains(&marker)).expect("a command");
+    ringlog(broker, command.trim_start_matches("ringlog "), "");
+}
+
+/// Gives a deletion that must not happen the time of many rounds.
+fn let_rounds_pass() {
+    std::thread::sleep(std::time::Duration::from_secs(2));
 }
 
 #[test]
@@ -256,7 +277,8 @@ fn the_command_and_the_console_show_both_tiers() {
 
 #[test]
 fn objects_without_a_record_go_unless_they_may_be_the_last_copy() {
-    let (mut broker, store) = filled(Options::default());
+    let options = Options::default().set("ringlog.remote.orphan.retention.ms", 1000);
+    let (mut broker, store) = filled(options);
     let all = Vec::from_iter(objects(&store));
     let twin = |path: &PathBuf| {
         let stem = path.file_stem().and_then(|it| it.to_str()).expect("a name");

@@ -102,10 +102,16 @@ impl Mount {
 
     /// Mounts the same file system again, as after a reboot. No process may use it.
     pub fn remount(&self) {
+        self.while_unmounted(|| {});
+    }
+
+    /// Leaves only the empty mount point while `action` runs.
+    pub fn while_unmounted(&self, action: impl FnOnce()) {
         // The kernel closes the files of a ring some time after its process has ended.
         wait_for("a free file system", Duration::from_secs(60), || {
             run("umount", [self.at.as_os_str()]).ok()
         });
+        action();
         self.again_or_why().expect("what could be mounted once");
     }
 }

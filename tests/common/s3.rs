@@ -21,6 +21,8 @@ pub enum Fate {
     Delay(Duration),
     /// 503 SlowDown.
     Refuse,
+    /// 404, as from a proxy that has lost its route.
+    NotFound,
     /// The server carries it out, but only half of its answer arrives.
     Cut,
     /// The server carries it out, and no answer comes until the next rule.
@@ -203,6 +205,9 @@ fn pass_on(mut client: &TcpStream, server: SocketAddr, relay: &Mutex<Relay>) -> 
     };
     if fate == Fate::Refuse {
         return refuse(client, "503 Slow Down", "SlowDown");
+    }
+    if fate == Fate::NotFound {
+        return refuse(client, "404 Not Found", "NoRoute");
     }
     let token = lock().token.clone();
     let headers = match token.map(|it| format!("authorization: Bearer {it}\r\n")) {

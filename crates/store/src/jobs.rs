@@ -1,10 +1,14 @@
 //! The jobs of the store. Readers have a thread of their own, so they never wait behind a copy.
 
 use std::fs;
+use std::path::PathBuf;
 use std::sync::Arc;
+
+use tokio::task::spawn_blocking;
 
 use crate::base::Offset;
 use crate::failure::Failure;
+use crate::identity::DirectoryIdentity;
 use crate::io::direct_read::DirectFile;
 use crate::lane::Lane;
 use crate::limits::COPY_NICE;
@@ -28,19 +32,24 @@ pub struct Store {
     copies: Lane,
     read_pace: Arc<Pace>,
     copy_pace: Arc<Pace>,
+    /// `None` for a bucket.
+    directory: Option<PathBuf>,
 }
 
 impl Store {
     /// Asks no server, so a broker starts while its store is away.
     pub fn start(settings: &Arc<RemoteSettings>) -> Result<Store, Failure> {
+        let mut directory = None;
         if let Location::Directory(root) = &settings.location {
             fs::create_dir_all(root).map_err(|why| Failure::unavailable(&why))?;
+            directory = Some(root.into());
         }
         Ok(Store {
             reads: Lane::start("remote-read", 0, settings)?,
             copies: Lane::start("remote-copy", COPY_NICE, settings)?,
             read_pace: Arc::new(Pace::unlimited()),
             copy_pace: Arc::new(Pace::unlimited()),
+            directory,
         })
     }
 
@@ -48,6 +57,23 @@ impl Store {
     pub fn set_rates(&self, of_reads: u64, of_copies: u64) {
         self.read_pace.set(of_reads);
         self.copy_pace.set(of_copies);
+    }
+
+    /// Replies with the directory that the store's path leads to now. `None` for a bucket.
+    pub fn identify(&self, reply: Outcome<Option<DirectoryIdentity>>) {
+        let Some(path) = self.directory.clone() else {
+            return reply(Ok(None));
+        };
+        let identify = move || {
+            DirectoryIdentity::of(&path).map(Some).map_err(|why| {
+                let path = path.display();
+                Failure::Unavailable(format!("cannot use the directory {path}: {why}: mount it"))
+            })
+        };
+        (self.copies).run(reply, |_| async move {
+            let found = spawn_blocking(identify).await;
+            found.map_err(|why| Failure::unavailable(&why))?
+        });
     }
 
     /// Replies with the size of the objects.

@@ -5,6 +5,7 @@
 //! | the jobs that shards give it, and its threads | [`jobs`], [`lane`] |
 //! | how a segment is copied, loaded and deleted | [`transfers`], [`pace`] |
 //! | buckets and directories | [`objects`], [`clouds`], [`http`] |
+//! | how a directory is told from its copy, or from an empty mount point | [`identity`] |
 //! | `ringlog check` | [`mod@probe`] |
 //!
 //! With the feature `sim`, the folder `sim` has the twins of [`lane`] and [`objects`].
@@ -15,6 +16,7 @@ mod clouds;
 mod failure;
 #[cfg(not(feature = "sim"))]
 mod http;
+mod identity;
 mod jobs;
 #[cfg_attr(feature = "sim", path = "sim/lane.rs")]
 mod lane;
@@ -36,6 +38,7 @@ use ringlog_tier as tier;
 use {ringlog_base as base, ringlog_io::io, ringlog_log::log};
 
 pub use failure::Failure;
+pub use identity::DirectoryIdentity;
 pub use jobs::{Reply, Store};
 #[cfg(feature = "sim")]
 pub use objects::{calm, contents};

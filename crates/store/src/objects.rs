@@ -62,10 +62,11 @@ impl Objects {
         let options = GetOptions::new().with_range(Some(range));
         let got = match self.store.get_opts(&path(key)?, options).await {
             Err(why) if is_beyond_end(&why) => return Ok(Bytes::new()),
-            got => got.map_err(failure(key))?,
+            Err(why) => return Err(self.failure(key, why).await),
+            Ok(got) => got,
         };
         let GetResultPayload::File(file, _) = got.payload else {
-            return got.bytes().await.map_err(failure(key));
+            return got.bytes().await.map_err(|why| Failure::unavailable(&why));
         };
         // The library is not optimized, and would clear its buffer byte by byte.
         let read = spawn_blocking(move || read_range(file, got.range)).await;
@@ -74,8 +75,10 @@ impl Objects {
     }
 
     pub(crate) async fn size(&self, key: &str) -> Result<u64, Failure> {
-        let found = self.store.head(&path(key)?).await;
-        Ok(found.map_err(failure(key))?.size)
+        match self.store.head(&path(key)?).await {
+            Ok(found) => Ok(found.size),
+            Err(why) => Err(self.failure(key, why).await),
+        }
     }
 
     /// The signature of the request covers the bytes, so S3 refuses any that have changed on the way. With the others, TLS does.
@@ -128,10 +131,47 @@ impl Objects {
             let draft = directory.join(format!("{path}#1"));
             let _ = spawn_blocking(|| std::fs::remove_file(draft)).await;
         }
-        match self.store.delete(&path).await.map_err(failure(key)) {
-            Err(Failure::Missing(_)) => Ok(()),
-            deleted => deleted,
+        let Err(why) = self.store.delete(&path).await else {
+            return Ok(());
+        };
+        match self.failure(key, why).await {
+            Failure::Missing(_) => Ok(()),
+            failure => Err(failure),
         }
+    }
+
+    /// A 404 may come from a proxy, or mean that the bucket is missing. So an object is missing only if a listing lacks it, too.
+    async fn failure(&self, key: &str, error: object_store::Error) -> Failure {
+        if !matches!(error, object_store::Error::NotFound { .. }) {
+            return Failure::unavailable(&error);
+        }
+        if self.directory.is_some() {
+            return Failure::Missing(key.to_owned());
+        }
+        match self.is_listed(key).await {
+            Ok(false) => Failure::Missing(key.to_owned()),
+            Ok(true) => Failure::Unavailable(format!(
+                "the store lists {key}, but answers 404 for it: check the proxy in front of the store"
+            )),
+            Err(failure) => failure,
+        }
+    }
+
+    /// The listing begins just before the key, so its first page decides.
+    async fn is_listed(&self, key: &str) -> Result<bool, Failure> {
+        let folder = path(key.rsplit_once('/').map_or("", |it| it.0))?;
+        let mut before = key.chars();
+        before.next_back();
+        let mut listed = self
+            .store
+            .list_with_offset(Some(&folder), &path(before.as_str())?);
+        let unavailable = |why| Failure::unavailable(&why);
+        while let Some(object) = listed.try_next().await.map_err(unavailable)? {
+            if object.location.as_ref() >= key {
+                return Ok(object.location.as_ref() == key);
+            }
+        }
+        Ok(false)
     }
 }
 
@@ -145,16 +185,4 @@ fn read_range(mut file: File, range: Range<u64>) -> io::Result<Bytes> {
 /// Anybody who may write the topic chooses keys. None leads out of the store.
 fn path(key: &str) -> Result<Path, Failure> {
     Path::parse(key).map_err(|why| Failure::damaged(key)(why.to_string()))
-}
-
-fn failure(key: &str) -> impl Fn(object_store::Error) -> Failure {
-    // A store that names a missing bucket is not set up, or not yet. That says nothing of the object.
-    let lacks_bucket =
-        |text: String| text.contains("NoSuchBucket") || text.contains("container does not exist");
-    move |error| match error {
-        object_store::Error::NotFound { .. } if !lacks_bucket(error.to_string()) => {
-            Failure::Missing(key.to_owned())
-        }
-        other => Failure::unavailable(&other),
-    }
 }

@@ -1,8 +1,8 @@
 //! The remote segments of all partitions, as far as a node has read `__remote_log_metadata`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::base::{Offset, TopicPartition};
 use crate::event::{Event, Page};
 use crate::remote_log::RemoteLog;
 
@@ -14,8 +14,6 @@ pub struct Catalog {
     partitions: BTreeMap<TopicPartition, RemoteLog>,
     /// The next offset to read.
     positions: BTreeMap<Ledger, Offset>,
-    /// The topics whose deletion this node has seen, until their segments are gone.
-    deleted: BTreeSet<TopicId>,
     has_unreadable: bool,
 }
 
@@ -81,29 +79,6 @@ impl Catalog {
     pub fn has_unreadable(&self) -> bool {
         self.has_unreadable
     }
-
-    pub fn has_topic(&self, topic: TopicId) -> bool {
-        let partition = PartitionIndex(i32::MIN);
-        let mut from = self.partitions.range(TopicPartition { topic, partition }..);
-        from.next().is_some_and(|it| it.0.topic == topic)
-    }
-
-    pub fn note_deleted(&mut self, topic: TopicId) {
-        self.deleted.insert(topic);
-    }
-
-    pub fn deleted(&self) -> &BTreeSet<TopicId> {
-        &self.deleted
-    }
-
-    /// Forgets those of these deleted topics that have no segments.
-    pub fn forget_emptied(&mut self, topics: &BTreeSet<TopicId>) {
-        for topic in topics {
-            if !self.has_topic(*topic) {
-                self.deleted.remove(topic);
-            }
-        }
-    }
 }
 
 #[cfg(test)]
@@ -136,7 +111,7 @@ mod tests {
         ] {
             assert_eq!(catalog.apply(PARTITION, page(from, end)), None);
             assert_eq!(catalog.of(PARTITION).state(segment.id), state);
-            assert_eq!(catalog.has_topic(PARTITION.topic), state.is_some());
+            assert_eq!(catalog.partitions().next().is_some(), state.is_some());
         }
     }
 }

@@ -122,6 +122,11 @@ impl RemoteLog {
         self.unfinished.values().map(|it| (&it.0, it.1))
     }
 
+    /// The finished copy with the highest offsets. Retention deletes it last.
+    pub fn last_copy(&self) -> Option<&Arc<RemoteSegment>> {
+        self.copied.values().next_back()
+    }
+
     /// The finished copies with records at or after an offset, by their ends.
     pub fn reaching(&self, offset: Offset) -> impl Iterator<Item = &Arc<RemoteSegment>> {
         let after = Bound::Excluded((offset, LAST_ID));

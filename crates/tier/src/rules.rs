@@ -80,20 +80,35 @@ fn chain<'a>(
 }
 
 /// The next segments that the log does not need. A later leader's segments stay: this one may not have heard of its election.
-pub fn unneeded(remote: &RemoteLog, log: &Log, epoch: LeaderEpoch) -> Vec<Condemned> {
+///
+/// A log without a tier loses its segments only if the topic's settings say so (`discards_all`). Its start proves nothing: the
+/// metadata may be a copy from before the topic was tiered.
+pub fn unneeded(
+    remote: &RemoteLog,
+    log: &Log,
+    epoch: LeaderEpoch,
+    discards_all: bool,
+) -> Vec<Condemned> {
     let lineage = Lineage::of(log);
+    let is_tiered = log.tier().is_some();
     // The record that finishes such a copy may still arrive, and followers would then delete their own segments.
     let is_covered = |it: &RemoteSegment| {
         let from = it.start.max(lineage.start);
-        remote.covered_end(lineage, from, it.end) >= it.end
+        is_tiered && remote.covered_end(lineage, from, it.end) >= it.end
     };
     let is_left_over = |(segment, state): &(&Arc<RemoteSegment>, State)| {
-        *state == State::Deleting || log.tier().is_none() || is_covered(segment)
+        *state == State::Deleting || discards_all || is_covered(segment)
     };
     let copied = remote.all().skip_while(|it| it.1 != State::Copied);
-    let expired = copied.take_while(|it| it.0.end <= lineage.start || log.tier().is_none());
+    let expired = copied.take_while(|it| discards_all || is_tiered && it.0.end <= lineage.start);
     let all = remote.unfinished().filter(is_left_over).chain(expired);
     some_of(all.filter(|it| it.0.last_epoch() <= Some(epoch)))
+}
+
+/// True if the log has an offset elsewhere, or no longer needs it.
+pub fn is_safe_elsewhere(remote: &RemoteLog, log: &Log, offset: Offset) -> bool {
+    let offset = offset.max(log.log_start_offset());
+    !log.is_remote(offset) || remote.find(Lineage::of(log), offset).is_some()
 }
 
 /// As many as one step deletes.

@@ -65,6 +65,11 @@ impl RemoteSegment {
 
     /// The end of the records from `from` on that it shares with the log. After an unclean election, the rest is abandoned.
     pub fn shared_end(&self, log: Lineage<'_>, from: Offset) -> Offset {
+        // A replica that has copied a compacted log knows only the epochs of the remaining batches. So two equal logs may differ in
+        // the epochs of offsets that have no record.
+        if self.belongs_to(log) && (self.first_kept()..self.end).contains(&from) {
+            return self.end;
+        }
         let (mut at, end) = (from, self.end.min(log.end));
         let next_change = |epochs: &LeaderEpochs, at: Offset| {
             let entries = epochs.entries();

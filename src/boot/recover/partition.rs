@@ -365,15 +365,16 @@ impl<'a> Work<'a> {
         active.created = now.wall;
         let page = tail_page(&opened.file, size);
         let page = page.map_err(|why| Refusal::io(opened.file.path(), why))?;
+        let log_start = epochs::agreed_start(self.job, self.directory);
         // A stored start beyond the end does not count.
-        let start = Some(self.job.log_start).filter(|it| *it <= end);
+        let start = Some(log_start).filter(|it| *it <= end);
         let start = start.unwrap_or(Offset::ZERO);
         let segments = self.closed.iter().chain([&active.segment]);
         let epochs = epochs::completed(self.history.epochs, self.directory, segments, start);
         let found = RecoveredLog {
             closed: self.closed,
             active,
-            log_start_offset: self.job.log_start,
+            log_start_offset: log_start,
             log_end_offset: end,
             epochs,
             producers: match has(Defect::RecoveryForgetsProducers) {

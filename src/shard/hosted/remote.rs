@@ -1,7 +1,7 @@
 //! What a shard keeps about the remote segments of a replica. Nothing of it must survive a handover.
 
 use std::cell::{Cell, RefCell};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;
 
 use crate::base::{LeaderEpoch, MonoMs, Offset};
@@ -13,8 +13,6 @@ pub(crate) struct RemoteState {
     pub is_known: Cell<bool>,
     /// True while the log start stays, although the catalog has no segment for it. The store may have one.
     pub doubts_start: Cell<bool>,
-    /// True once the store has shown one of its earlier copies, if it has any.
-    pub knows_store: Cell<bool>,
     /// Counts the local segments that were deleted.
     pub moved: Cell<u32>,
     /// Counts the rounds that have read the list of its segments.
@@ -32,6 +30,8 @@ pub(crate) struct RemoteState {
     pub failed_copies: RefCell<Vec<SegmentId>>,
     /// When the leader of this epoch next looks for objects without a record.
     pub next_sweep: Cell<Option<(LeaderEpoch, MonoMs)>>,
+    /// The incomplete uploads without a record that it has reported, and when each may be deleted.
+    pub reported_strays: RefCell<BTreeMap<SegmentId, MonoMs>>,
     /// True while it loads the state with which it follows its leader.
     pub is_joining: Cell<bool>,
 }

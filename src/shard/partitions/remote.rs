@@ -2,12 +2,10 @@
 
 use std::ops::Range;
 use std::rc::Rc;
-use std::sync::Arc;
 
 use crate::base::{Offset, TimestampMs};
 use crate::log::locate::RecordAt;
 use crate::log::transactions::AbortedTxn;
-use crate::metadata::Topic;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchHeader;
 use crate::shard::hosted::Hosted;
@@ -45,17 +43,10 @@ impl Partitions {
             .for_each(|it| it.ask_for_round(hosted.id));
     }
 
-    /// Takes the settings of a new image, and the topics that it has deleted.
-    pub(crate) fn tell_remote(&self, deleted: &[Arc<Topic>]) {
-        let Some(remote) = self.remote.get() else {
-            return;
-        };
-        remote.set_limits(self.config().remote_limits());
-        let mut catalog = remote.catalog();
-        for topic in deleted {
-            if topic.is_tiered() || catalog.has_topic(topic.id) {
-                catalog.note_deleted(topic.id);
-            }
+    /// Takes the settings of a new image.
+    pub(crate) fn tell_remote(&self) {
+        if let Some(remote) = self.remote.get() {
+            remote.set_limits(self.config().remote_limits());
         }
     }
 

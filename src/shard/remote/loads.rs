@@ -141,10 +141,14 @@ impl Remote {
 
     /// `None` if the store is away. Its readers then wait as for new records, because an error would make them ask again at once.
     async fn content(&self, load: &Load) -> Option<Content> {
-        let failure = match self.fetch(load).await {
+        let mut failure = match self.fetch(load).await {
             Ok(content) => return Some(content),
             Err(failure) => failure,
         };
+        if matches!(failure, Failure::Missing(_)) && !self.has_known_store().await {
+            let advice = "it is not the store that has the copies: mount it, or correct its name";
+            failure = Failure::Unavailable(format!("{failure}, and {advice}"));
+        }
         if matches!(failure, Failure::Missing(_)) && !self.is_still_listed(load).await {
             return None;
         }
@@ -161,6 +165,11 @@ impl Remote {
             return None;
         }
         Some(Content::Unusable(now.plus_ms(REMOTE_DAMAGE_MS)))
+    }
+
+    async fn has_known_store(&self) -> bool {
+        let found = self.errands.run(|reply| self.node.store.identify(reply));
+        (found.await).is_ok_and(|it| self.node.ownership.knows_store(it.as_ref()))
     }
 
     /// A leader records a deletion before it begins it. So a missing object is no damage until a later reading says so.

@@ -28,6 +28,7 @@ use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
 use crate::shard::storage::journal::EntriesKept;
+use crate::shard::storage::remote_reserve;
 
 /// Operators set levels by this released name.
 const LOGGER: &str = "ringlog::shard::partitions::apply";
@@ -282,7 +283,9 @@ impl Storage {
         let (storage, hosted) = (self.clone(), hosted.clone());
         spawn(async move {
             let mut shortage = None;
-            let result = storage.reserved(&hosted, op).await.map_err(|error| {
+            let reserve = async || storage.reserved(&hosted, op).await;
+            let result = remote_reserve::draw_on(&hosted, op.to - op.from, reserve).await;
+            let result = result.map_err(|error| {
                 // Before a partition's first write, nothing can be lost, so every failure may be retried.
                 let is_new = op.from == 0 && !hosted.has_directory.get();
                 if is_new || is_shortage(&error) {
@@ -409,7 +412,8 @@ impl Storage {
         let file = self.file_in_the_end(hosted, seal.op.segment).await?;
         let size_bytes = u64::from(seal.op.size_bytes);
         blocking::run(move || cut(&file, size_bytes)).await?;
-        match self.write_beside(hosted, seal).await {
+        let write = async || self.write_beside(hosted, seal).await;
+        match remote_reserve::draw_on(hosted, 0, write).await {
             Err(error) if is_shortage(&error) => Ok(Some(error)),
             written => written.map(|()| None),
         }

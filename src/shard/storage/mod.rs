@@ -8,6 +8,7 @@
 //! | who waits for them | [`acks`], [`watchers`] |
 //! | a partition's first and last files | [`founding`], [`removal`] |
 //! | the small files beside a log | [`epochs`], [`recovery_points`] |
+//! | how a full disk can still record copies to remote storage | [`remote_reserve`] |
 //! | how damage is found | [`checks`] |
 
 pub(crate) mod acks;
@@ -20,6 +21,7 @@ mod journal;
 pub(crate) mod open_files;
 pub(crate) mod producers;
 mod recovery_points;
+pub(crate) mod remote_reserve;
 pub(crate) mod removal;
 mod syncs;
 mod truncation;

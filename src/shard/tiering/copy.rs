@@ -1,4 +1,4 @@
-//! Copies a leader's segments to remote storage, and lets a replica delete its own once it has seen their copies.
+//! Copies a leader's segments to remote storage, and checks the copies that other brokers have made.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -81,34 +81,27 @@ impl Tiering {
         }
     }
 
-    /// Fails if the store has lost the copies whose segments are gone. It is then an empty mount point, or another bucket.
-    pub(super) async fn check_store(&self, hosted: &Hosted) -> Step {
+    /// Fails if the store has lost the copies whose local segments are gone. It is then likely to lose the next one, too.
+    async fn check_earlier_copies(&self, hosted: &Hosted) -> Step {
+        self.check_store().await?;
         let samples = {
-            let (state, catalog) = (hosted.state.borrow(), self.remote.catalog());
+            let state = hosted.state.borrow();
+            let catalog = self.remote.catalog();
             let log = state.log();
             let offsets = [log.first_base().plus(-1), log.log_start_offset()].into_iter();
-            let offsets =
-                offsets.filter(|it| log.is_remote(*it) && !hosted.remote.knows_store.get());
-            Vec::from_iter(
-                offsets.filter_map(|it| catalog.of(hosted.id).find(Lineage::of(log), it)),
-            )
+            let remote = offsets.filter(|it| log.is_remote(*it));
+            let places = remote.filter_map(|it| catalog.of(hosted.id).find(Lineage::of(log), it));
+            Vec::from_iter(places.map(|it| it.segment))
         };
-        let mut outcome = Ok(());
-        for place in samples {
-            let verify = |reply| self.remote.node.store.verify(place.segment, reply);
-            outcome = match self.remote.errands.run(verify).await {
-                Err(Failure::Missing(key)) => Err(Trouble::Local(format!(
-                    "the store lacks {key} and other copies: mount it, or correct its name. If they are lost, trim the topic"
-                ))),
-                Err(failure @ Failure::Unavailable(_)) => return Err(failure.into()),
-                _ => Ok(()),
-            };
-            if outcome.is_ok() {
-                break;
-            }
+        let Some(start) = samples.first().map(|it| it.start) else {
+            return Ok(());
+        };
+        if self.has_any(samples).await? {
+            return Ok(());
         }
-        hosted.remote.knows_store.update(|it| it || outcome.is_ok());
-        outcome
+        Err(Trouble::Local(format!(
+            "the store lacks the segment at offset {start} and other copies: mount it, or correct its name. If they are lost, trim the topic"
+        )))
     }
 
     fn next_to_copy(&self, hosted: &Hosted) -> Option<(Segment, Offset)> {
@@ -128,7 +121,7 @@ impl Tiering {
                 "its failed copies must be deleted first".to_owned(),
             ));
         }
-        self.check_store(hosted).await?;
+        self.check_earlier_copies(hosted).await?;
         let _turn = turn(&self.copies).await;
         let (Some(epoch), Some((local, end))) = (self.leads(hosted), self.next_to_copy(hosted))
         else {
@@ -152,6 +145,11 @@ impl Tiering {
             copied.or(Ok(0))
         } else {
             copied
+        };
+        // A directory may have been unmounted during the copy.
+        let copied = match copied {
+            Ok(bytes) => self.check_store().await.map(|()| bytes),
+            Err(failure) => Err(failure.into()),
         };
         let stored_bytes =
             copied.inspect_err(|_| hosted.remote.failed_copies.borrow_mut().push(segment.id))?;

@@ -21,6 +21,7 @@ fn first_epoch(log: &Log) -> Option<EpochEntry> {
 /// The epochs of the batches before the first known one.
 fn scan(directory: &Path, segments: &[Segment], first: EpochEntry) -> io::Result<Vec<EpochEntry>> {
     let mut earlier: Vec<EpochEntry> = Vec::new();
+    let mut has_batches = false;
     for segment in segments {
         let file = SegmentFile::open(&segment_path(directory, segment.base_offset, FileKind::Log))?;
         let mut batches = Scan::new(
@@ -33,6 +34,7 @@ fn scan(directory: &Path, segments: &[Segment], first: EpochEntry) -> io::Result
         while let Some(batch) = batches.next().map_err(io::Error::other)?
             && batch.header.base_offset < first.start_offset
         {
+            has_batches = true;
             let (epoch, start_offset) = (batch.header.leader_epoch, batch.header.base_offset);
             let last = earlier.last().map_or(-1, |it| it.epoch.get());
             if (last + 1..=first.epoch.get()).contains(&epoch.get()) {
@@ -48,6 +50,14 @@ fn scan(directory: &Path, segments: &[Segment], first: EpochEntry) -> io::Result
                 });
             }
         }
+    }
+    // A replica that has copied a compacted log knows no epoch for the offsets before its first batch. They have no records, so the
+    // first epoch may as well begin with the log.
+    if !has_batches && let Some(oldest) = segments.first() {
+        earlier.push(EpochEntry {
+            start_offset: oldest.base_offset,
+            ..first
+        });
     }
     Ok(earlier)
 }

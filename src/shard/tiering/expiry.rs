@@ -1,14 +1,11 @@
 //! Moves a leader's log start, and deletes the remote segments that no log needs.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::state::{Step, Tiering, Trouble, turn};
-use crate::base::{Offset, TimestampMs, TopicPartition};
-use crate::limits::REMOTE_CLOCK_SKEW_MS;
-use crate::metadata::topic_name::REMOTE_LOG_METADATA;
+use crate::base::{Offset, TopicPartition};
 use crate::shard::hosted::Hosted;
-use crate::tier::event::{State, ledger_partition};
+use crate::tier::event::State;
 use crate::tier::remote_log::RemoteLog;
 use crate::tier::rules::{self, Condemned};
 use crate::tier::segment::Lineage;
@@ -32,14 +29,16 @@ impl Tiering {
             }
             doubts
         };
-        if !note_doubt() || self.leads(hosted).is_none() {
+        let (true, Some(epoch)) = (note_doubt(), self.leads(hosted)) else {
             return Ok(());
-        }
+        };
         // This cannot be undone. If the topic has got more partitions, the segments are in another one.
         self.catch_up_with_all().await?;
         let checked = first();
         if let Some(offset) = checked {
+            self.check_no_copy_before(hosted, offset)?;
             self.check_nothing_before(hosted, offset).await?;
+            self.prove_leadership(hosted, epoch).await?;
         }
         if let Some(offset) = first().filter(|it| Some(*it) == checked) {
             tracing::info!(
@@ -49,6 +48,18 @@ impl Tiering {
             self.raise_start(hosted, offset).await?;
         }
         note_doubt();
+        Ok(())
+    }
+
+    /// A local segment is deleted only for a copy of the same history. So if other epochs have the only copy of some offsets, the
+    /// replica's epochs are probably wrong, and their file has no checksum.
+    fn check_no_copy_before(&self, hosted: &Hosted, offset: Offset) -> Step {
+        let start = Offset(hosted.log_start());
+        let catalog = self.remote.catalog();
+        let first = catalog.of(hosted.id).reaching(start).next();
+        if first.is_some_and(|it| it.end <= offset) {
+            return Err(Trouble::OtherEpochs(offset));
+        }
         Ok(())
     }
 
@@ -62,34 +73,73 @@ impl Tiering {
 
     /// Applies the topic's retention. The start moves first, so that no reader is sent to a segment that is being deleted.
     pub(super) async fn expire(&self, hosted: &Rc<Hosted>) -> Step {
-        if self.leads(hosted).is_none() {
+        let Some(epoch) = self.leads(hosted) else {
             return Ok(());
-        }
-        let start = {
-            let (state, catalog) = (hosted.state.borrow(), self.remote.catalog());
+        };
+        let cleaned = self.delete_failed_copies(hosted).await;
+        let retained_start = || {
+            let state = hosted.state.borrow();
+            let catalog = self.remote.catalog();
             let retained =
                 |_| rules::retained_start(catalog.of(hosted.id), state.log(), self.hub.now().wall);
-            state.log().tier().map(retained)
+            state.log().tier().map_or(Offset::ZERO, retained)
         };
-        self.raise_start(hosted, start.unwrap_or(Offset::ZERO))
-            .await?;
         let unneeded = |remote: &RemoteLog| {
-            let Some(epoch) = self.leads(hosted) else {
+            if self.leads(hosted) != Some(epoch) {
                 return Vec::new();
-            };
-            let mut failed = hosted.remote.failed_copies.borrow_mut();
-            failed.retain(|id| remote.state(*id).is_some());
-            match rules::some_of(remote.unfinished().filter(|it| failed.contains(&it.0.id))) {
-                none if none.is_empty() => {
-                    rules::unneeded(remote, hosted.state.borrow().log(), epoch)
-                }
-                own => own,
             }
+            let discards_all = hosted.topic.borrow().discards_remote_segments();
+            rules::unneeded(remote, hosted.state.borrow().log(), epoch, discards_all)
         };
-        self.delete_all(hosted.id, unneeded).await
+        let has_unneeded = !unneeded(self.remote.catalog().of(hosted.id)).is_empty();
+        if has_unneeded || retained_start().get() > hosted.log_start() {
+            // A deposed leader may have outdated settings.
+            self.prove_leadership(hosted, epoch).await?;
+            self.raise_start(hosted, retained_start()).await?;
+            cleaned.clone()?;
+            self.delete_as_owner(hosted.id, unneeded).await?;
+        }
+        cleaned.and(self.check_still_tiered(hosted))
     }
 
-    /// Deletes segments until `next` names none.
+    /// This process has begun these copies, and no record will finish them. So they are its own, also in a clone.
+    async fn delete_failed_copies(&self, hosted: &Hosted) -> Step {
+        let failed = |remote: &RemoteLog| {
+            let mut failed = hosted.remote.failed_copies.borrow_mut();
+            failed.retain(|id| remote.state(*id).is_some());
+            rules::some_of(remote.unfinished().filter(|it| failed.contains(&it.0.id)))
+        };
+        self.delete_all(hosted.id, failed).await
+    }
+
+    /// Reports the segments of a topic that has lost its setting, as after a restore of the metadata log.
+    fn check_still_tiered(&self, hosted: &Hosted) -> Step {
+        let topic = hosted.topic.borrow();
+        let bytes = self.remote.catalog().of(hosted.id).bytes();
+        if bytes == 0 || topic.is_tiered() || topic.discards_remote_segments() {
+            return Ok(());
+        }
+        Err(Trouble::Local(format!(
+            "the topic is not tiered, but the partition has {bytes} bytes in remote storage, which are kept. To serve them again, set \
+             remote.storage.enable=true together with the retention that the topic had. To delete them, set \
+             remote.log.delete.on.disable=true"
+        )))
+    }
+
+    /// Deletes segments until `next` names none, unless the data directory is a clone.
+    pub(super) async fn delete_as_owner(
+        &self,
+        partition: TopicPartition,
+        next: impl Fn(&RemoteLog) -> Vec<Condemned>,
+    ) -> Step {
+        if next(self.remote.catalog().of(partition)).is_empty() {
+            return Ok(());
+        }
+        self.check_store().await?;
+        self.check_owner()?;
+        self.delete_all(partition, next).await
+    }
+
     async fn delete_all(
         &self,
         partition: TopicPartition,
@@ -98,6 +148,11 @@ impl Tiering {
         let next = || next(self.remote.catalog().of(partition));
         while !next().is_empty() && !self.hub.draining.get() {
             let _turn = turn(&self.chores).await;
+            let copy = next().into_iter().find(|it| it.1 == State::Copied);
+            match copy {
+                Some((copy, _)) => self.check_store_has(&copy).await?,
+                None => self.check_store().await?,
+            }
             let condemned = next();
             let fresh = condemned.iter().filter(|it| it.1 != State::Deleting);
             self.record(
@@ -108,6 +163,8 @@ impl Tiering {
             let segments = Vec::from_iter(condemned.into_iter().map(|it| it.0));
             let delete = |reply| self.remote.node.store.delete(segments.clone(), reply);
             let results = self.remote.errands.run(delete).await;
+            // A directory that was unmounted meanwhile has only seemed to lack the objects.
+            self.check_store().await?;
             let gone = segments.into_iter().zip(&results).filter(|it| it.1.is_ok());
             let gone = Vec::from_iter(gone.map(|it| it.0));
             self.record(&gone, State::Deleted).await?;
@@ -123,59 +180,11 @@ impl Tiering {
                     .state(first.id)
                     .is_some()
                 {
-                    return Err(Trouble::Ledger(
-                        "a record that was written is not there".to_owned(),
-                    ));
+                    return Err(Trouble::lost_record());
                 }
             }
             results.into_iter().collect::<Result<(), _>>()?;
         }
         Ok(())
-    }
-
-    /// Deletes the segments of deleted topics. That is the work of the broker that leads their part of `__remote_log_metadata`, so it
-    /// also happens if no replica has seen the deletion.
-    pub(super) async fn clear_deleted_topics(&self, started: TimestampMs) -> Step {
-        if self.hub.image().topic(REMOTE_LOG_METADATA).is_none() {
-            return Ok(());
-        }
-        let deleted = self.remote.catalog().deleted().clone();
-        let read = self.catch_up_with_all().await;
-        let mut outcome = read.clone();
-        for partition in self.orphans(started) {
-            let cleared = self.delete_all(partition, |remote| rules::some_of(remote.all()));
-            outcome = outcome.and(cleared.await);
-        }
-        self.remote
-            .catalog()
-            .forget_emptied(&read.map_or(BTreeSet::new(), |()| deleted));
-        outcome
-    }
-
-    /// In a cluster, a topic that this broker does not know may also be a new one.
-    fn orphans(&self, started: TimestampMs) -> Vec<TopicPartition> {
-        let (image, catalog) = (self.hub.image(), self.remote.catalog());
-        let Some(ledger) = image.topic(REMOTE_LOG_METADATA) else {
-            return Vec::new();
-        };
-        let is_deleted = |(id, remote): &(TopicPartition, &RemoteLog)| {
-            let is_old = || {
-                remote
-                    .all()
-                    .any(|it| it.0.begun.0 < started.0 - REMOTE_CLOCK_SKEW_MS)
-            };
-            image.topic_by_id(id.topic).is_none()
-                && (image.is_alone() || catalog.deleted().contains(&id.topic) || is_old())
-        };
-        let is_led = |id: &TopicPartition| {
-            let own = ledger_partition(*id, ledger.partitions.len());
-            image.route(ledger, own).is_ok()
-        };
-        catalog
-            .partitions()
-            .filter(is_deleted)
-            .map(|it| it.0)
-            .filter(is_led)
-            .collect()
     }
 }

@@ -6,15 +6,21 @@
 //! | the topic `__remote_log_metadata` | [`ledger`] |
 //! | leader epochs that a replica lacks | [`epochs`] |
 //! | the copy of a segment, and the check of another broker's | [`copy`] |
-//! | retention, and the segments of deleted topics | [`expiry`] |
+//! | when a local segment is deleted | [`local_retention`] |
+//! | the retention of remote segments | [`expiry`] |
+//! | the segments of deleted topics, and of unknown ones | [`deleted_topics`] |
+//! | the checks of the store, the owner and the leader | [`evidence`] |
 //! | objects that no record names | [`strays`] |
 //!
 //! The rules are in the crate `tier`.
 
 mod copy;
+mod deleted_topics;
 mod epochs;
+mod evidence;
 mod expiry;
 mod ledger;
+mod local_retention;
 mod rounds;
 mod state;
 mod strays;

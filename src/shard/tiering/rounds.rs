@@ -4,8 +4,10 @@ use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::deleted_topics::UnknownTopics;
 use super::state::{Step, Tiering, Trouble};
-use crate::base::{MonoMs, TimestampMs};
+use crate::base::MonoMs;
+use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::limits::{REMOTE_ROUND_PAUSE_MS, UPKEEP_INTERVAL_MS};
@@ -13,6 +15,7 @@ use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::remote::Round;
 use crate::shard::hub::Hub;
+use crate::shard::storage::remote_reserve;
 use crate::store::Failure;
 
 /// The number of partitions to look at before other tasks of the core get their turn.
@@ -27,7 +30,11 @@ pub(in crate::shard) fn start(hub: &Rc<Hub>) {
     spawn(tiering.clone().run_regular());
     spawn(tiering.clone().run_wanted());
     if hub.id.index() == 0 {
-        spawn(tiering.run_clearing(hub.now().wall));
+        spawn(tiering.clone().run_clearing());
+        spawn(tiering.clone().run_ownership_checks());
+        if !cfg!(feature = "sim") {
+            spawn(tiering.run_reserve_refills());
+        }
     }
 }
 
@@ -82,16 +89,46 @@ impl Tiering {
         }
     }
 
-    async fn run_clearing(self: Rc<Self>, started: TimestampMs) {
+    async fn run_clearing(self: Rc<Self>) {
+        let mut unknown = UnknownTopics::new();
         while !self.hub.draining.get() {
-            if let Err(trouble) = self.clear_deleted_topics(started).await {
+            if let Err(trouble) = self.clear_deleted_topics(&mut unknown).await {
                 self.warn("(deleted)", &trouble);
             }
             sleep(Duration::from_millis(self.interval_ms())).await;
         }
     }
 
-    /// The leader of a topic that is no longer tiered still deletes its segments.
+    /// Records the store and a takeover, and reports a wrong store or a clone before any partition has work.
+    async fn run_ownership_checks(self: Rc<Self>) {
+        let mut has_reported_clone = false;
+        while !self.hub.draining.get() {
+            let store = self.check_store().await;
+            if let Err(trouble) = self.check_owner()
+                && !std::mem::replace(&mut has_reported_clone, true)
+            {
+                tracing::warn!(target: "ringlog::remote", "{trouble}");
+            }
+            if let Err(trouble) = store.and(self.save_ownership().await) {
+                self.warn("(all)", &trouble);
+            }
+            sleep(Duration::from_millis(self.interval_ms())).await;
+        }
+    }
+
+    async fn run_reserve_refills(self: Rc<Self>) {
+        while !self.hub.draining.get() {
+            let log_dirs = self.hub.partitions.log_dirs.iter();
+            for log_dir in log_dirs.filter(|it| !it.has_failed()) {
+                let path = log_dir.path.clone();
+                // The partitions report a disk that fails or is full, and the next round tries again.
+                let _ = blocking::background(move || remote_reserve::refill(&path)).await;
+            }
+            sleep(Duration::from_millis(self.interval_ms())).await;
+        }
+    }
+
+    /// The leader of a topic that is no longer tiered still deletes or reports its segments.
     fn has_work(&self, hosted: &Hosted) -> bool {
         let state = hosted.state.borrow();
         let has_leftovers = || state.leads() && !self.remote.catalog().of(hosted.id).is_empty();
@@ -143,6 +180,10 @@ impl Tiering {
         if !hosted.remote.is_known.replace(true) {
             self.remote.wake_readers(hosted);
         }
+        // Copies would record the wrong epochs.
+        if let Err(Trouble::OtherEpochs(_)) = started {
+            return started;
+        }
         let expired = started.and(self.expire(hosted).await);
         loop {
             let verified = self.verify_copies(hosted).await;
@@ -151,6 +192,7 @@ impl Tiering {
                 return verified;
             }
             hosted.remote.has_lost_copy.set(verified.is_err());
+            self.delete_local_segments(hosted).await?;
             if !self.copy_one(hosted).await? {
                 return expired.and(verified).and(self.sweep_if_due(hosted).await);
             }

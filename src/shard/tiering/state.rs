@@ -7,7 +7,7 @@ use std::rc::Rc;
 use thiserror::Error;
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 
-use crate::base::{LeaderEpoch, PartitionIndex};
+use crate::base::{LeaderEpoch, MonoMs, Offset, PartitionIndex};
 use crate::limits::{REMOTE_CHORES_MAX, REMOTE_COPIES_MAX};
 use crate::shard::calls::links::Links;
 use crate::shard::hosted::Hosted;
@@ -26,6 +26,10 @@ pub(super) struct Tiering {
     pub reads: RefCell<BTreeMap<PartitionIndex, Rc<LastRead>>>,
     pub copies: Semaphore,
     pub chores: Semaphore,
+    /// One question to the controller at a time, because changes of the ISR wait behind it.
+    pub probes: Semaphore,
+    /// Why the store was last rejected, and until when that verdict counts.
+    pub store_rejected: Mutex<Option<(MonoMs, Trouble)>>,
 }
 
 /// Why a step of a round has failed. The next round tries again.
@@ -37,6 +41,24 @@ pub(super) enum Trouble {
     Store(#[from] Failure),
     #[error("{0}")]
     Local(String),
+    #[error(
+        "{store} is not the store that this broker has used, or it has lost the earlier copies: mount it, or correct its name. \
+         If it is the right store and those copies are lost for good, confirm that with {confirmation}"
+    )]
+    WrongStore { store: String, confirmation: String },
+    #[error(
+        "the remote segments before offset {0} do not fit the leader epochs of this replica, so they are kept but not served. If the \
+         partition's file leader-epoch-checkpoint is damaged, stop the broker and move it away: the next start rebuilds it. If the \
+         metadata log was restored from a copy, get the records back with `ringlog restore --as`. To give them up, run \
+         `ringlog topic trim --before {0}`"
+    )]
+    OtherEpochs(Offset),
+}
+
+impl Trouble {
+    pub(super) fn lost_record() -> Trouble {
+        Trouble::Ledger("a record that was written is not there".to_owned())
+    }
 }
 
 pub(super) type Step<T = ()> = Result<T, Trouble>;
@@ -50,6 +72,8 @@ impl Tiering {
             reads: RefCell::default(),
             copies: Semaphore::new(REMOTE_COPIES_MAX),
             chores: Semaphore::new(REMOTE_CHORES_MAX),
+            probes: Semaphore::new(1),
+            store_rejected: Mutex::default(),
         }
     }
 

@@ -1,15 +1,17 @@
 //! The objects that no record names. A request of a killed broker may arrive after the deletion of its copy.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::state::{Step, Tiering, Trouble, turn};
-use crate::base::Offset;
+use crate::base::{LeaderEpoch, MonoMs, Offset};
 use crate::io::executor::yield_to_io;
 use crate::limits::{REMOTE_SWEEP_FIRST_ROUNDS, REMOTE_SWEEP_ROUNDS};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::shard::hosted::Hosted;
 use crate::tier::event::State;
 use crate::tier::keys::{Listed, partition_folder};
+use crate::tier::rules;
 
 /// The segments that are looked up before other tasks of the core get their turn.
 const SEGMENTS_PER_TURN: usize = 1024;
@@ -30,16 +32,29 @@ impl Tiering {
             Some((planned, due)) if planned == epoch && now < due => {}
             Some((planned, _)) if planned == epoch => {
                 plan(REMOTE_SWEEP_FIRST_ROUNDS);
-                self.sweep(hosted).await?;
-                plan(REMOTE_SWEEP_ROUNDS);
+                self.sweep(hosted, epoch).await?;
+                let first_due = hosted
+                    .remote
+                    .reported_strays
+                    .borrow()
+                    .values()
+                    .min()
+                    .copied();
+                let wait_ms = first_due.map_or(u64::MAX, |it| it.0.saturating_sub(now.0));
+                let rounds = wait_ms.div_ceil(self.interval_ms());
+                plan(rounds.clamp(REMOTE_SWEEP_FIRST_ROUNDS, REMOTE_SWEEP_ROUNDS));
             }
-            _ => plan(REMOTE_SWEEP_FIRST_ROUNDS),
+            _ => {
+                hosted.remote.reported_strays.take();
+                plan(REMOTE_SWEEP_FIRST_ROUNDS);
+            }
         }
         Ok(())
     }
 
     /// The segments in the store that have no record, or whose last one has the state `also`.
     async fn strays(&self, hosted: &Hosted, also: Option<State>) -> Step<Vec<Listed>> {
+        self.check_store().await?;
         let folder = partition_folder(&hosted.topic.borrow().name, hosted.id);
         let list = |reply| self.remote.node.store.list(folder, reply);
         let listed = self
@@ -52,25 +67,69 @@ impl Tiering {
         Ok(self.unknown(hosted, listed, also).await)
     }
 
-    /// A finished one stays. It may be the last copy of its records, if the topic of the remote segments has lost some of its own.
-    async fn sweep(&self, hosted: &Rc<Hosted>) -> Step {
-        let (_turn, store) = (turn(&self.chores).await, &self.remote.node.store);
-        let strays = self.strays(hosted, None).await?.into_iter();
-        let strays = Vec::from_iter(strays.filter(|it| !it.is_finished).map(|it| it.segment));
-        let count = strays.len();
-        let results = self
-            .remote
-            .errands
-            .run(|reply| store.delete(strays, reply))
-            .await;
+    /// Reports incomplete uploads without a record, and deletes those whose time has passed since their report.
+    async fn sweep(&self, hosted: &Rc<Hosted>, epoch: LeaderEpoch) -> Step {
+        let turn = turn(&self.chores).await;
+        let strays = self.strays(hosted, None).await?;
+        drop(turn);
+        let due = self.report_strays(hosted, strays);
+        if due.is_empty() {
+            return Ok(());
+        }
+        self.check_owner()?;
+        // A deposed leader may not see the records of its successor's copies.
+        self.prove_leadership(hosted, epoch).await?;
+        let segments = Vec::from_iter(due.iter().map(|it| it.segment.clone()));
+        let delete = |reply| self.remote.node.store.delete(segments, reply);
+        let results = self.remote.errands.run(delete).await;
         results.into_iter().collect::<Result<(), _>>()?;
-        if count > 0 {
-            tracing::info!(
-                target: "ringlog::remote", partition = %hosted.name(), segments = count,
-                "deleted objects in remote storage that a failed copy had left"
+        tracing::info!(
+            target: "ringlog::remote", partition = %hosted.name(), segments = due.len(),
+            "deleted objects in remote storage that a failed copy had left"
+        );
+        Ok(())
+    }
+
+    /// Returns those that may be deleted now. A finished segment always stays: the list may have lost its record. So does an incomplete
+    /// one whose first record is nowhere else.
+    fn report_strays(&self, hosted: &Hosted, strays: Vec<Listed>) -> Vec<Listed> {
+        let is_disposable = |it: &Listed| {
+            let state = hosted.state.borrow();
+            let catalog = self.remote.catalog();
+            !it.is_finished
+                && rules::is_safe_elsewhere(catalog.of(hosted.id), state.log(), it.segment.start)
+        };
+        let (disposable, kept): (Vec<_>, Vec<_>) = strays.into_iter().partition(is_disposable);
+        if let Some(first) = kept.first() {
+            tracing::warn!(
+                target: "ringlog::remote", partition = %hosted.name(), segments = kept.len(), first_offset = %first.segment.start,
+                "remote storage has segments that {REMOTE_LOG_METADATA} does not list: they are kept, because they may be the last copy of their records"
             );
         }
-        Ok(())
+        let now = self.hub.now().mono;
+        let kept_ms = self.hub.config().remote_orphan_retention_ms();
+        let earlier = hosted.remote.reported_strays.take();
+        let mut waiting = BTreeMap::new();
+        let mut due = Vec::new();
+        let mut new = Vec::new();
+        for stray in disposable {
+            let id = stray.segment.id;
+            let until = earlier.get(&id).copied();
+            waiting.insert(id, until.unwrap_or(MonoMs(now.0.saturating_add(kept_ms))));
+            match until {
+                Some(until) if until <= now => due.push(stray),
+                Some(_) => {}
+                None => new.push(stray.segment.start),
+            }
+        }
+        hosted.remote.reported_strays.replace(waiting);
+        if let Some(first_offset) = new.first() {
+            tracing::warn!(
+                target: "ringlog::remote", partition = %hosted.name(), segments = new.len(), %first_offset, kept_ms,
+                "remote storage has incomplete uploads that no record names: they are deleted after ringlog.remote.orphan.retention.ms"
+            );
+        }
+        due
     }
 
     async fn unknown(

@@ -116,6 +116,7 @@ fn settings(host: u32, plan: &Plan) -> BrokerConfig {
         settings.extend([
             ("ringlog.remote.url", "s3://simulated"),
             ("remote.log.manager.task.interval.ms", "2000"),
+            ("ringlog.remote.orphan.retention.ms", "10000"),
             ("rlmm.config.remote.log.metadata.topic.num.partitions", "1"),
             ("rsm.config.chunk.size", "1024"),
             (

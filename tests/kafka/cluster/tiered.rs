@@ -1,5 +1,7 @@
 //! Tiered storage in a cluster: followers that begin at the local start, and histories that fork.
 
+mod leaders;
+
 use ringlog::base::{ProducerEpoch, ProducerId};
 use ringlog::protocol::records::BatchBuilder;
 

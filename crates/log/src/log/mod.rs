@@ -86,6 +86,10 @@ pub struct Log {
     waypoints: waypoints::Waypoints,
     tier: Option<Tier>,
     copied_end: Offset,
+    /// Retention would delete the segments below this offset, and waits for a check that their copies still exist.
+    due_end: Offset,
+    /// The start in the checkpoint, while the log begins later only because it was recovered without a tier.
+    stored_start: Option<Offset>,
 }
 
 /// The state of a log after recovery.
@@ -134,6 +138,8 @@ impl Log {
             waypoints: Default::default(),
             tier: None,
             copied_end: Offset::ZERO,
+            due_end: Offset::ZERO,
+            stored_start: None,
         }
     }
 
@@ -163,12 +169,15 @@ impl Log {
             waypoints: Default::default(),
             tier,
             copied_end: Offset::ZERO,
+            due_end: Offset::ZERO,
+            stored_start: None,
         };
         log.check_order()?;
         if log.log_start_offset > log.log_end_offset {
             log.log_start_offset = Offset::ZERO;
         }
         if tier.is_none() {
+            log.stored_start = Some(log.log_start_offset);
             log.log_start_offset = log.local_start();
         }
         log.epochs.truncate_from_end(log.log_end_offset);
@@ -266,6 +275,7 @@ impl Log {
             return false;
         }
         self.log_start_offset = offset;
+        self.stored_start = None;
         self.epochs.truncate_from_start(offset);
         true
     }

@@ -34,15 +34,35 @@ pub struct Retention {
     pub deleted: Vec<SegmentToDelete>,
 }
 
+/// The offsets beyond which a retention pass deletes nothing.
+#[derive(Clone, Copy)]
+struct Bounds {
+    written: Offset,
+    /// It counts only for segments that are deleted because they have a copy.
+    present: Offset,
+}
+
 impl Log {
     /// Applies the retention rules (`UnifiedLog.deleteOldSegments`). It deletes segments below the log start offset,
     /// then by size, then by time. It begins with the oldest, and stops at the first segment that stays. Records at or
     /// after `written` are never deleted. If all segments expire, the active one is rolled first.
     ///
-    /// With tiered storage, the local limits apply. A segment then goes only after its copy, and the log start offset stays.
+    /// With tiered storage, the local limits apply. A segment then stays until its copy is checked, and the log start offset stays.
     pub fn retention(&mut self, now: Now, written: Offset) -> Retention {
+        self.retention_with_copies(now, written, Offset::ZERO)
+    }
+
+    /// The same, right after remote storage has shown the copies of the local records below `present`.
+    pub(crate) fn retention_with_copies(
+        &mut self,
+        now: Now,
+        written: Offset,
+        present: Offset,
+    ) -> Retention {
         let mut done = Retention::default();
-        self.delete_below_start(now, written, &mut done);
+        let bounds = Bounds { written, present };
+        self.due_end = Offset::ZERO;
+        self.delete_below_start(now, bounds, &mut done);
         let (keep_bytes, keep_ms) = match self.tier.filter(|it| it.copies) {
             Some(tier) => (tier.local_retention_bytes, tier.local_retention_ms),
             None if self.config.cleanup_delete => {
@@ -50,21 +70,21 @@ impl Log {
             }
             None => (None, None),
         };
-        self.delete_by_size(now, written, keep_bytes, &mut done);
-        self.delete_by_time(now, written, keep_ms, &mut done);
+        self.delete_by_size(now, bounds, keep_bytes, &mut done);
+        self.delete_by_time(now, bounds, keep_ms, &mut done);
         done
     }
 
-    fn delete_below_start(&mut self, now: Now, written: Offset, done: &mut Retention) {
+    fn delete_below_start(&mut self, now: Now, bounds: Bounds, done: &mut Retention) {
         let start = self.log_start_offset;
         let below = |_: &Segment, next: Option<Offset>| next.is_some_and(|next| next <= start);
-        self.delete_oldest(now, written, DeleteReason::LogStart, below, done);
+        self.delete_oldest(now, bounds, DeleteReason::LogStart, below, done);
     }
 
     fn delete_by_size(
         &mut self,
         now: Now,
-        written: Offset,
+        bounds: Bounds,
         keep_bytes: Option<u64>,
         done: &mut Retention,
     ) {
@@ -78,13 +98,13 @@ impl Log {
             excess = excess.saturating_sub(size);
             delete
         };
-        self.delete_oldest(now, written, DeleteReason::Size, spare, done);
+        self.delete_oldest(now, bounds, DeleteReason::Size, spare, done);
     }
 
     fn delete_by_time(
         &mut self,
         now: Now,
-        written: Offset,
+        bounds: Bounds,
         keep_ms: Option<i64>,
         done: &mut Retention,
     ) {
@@ -101,34 +121,40 @@ impl Log {
             }
             now.wall.0.saturating_sub(time.0) > keep_ms
         };
-        self.delete_oldest(now, written, DeleteReason::Time, old, done);
+        self.delete_oldest(now, bounds, DeleteReason::Time, old, done);
     }
 
     /// Deletes segments, oldest first, as long as `condemned(segment, next base)` is true.
     fn delete_oldest(
         &mut self,
         now: Now,
-        written: Offset,
+        bounds: Bounds,
         reason: DeleteReason,
         mut condemned: impl FnMut(&Segment, Option<Offset>) -> bool,
         done: &mut Retention,
     ) {
         let awaits_copies = self.has_copies() && reason != DeleteReason::LogStart;
         let (mut count, mut must_roll) = (0, false);
-        for segment in self.segments() {
-            let next = self.base_after(count);
+        let mut due_end = self.due_end;
+        for (index, segment) in self.segments().enumerate() {
+            let next = self.base_after(index);
             let end = next.unwrap_or(self.log_end_offset);
             let empty_last = next.is_none() && segment.size_bytes == 0;
-            if empty_last || written < end || !condemned(segment, next) {
+            if empty_last || bounds.written < end || !condemned(segment, next) {
                 break;
             }
             // Only a closed segment gets a copy.
-            must_roll = next.is_none();
-            if awaits_copies && (must_roll || end > self.copied_end) {
+            must_roll = next.is_none() && count == index;
+            if awaits_copies && (next.is_none() || end > self.copied_end) {
                 break;
             }
-            count += 1;
+            if awaits_copies && end > bounds.present {
+                due_end = due_end.max(end);
+            } else {
+                count += 1;
+            }
         }
+        self.due_end = due_end;
         if must_roll {
             done.roll = Some(Box::new(self.roll_to_new(now.wall)));
         }

@@ -34,6 +34,10 @@ impl Log {
     pub(crate) fn set_tier(&mut self, tier: Option<Tier>) -> bool {
         self.tier = tier;
         if tier.is_some() {
+            // After a restore of old metadata, the topic may have remote records. Nobody has asked to delete them.
+            if let Some(stored) = self.stored_start.take() {
+                self.log_start_offset = self.log_start_offset.min(stored);
+            }
             return false;
         }
         self.copied_end = Offset::ZERO;
@@ -59,6 +63,11 @@ impl Log {
         if self.tier.is_some() {
             self.copied_end = end;
         }
+    }
+
+    /// The end of the oldest local segment, if retention waits for a check of its copy.
+    pub fn next_due_end(&self) -> Option<Offset> {
+        self.base_after(0).filter(|end| *end <= self.due_end)
     }
 
     /// Completes the history with epochs that began before it.

@@ -96,6 +96,7 @@ impl Log {
     fn forget_all(&mut self, start: Offset) {
         self.closed.clear();
         self.log_start_offset = start;
+        self.stored_start = None;
         self.epochs = LeaderEpochs::default();
     }
 }

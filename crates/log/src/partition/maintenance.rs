@@ -86,6 +86,12 @@ impl Partition {
 
     /// Deletes old segments by the topic's rules.
     pub fn retention(&mut self, now: Now, out: &mut Effects) {
+        self.retention_with_copies(now, Offset::ZERO, out);
+    }
+
+    /// The same, right after remote storage has shown the copies of the local records below `present`.
+    #[doc(hidden)]
+    pub fn retention_with_copies(&mut self, now: Now, present: Offset, out: &mut Effects) {
         let is_busy = self.truncating.is_some() || self.replacing.is_some();
         if self.unavailable().is_some() || is_busy {
             return; // The next check comes soon enough.
@@ -94,7 +100,7 @@ impl Partition {
         // Nobody reads expired records, so they need no sync for readers.
         let written = self.role.committed(self.writes.kept().0);
         let bound = written.map_or(self.high_watermark, |end| end.max(self.high_watermark));
-        let Retention { roll, deleted } = self.log.retention(now, bound);
+        let Retention { roll, deleted } = self.log.retention_with_copies(now, bound, present);
         let in_files = bound.min(self.writes.written_offset());
         if let Some(dating) = self.log.begin_dating(now, in_files) {
             out.push(Effect::Date(Box::new(dating)));

@@ -94,13 +94,14 @@ fn only_segments_that_the_log_does_not_need_are_deleted() {
     for (id, offsets, epoch) in [(5, 30..40, 1), (6, 30..50, 1), (7, 0..5, 2)] {
         remote.begin(segment(id, offsets.clone(), &[(epoch, offsets.start)]));
     }
-    for (start, tier, expected) in [
-        (0, Some(COPYING), &[5][..]),
-        (29, Some(COPYING), &[5, 1, 3]),
-        (0, None, &[5, 6, 1, 3, 2, 4]),
+    for (start, tier, discards_all, expected) in [
+        (0, Some(COPYING), false, &[5][..]),
+        (29, Some(COPYING), false, &[5, 1, 3]),
+        (0, None, true, &[5, 6, 1, 3, 2, 4]),
+        (0, None, false, &[]),
     ] {
         let log = log(start, LogConfig::default(), tier);
-        let found = unneeded(&remote, &log, LeaderEpoch(1));
+        let found = unneeded(&remote, &log, LeaderEpoch(1), discards_all);
         assert_eq!(
             Vec::from_iter(found.iter().map(|it| it.0.id.0.0[0])),
             expected

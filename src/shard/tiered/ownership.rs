@@ -1,0 +1,276 @@
+//! Remembers which data directory owns the objects in remote storage, and which store has them.
+//!
+//! A clone of a data directory has the same ids and records as the original, so nothing in its files tells them apart. But a file
+//! can record where the directory was: a copy has another creation time, and a snapshot has another host, or another device and path.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{env, fs, io};
+
+use serde_json::{Value, json};
+
+use crate::io::files::replace;
+use crate::log::files::META_PROPERTIES;
+use crate::metadata::config::BrokerConfig;
+use crate::metadata::config::remote::{Location, RemoteSettings};
+use crate::store::DirectoryIdentity;
+
+/// It is next to the metadata log.
+const OWNER_FILE: &str = "remote-storage-owner.json";
+
+/// The length of the random host name that Docker gives each new container.
+const CONTAINER_ID_CHARS: usize = 12;
+
+pub(crate) struct Ownership {
+    /// `None` in a simulation, whose directories are all on one real disk.
+    file: Option<PathBuf>,
+    /// The data directory of this process, and the store in its settings.
+    here: Located,
+    store_address: String,
+    has_default_store: bool,
+    state: Mutex<State>,
+}
+
+/// A directory on a host, or a store at an address. A bucket has an empty directory.
+#[derive(Clone, PartialEq, Debug, Default)]
+struct Located {
+    address: String,
+    directory: DirectoryIdentity,
+}
+
+struct State {
+    /// The contents of the file.
+    saved: Record,
+    current: Record,
+    /// True once this process has seen the recorded store.
+    has_seen_store: bool,
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+struct Record {
+    owner: Located,
+    store: Located,
+}
+
+impl Ownership {
+    /// A data directory without the file is new, or from an earlier release. It becomes the owner.
+    pub(crate) fn load(config: &BrokerConfig, settings: &RemoteSettings) -> io::Result<Ownership> {
+        let data_dir = config.metadata_log_dir.as_ref();
+        let data_dir = Path::new(data_dir.unwrap_or(&config.log_dirs[0]));
+        let file = (!cfg!(feature = "sim")).then(|| data_dir.join(OWNER_FILE));
+        let mut here = Located::default();
+        let mut saved = None;
+        if let Some(file) = &file {
+            here.address = host_identity();
+            here.directory = DirectoryIdentity::of(data_dir)?;
+            saved = Record::read(file)?;
+        }
+        let mut current = saved.clone().unwrap_or_default();
+        if saved.is_none() || here.is_same_data_dir(&current.owner) {
+            current.owner = here.clone();
+        }
+        let ownership = Ownership {
+            file,
+            here,
+            store_address: store_address(settings),
+            has_default_store: settings.is_default,
+            state: Mutex::new(State {
+                saved: saved.unwrap_or_default(),
+                current,
+                has_seen_store: false,
+            }),
+        };
+        // A full disk must not stop the start. The rounds try again, and report the error.
+        let _ = ownership.save();
+        Ok(ownership)
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// True if the file is out of date. Only the owner writes it.
+    pub(crate) fn is_unsaved(&self) -> bool {
+        let state = self.state();
+        self.file.is_some() && state.current.owner == self.here && state.current != state.saved
+    }
+
+    /// This blocks. One task at a time may call it.
+    pub(crate) fn save(&self) -> io::Result<()> {
+        let Some(file) = self.file.as_ref().filter(|_| self.is_unsaved()) else {
+            return Ok(());
+        };
+        // A file in the mount point of an unmounted data directory would stop the next start.
+        file.with_file_name(META_PROPERTIES).metadata()?;
+        let record = self.state().current.clone();
+        let text = json!({ "owner": record.owner.to_json(), "store": record.store.to_json() });
+        replace(file, format!("{text:#}\n").as_bytes())?;
+        self.state().saved = record;
+        Ok(())
+    }
+
+    /// Fails with advice if this data directory may be a clone, unless the settings confirm it as the owner.
+    pub(crate) fn check_owner(&self, config: &BrokerConfig) -> Result<(), String> {
+        let mut state = self.state();
+        if state.current.owner == self.here {
+            return Ok(());
+        }
+        let code = self.here.code("owner");
+        if config.confirms_remote(&code) {
+            state.current.owner = self.here.clone();
+            return Ok(());
+        }
+        // The default store is next to the data directory, and may have been copied with it.
+        let recorded = &state.saved.store.directory.birth;
+        let is_copy = !recorded.is_empty() && *recorded != state.current.store.directory.birth;
+        if self.has_default_store && is_copy {
+            return Ok(());
+        }
+        let owner = &state.current.owner;
+        Err(format!(
+            "this data directory was copied or moved, so it deletes no objects in remote storage: {OWNER_FILE} names {:?} on the host \
+             {:?} as their owner. If the original will never run again, take over with {}. If it is still in use, leave this as it is",
+            owner.directory.path,
+            owner.address,
+            confirmation(config, &code),
+        ))
+    }
+
+    fn store(&self, found: Option<&DirectoryIdentity>) -> Located {
+        Located {
+            address: self.store_address.clone(),
+            directory: found.cloned().unwrap_or_default(),
+        }
+    }
+
+    /// True for the store that this broker has used so far.
+    pub(crate) fn knows_store(&self, found: Option<&DirectoryIdentity>) -> bool {
+        let found = self.store(found);
+        let mut state = self.state();
+        let known = &state.current.store;
+        let is_known = found.address == known.address
+            && found.directory.birth == known.directory.birth
+            && found.directory.mount_point == known.directory.mount_point;
+        state.has_seen_store |= is_known;
+        is_known
+    }
+
+    /// True if an unknown store looks like the operator's choice: the settings have changed, a volume was mounted, or the directory
+    /// was replaced on the same volume while the broker was stopped.
+    pub(crate) fn is_deliberate_store(&self, found: Option<&DirectoryIdentity>) -> bool {
+        let found = self.store(found);
+        let state = self.state();
+        let known = &state.current.store;
+        let mounted_at = &found.directory.mount_point;
+        if found.address != known.address {
+            true
+        } else if *mounted_at == known.directory.mount_point {
+            !state.has_seen_store
+        } else {
+            !known.directory.mount_point.starts_with(mounted_at)
+        }
+    }
+
+    pub(crate) fn accept_store(&self, found: Option<&DirectoryIdentity>) {
+        let mut state = self.state();
+        state.current.store = self.store(found);
+        state.has_seen_store = true;
+    }
+
+    /// The code with which the operator confirms this store.
+    pub(crate) fn store_code(&self, found: Option<&DirectoryIdentity>) -> String {
+        self.store(found).code("store")
+    }
+}
+
+/// The command that confirms a code.
+pub(crate) fn confirmation(config: &BrokerConfig, code: &str) -> String {
+    let node = config.node_id;
+    format!("`ringlog config set --node {node} ringlog.remote.confirm={code}`")
+}
+
+impl Located {
+    /// A reboot may change the device, and `mv` changes the path. A snapshot that is mounted next to the original differs in both.
+    fn is_same_data_dir(&self, other: &Located) -> bool {
+        let ours = &self.directory;
+        let theirs = &other.directory;
+        self.address == other.address
+            && ours.birth == theirs.birth
+            && (ours.path == theirs.path || ours.device == theirs.device)
+    }
+
+    /// It fits only this directory, so a clone gains nothing from the settings of its original.
+    fn code(&self, kind: &str) -> String {
+        let DirectoryIdentity { path, birth, .. } = &self.directory;
+        let text = format!("{} {} {birth}", self.address, path.display());
+        format!("{kind}-{:08x}", checksum(text.as_bytes()))
+    }
+
+    fn to_json(&self) -> Value {
+        json!({
+            "address": self.address,
+            "path": self.directory.path.to_string_lossy(),
+            "birth": self.directory.birth,
+            "device": self.directory.device,
+            "mount_point": self.directory.mount_point.to_string_lossy(),
+        })
+    }
+
+    fn from_json(json: &Value) -> Located {
+        let text = |name: &str| json[name].as_str().unwrap_or_default().to_owned();
+        Located {
+            address: text("address"),
+            directory: DirectoryIdentity {
+                path: text("path").into(),
+                birth: text("birth"),
+                device: json["device"].as_u64().unwrap_or_default(),
+                mount_point: text("mount_point").into(),
+            },
+        }
+    }
+}
+
+impl Record {
+    /// `None` if the file is missing. A damaged file names an owner that no directory matches.
+    fn read(file: &Path) -> io::Result<Option<Record>> {
+        let bytes = match fs::read(file) {
+            Ok(bytes) => bytes,
+            Err(why) if why.kind() == io::ErrorKind::NotFound => return Ok(None),
+            Err(why) => {
+                let message = format!("cannot read {}: {why}", file.display());
+                return Err(io::Error::new(why.kind(), message));
+            }
+        };
+        let json: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        Ok(Some(Record {
+            owner: Located::from_json(&json["owner"]),
+            store: Located::from_json(&json["store"]),
+        }))
+    }
+}
+
+/// Machines from one image may share the machine id, and containers have none, so the host name counts too.
+fn host_identity() -> String {
+    let mut name = dns_lookup::get_hostname().unwrap_or_default();
+    if name.len() == CONTAINER_ID_CHARS && name.chars().all(|it| it.is_ascii_hexdigit()) {
+        name = "container".to_owned();
+    }
+    let machine = fs::read("/etc/machine-id").unwrap_or_default();
+    format!("{name}/{:08x}", checksum(&machine))
+}
+
+/// An endpoint may contain a secret, so the address has only its checksum.
+fn store_address(settings: &RemoteSettings) -> String {
+    let endpoint = match &settings.location {
+        Location::Directory(_) => return settings.to_string(),
+        Location::S3(it) => (it.endpoint.clone()).or_else(|| env::var("AWS_ENDPOINT_URL").ok()),
+        Location::Google(it) => it.endpoint.clone(),
+        Location::Azure(it) => it.endpoint.clone().or_else(|| it.account.clone()),
+    };
+    let endpoint = checksum(endpoint.unwrap_or_default().as_bytes());
+    format!("{settings} {endpoint:08x}")
+}
+
+fn checksum(bytes: &[u8]) -> u32 {
+    twox_hash::XxHash32::oneshot(0, bytes)
+}

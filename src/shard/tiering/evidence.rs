@@ -1,0 +1,159 @@
+//! What a broker must know before it copies or deletes: that it has the right store, owns the objects, and still leads.
+
+use std::sync::Arc;
+
+use super::state::{Step, Tiering, Trouble, turn};
+use crate::base::LeaderEpoch;
+use crate::io::blocking;
+use crate::io::timer::in_time;
+use crate::limits::{REMOTE_PROBE_MS_MAX, REMOTE_STORE_SAMPLES_MAX};
+use crate::metadata::topic_name::REMOTE_LOG_METADATA;
+use crate::node::calls::control::IsrChange;
+use crate::shard::hosted::Hosted;
+use crate::shard::tiered::ownership::confirmation;
+use crate::store::{DirectoryIdentity, Failure};
+use crate::tier::segment::RemoteSegment;
+
+impl Tiering {
+    /// Fails in a clone of the data directory.
+    pub(super) fn check_owner(&self) -> Step {
+        let checked = self.remote.node.ownership.check_owner(&self.hub.config());
+        checked.map_err(Trouble::Local)
+    }
+
+    /// Writes down a new owner or store.
+    pub(super) async fn save_ownership(&self) -> Step {
+        let node = self.remote.node.clone();
+        if !node.ownership.is_unsaved() {
+            return Ok(());
+        }
+        let saved = blocking::run(move || node.ownership.save()).await;
+        saved.map_err(|why| {
+            Trouble::Local(format!(
+                "cannot record the owner of the objects in the data directory: {why}"
+            ))
+        })
+    }
+
+    /// Asks the controller whether this replica still leads. A broker that has lost the controllers does not hear of an election.
+    pub(super) async fn prove_leadership(&self, hosted: &Hosted, epoch: LeaderEpoch) -> Step {
+        if self.hub.image().is_alone() {
+            return Ok(());
+        }
+        let ask = async {
+            let _turn = turn(&self.probes).await;
+            let probe = IsrChange::leadership_probe(hosted.id, epoch);
+            self.hub.ask_control(vec![probe]).await
+        };
+        match in_time(REMOTE_PROBE_MS_MAX, ask).await.flatten() {
+            Some(answer) if answer.refused.is_empty() && answer.unsent.is_empty() => Ok(()),
+            _ => Err(Trouble::Local(format!(
+                "the controller has not confirmed that this broker leads in epoch {epoch}, so it deletes no objects: check the controllers"
+            ))),
+        }
+    }
+
+    async fn identify_store(&self) -> Step<Option<DirectoryIdentity>> {
+        let identify = |reply| self.remote.node.store.identify(reply);
+        Ok(self.remote.errands.run(identify).await?)
+    }
+
+    /// Fails if the store may be an empty mount point or the wrong bucket. It costs no request while the store stays the same.
+    pub(super) async fn check_store(&self) -> Step {
+        let ownership = &self.remote.node.ownership;
+        let found = self.identify_store().await?;
+        let found = found.as_ref();
+        if ownership.knows_store(found) {
+            return Ok(());
+        }
+        // The partitions of a shard share one examination a round.
+        let mut rejected = self.store_rejected.lock().await;
+        if ownership.knows_store(found) {
+            return Ok(());
+        }
+        if !self.is_confirmed(found) {
+            if let Some((until, trouble)) = &*rejected
+                && self.hub.now().mono < *until
+            {
+                return Err(trouble.clone());
+            }
+            if let Err(trouble) = self.examine_store(found).await {
+                let pause_ms = self.interval_ms().cast_signed();
+                *rejected = Some((self.hub.now().mono.plus_ms(pause_ms), trouble.clone()));
+                return Err(trouble);
+            }
+        }
+        ownership.accept_store(found);
+        Ok(())
+    }
+
+    /// An unknown store must have a recorded copy. If none is recorded, it must not be the remains of an unmounted one.
+    async fn examine_store(&self, found: Option<&DirectoryIdentity>) -> Step {
+        if self.samples().is_empty() && self.hub.image().topic(REMOTE_LOG_METADATA).is_some() {
+            self.catch_up_with_all().await?;
+        }
+        let samples = self.samples();
+        let is_right = if samples.is_empty() {
+            self.remote.node.ownership.is_deliberate_store(found)
+        } else {
+            self.has_any(samples).await? && self.identify_store().await?.as_ref() == found
+        };
+        if is_right {
+            Ok(())
+        } else {
+            Err(self.wrong_store(found))
+        }
+    }
+
+    /// The same check before the deletion of a finished copy. Any store reports success for objects that it never had.
+    pub(super) async fn check_store_has(&self, copy: &Arc<RemoteSegment>) -> Step {
+        self.check_store().await?;
+        let found = self.identify_store().await?;
+        let mut samples = self.samples();
+        samples.insert(0, copy.clone());
+        if self.is_confirmed(found.as_ref()) || self.has_any(samples).await? {
+            return Ok(());
+        }
+        Err(self.wrong_store(found.as_ref()))
+    }
+
+    /// The latest copies of some partitions.
+    fn samples(&self) -> Vec<Arc<RemoteSegment>> {
+        let image = self.hub.image();
+        let catalog = self.remote.catalog();
+        let copies = || catalog.partitions().filter_map(|it| it.1.last_copy());
+        let exists = |it: &&Arc<RemoteSegment>| image.topic_by_id(it.partition.topic).is_some();
+        // The operator may have removed the objects of other topics.
+        let all = copies().filter(exists);
+        let all = all.chain(copies().filter(|it| !exists(it)));
+        all.take(REMOTE_STORE_SAMPLES_MAX).cloned().collect()
+    }
+
+    /// True if the store has one of these copies, even a damaged one.
+    pub(super) async fn has_any(&self, copies: Vec<Arc<RemoteSegment>>) -> Step<bool> {
+        for copy in copies {
+            let verify = |reply| self.remote.node.store.verify(copy, reply);
+            match self.remote.errands.run(verify).await {
+                Err(Failure::Missing(_)) => {}
+                Err(failure @ Failure::Unavailable(_)) => return Err(failure.into()),
+                _ => return Ok(true),
+            }
+        }
+        Ok(false)
+    }
+
+    fn is_confirmed(&self, found: Option<&DirectoryIdentity>) -> bool {
+        let code = self.remote.node.ownership.store_code(found);
+        self.hub.config().confirms_remote(&code)
+    }
+
+    fn wrong_store(&self, found: Option<&DirectoryIdentity>) -> Trouble {
+        let config = self.hub.config();
+        let code = self.remote.node.ownership.store_code(found);
+        let store = config.remote().map(|it| it.to_string());
+        Trouble::WrongStore {
+            store: store.unwrap_or_default(),
+            confirmation: confirmation(&config, &code),
+        }
+    }
+}
