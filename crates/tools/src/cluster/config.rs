@@ -1,22 +1,15 @@
-//! `ringlog config`, and the settings of topics.
+//! Reads and changes the settings of brokers, topics and groups.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use clap::{Args, Subcommand};
-
+use super::CommandError;
 use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::values::{self, setting};
-use super::{CommandError, ServerArgs};
-use crate::io::terminal;
-use crate::metadata::config::unknown::may_be_secret;
 use crate::metadata::config::unknown_setting;
 use crate::net::client::{ClientError, check_with};
-use crate::net::settings::{self, Given, Variables};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -35,64 +28,12 @@ const DELETE: i8 = 1;
 const APPLY_LIMIT: Duration = Duration::from_secs(2);
 
 /// The source of a value that nobody has changed.
-const DEFAULT_SOURCE: i8 = 5;
+pub(super) const DEFAULT_SOURCE: i8 = 5;
 /// The source of a value that belongs to the topic itself.
 const TOPIC_SOURCE: i8 = 1;
 /// The same for a broker, and for a group.
 const NODE_SOURCE: i8 = 2;
 const GROUP_SOURCE: i8 = 8;
-
-#[derive(Clone, Debug, Args)]
-pub struct ConfigArgs {
-    #[command(flatten)]
-    server: ServerArgs,
-    #[command(subcommand)]
-    command: ConfigCommand,
-}
-
-#[derive(Clone, Debug, Subcommand)]
-enum ConfigCommand {
-    /// Show the settings of a broker that differ from their defaults.
-    Show {
-        /// The node id [default: the first node].
-        #[arg(long)]
-        node: Option<i32>,
-        /// Show all settings.
-        #[arg(long)]
-        all: bool,
-    },
-    /// Change settings of all brokers while they run. NAME= returns to the default.
-    Set {
-        /// Change only this node.
-        #[arg(long)]
-        node: Option<i32>,
-        #[arg(value_name = "NAME=VALUE", required = true)]
-        settings: Vec<String>,
-    },
-    /// Show which settings of a server.properties have an effect in Ringlog.
-    Explain { file: PathBuf },
-}
-
-pub fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
-    let server = &args.server;
-    match &args.command {
-        ConfigCommand::Show { node, all } => {
-            let mut cluster = server.connect()?;
-            let node = node.or(cluster.nodes().first().copied()).unwrap_or(0);
-            let resource = Resource::Node(node);
-            let mut settings = describe(&mut cluster, &[resource], None)?.remove(0);
-            settings.retain(|it| *all || it.source != DEFAULT_SOURCE);
-            server.show(&listed(&settings))
-        }
-        ConfigCommand::Set { node, settings } => {
-            settings.iter().try_for_each(|text| check_name(text))?;
-            let mut cluster = server.connect()?;
-            let resource = node.map_or(Resource::AllNodes, Resource::Node);
-            server.show(&alter(&mut cluster, resource, settings)?)
-        }
-        ConfigCommand::Explain { file } => server.show(&explain(file)?),
-    }
-}
 
 /// Refuses an unknown name, which brokers would store without an effect. It can still be removed.
 pub fn check_name(text: &str) -> Result<(), CommandError> {
@@ -361,41 +302,6 @@ pub(super) fn applied(
         }
         thread::sleep(Duration::from_millis(20));
     }
-}
-
-fn explain(file: &Path) -> Result<Table, CommandError> {
-    let text = settings::read_text(file)
-        .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", file.display())))?;
-    let mut given = settings::written(file, &text.text).map_err(CommandError::Settings)?;
-    settings::check_kind(file, &given).map_err(CommandError::Settings)?;
-    let (written, variables) = (given.len(), Variables::of_process());
-    let refused = |errors: Vec<String>| CommandError::Settings(errors.join("\n"));
-    let provided = settings::provide(&mut given, &variables).map_err(refused)?;
-    let parsed = settings::parse(file, &mut given, &variables).map_err(refused)?;
-    provided
-        .iter()
-        .chain(&parsed.notes)
-        .for_each(terminal::note);
-    let given = &given[..written];
-    let last: BTreeMap<&str, usize> = given.iter().map(|it| &*it.name).zip(0..).collect();
-    let row = |(index, Given { place, name, value }): (usize, &Given)| {
-        let warning = parsed.warnings.iter().find(|warning| warning.pair == index);
-        let effect = match warning {
-            None if last[&**name] != index => "none: a later line replaces it",
-            None => "as in Kafka",
-            Some(warning) => warning.instead.as_deref().unwrap_or("none"),
-        };
-        let name = if may_be_secret(name, value) {
-            place
-        } else {
-            name
-        };
-        vec![Cell::text(name), Cell::text(effect)]
-    };
-    Ok(Table {
-        columns: &["setting", "effect"],
-        rows: given.iter().enumerate().map(row).collect(),
-    })
 }
 
 /// These settings of a broker that is up, as far as the user may read them.

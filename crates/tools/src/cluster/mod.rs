@@ -13,6 +13,7 @@
 pub mod acl;
 mod backup;
 pub mod config;
+mod configure;
 pub mod consume;
 mod context;
 mod dlq;
@@ -85,7 +86,7 @@ pub enum ClusterCommand {
     /// Show the dead letters of groups, write their records again, or delete them.
     Dlq(dlq::DlqArgs),
     /// Show and change the settings of the brokers.
-    Config(config::ConfigArgs),
+    Config(configure::ConfigArgs),
     /// Show the health of the cluster in a few lines. Fails if it cannot serve all reads and writes, or has no active controller.
     Status(status::StatusArgs),
     /// Show the nodes, wait for them, move partitions, elect leaders, and change the voters.
@@ -254,7 +255,7 @@ pub fn run(command: &ClusterCommand) -> Result<ExitCode, CommandError> {
         ClusterCommand::Consume(args) => consume::run(args),
         ClusterCommand::Schema(args) => schema::run(args),
         ClusterCommand::Dlq(args) => dlq::run(args),
-        ClusterCommand::Config(args) => config::run(args),
+        ClusterCommand::Config(args) => configure::run(args),
         ClusterCommand::Status(args) => status::run(args),
         ClusterCommand::Cluster(args) => operate::run(args),
         ClusterCommand::Quota(args) => quota::run(args),
