@@ -40,6 +40,17 @@ const SHORT_NAMES: [(&str, &str); 6] = [
     ("min-isr", "min.insync.replicas"),
 ];
 
+/// Rejects a time such as `6M`. People mean months by it, and minutes would delete nearly all records.
+fn check_time_unit(text: &str) -> Result<(), String> {
+    let number = text.strip_suffix('M').map(str::trim);
+    match number.filter(|it| it.parse::<f64>().is_ok()) {
+        Some(number) => Err(format!(
+            "the unit M is ambiguous: write {number}min for minutes, or give months in days, such as 180d"
+        )),
+        None => Ok(()),
+    }
+}
+
 /// Reads a number with a unit, such as `1.5GB`.
 fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<i64> {
     let unit_at = text.find(|c: char| c.is_ascii_alphabetic())?;
@@ -64,6 +75,7 @@ pub(super) fn bytes(text: &str) -> Result<i64, String> {
 
 /// Reads a time such as `15min`.
 pub(super) fn span(text: &str) -> Result<Duration, String> {
+    check_time_unit(text)?;
     let ms = with_unit(text, &TIMES).ok_or("give a time with its unit, such as 90s or 15min")?;
     Ok(Duration::from_millis(ms.unsigned_abs()))
 }
@@ -86,8 +98,11 @@ pub fn setting(text: &str) -> Result<(String, String), CommandError> {
         _ if name.ends_with(".bytes") => &SIZES,
         _ => &[],
     };
-    // As milliseconds or bytes, `retention=7` or `size=10` would delete all records.
-    let is_bare = value.parse::<u64>().is_ok_and(|number| number > 0);
+    if name.ends_with(".ms") {
+        check_time_unit(value).map_err(|why| CommandError::Usage(format!("{text}: {why}")))?;
+    }
+    // As milliseconds or bytes, `retention=7` or `size=10` would delete all records. Brokers ignore spaces around a number.
+    let is_bare = value.trim().parse::<u64>().is_ok_and(|number| number > 0);
     if is_bare && short.is_some() && name.starts_with("retention.") {
         let why = format!("{text}: add a unit, as in retention=7d or size=10GB");
         return Err(CommandError::Usage(why));
@@ -114,6 +129,7 @@ impl Position {
     /// Reads `earliest`, `latest`, an offset, or a time such as `2h-ago` or `2026-12-24T18:00`.
     pub fn parse(text: &str) -> Result<Position, String> {
         let ago = text.strip_suffix("-ago");
+        ago.map_or(Ok(()), check_time_unit)?;
         if let Some(ms) = ago.and_then(|ago| with_unit(ago, &TIMES)) {
             return Ok(Position::Time(now_ms().saturating_sub(ms)));
         }
@@ -221,6 +237,8 @@ mod tests {
     fn settings_have_short_names_and_units() {
         for (text, name, value) in [
             ("retention=3d", "retention.ms", "259200000"),
+            ("retention=6m", "retention.ms", "360000"),
+            ("retention=6MIN", "retention.ms", "360000"),
             ("retention.ms=-1", "retention.ms", "-1"),
             ("retention.ms=7", "retention.ms", "7"),
             ("retention=forever", "retention.ms", "-1"),
@@ -232,7 +250,14 @@ mod tests {
             let found = setting(text).unwrap();
             assert_eq!(found, (name.to_owned(), value.to_owned()));
         }
-        for wrong in ["retention", "retention=7", "size=10"] {
+        for wrong in [
+            "retention",
+            "retention=7",
+            "retention=7 ",
+            "size=10",
+            "retention=6M",
+            "segment.ms=1.5 M",
+        ] {
             assert!(setting(wrong).is_err(), "{wrong}");
         }
     }
@@ -254,6 +279,7 @@ mod tests {
         for wrong in [
             "-1",
             "2h",
+            "6M-ago",
             "2024-13-01",
             "tomorrow",
             "9223372036854775807-03-01",
