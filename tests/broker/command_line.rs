@@ -1,6 +1,7 @@
 //! The commands for daily work, with Ringlog and with Apache Kafka.
 
 mod administration;
+mod backups;
 mod daily;
 mod damage;
 mod dead_letters;

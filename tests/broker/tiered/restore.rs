@@ -119,3 +119,45 @@ fn a_restore_names_a_damaged_segment_and_can_do_without_it() {
     );
     assert_eq!(new.connect().list_offset(TOPIC, 0, LATEST), 40);
 }
+
+#[test]
+fn a_restore_names_the_first_and_last_segments_that_lack_their_records() {
+    let (mut old, store) = filled(Options::default());
+    old.kill();
+    let new = Broker::start_kind(Kind::Ringlog, Options::default());
+    let url = format!("file://{}", store.display());
+    let mut logs = Vec::from_iter(objects(&store));
+    logs.retain(|it| it.extension().is_some_and(|it| it == "log"));
+    for lost in [0, 3, 4] {
+        std::fs::remove_file(&logs[lost]).expect("writable");
+    }
+    for (words, succeeds) in [
+        ("", false),
+        (" --yes", false),
+        (" --yes --skip-damage", true),
+    ] {
+        let (is_done, said) = restore(&new, &format!("{url}{words}"));
+        assert_eq!(is_done, succeeds, "{said}");
+        for gap in ["0 to 9", "30 to 49"] {
+            assert!(
+                said.contains(&format!("t-0 lacks its offsets {gap}")),
+                "{said}"
+            );
+        }
+    }
+    assert_eq!(new.connect().read_numbers(0, false), Vec::from_iter(10..30));
+
+    std::fs::write(&logs[1], "").expect("writable");
+    let (is_done, said) = restore(&new, &format!("{url} t --as rest --skip-damage --yes"));
+    assert!(is_done && said.contains("00000000000000000010-"), "{said}");
+    assert_eq!(new.connect().list_offset("rest", 0, LATEST), 10);
+
+    for log in &logs[1..3] {
+        std::fs::remove_file(log).expect("writable");
+    }
+    let (is_done, said) = restore(&new, &format!("{url} t --as none --yes"));
+    assert!(
+        !is_done && said.contains("has lost 50 offsets of t"),
+        "{said}"
+    );
+}

@@ -32,8 +32,10 @@ pub(super) const DEFAULT_SOURCE: i8 = 5;
 /// The source of a value that belongs to the topic itself.
 const TOPIC_SOURCE: i8 = 1;
 /// The same for a broker, and for a group.
-const NODE_SOURCE: i8 = 2;
+pub(super) const NODE_SOURCE: i8 = 2;
 const GROUP_SOURCE: i8 = 8;
+/// The source of a value that all brokers share.
+pub(super) const CLUSTER_SOURCE: i8 = 3;
 
 /// Refuses an unknown name, which brokers would store without an effect. It can still be removed.
 pub fn check_name(text: &str) -> Result<(), CommandError> {
@@ -73,6 +75,8 @@ pub struct Setting {
     pub value: Option<String>,
     /// The value of a broker's setting if its source is removed.
     pub default: Option<String>,
+    /// The value from each source that has one. The lowest source counts.
+    pub(super) by_source: BTreeMap<i8, String>,
     /// The numbers of DescribeConfigs.
     pub source: i8,
     pub kind: i8,
@@ -85,8 +89,11 @@ impl Setting {
         let mut weaker = told.synonyms.iter();
         let weaker = weaker.find(|it| it.name == told.name && it.source > told.config_source);
         let value = told.value.map(str::to_owned);
+        let same_name = told.synonyms.iter().filter(|it| it.name == told.name);
+        let by_source = same_name.filter_map(|it| Some((it.source, it.value?.to_owned())));
         Setting {
             name: told.name.to_owned(),
+            by_source: by_source.collect(),
             default: match told.config_source {
                 DEFAULT_SOURCE => value.clone(),
                 _ => weaker.and_then(|it| it.value).map(str::to_owned),
@@ -102,6 +109,11 @@ impl Setting {
     /// True if the topic, the group or the broker that was described has it for itself.
     pub(super) fn is_own(&self) -> bool {
         [TOPIC_SOURCE, NODE_SOURCE, GROUP_SOURCE].contains(&self.source)
+    }
+
+    /// True if a topic has this value itself, and does not inherit it from a broker.
+    pub(super) fn is_of_topic(&self) -> bool {
+        self.source == TOPIC_SOURCE
     }
 
     pub fn line(&self) -> String {
@@ -242,21 +254,35 @@ pub(super) fn store(
     resource: Resource<'_>,
     wanted: &[(String, String)],
 ) -> Result<(), ClientError> {
+    let changes = wanted.iter().map(|(name, value)| {
+        let value = (!value.is_empty()).then_some(value.as_str());
+        (name.as_str(), value)
+    });
+    submit(cluster, resource, &Vec::from_iter(changes), false)
+}
+
+/// Changes settings, or only lets the broker check them. `None` returns to the default.
+pub(super) fn submit(
+    cluster: &mut Cluster,
+    resource: Resource<'_>,
+    changes: &[(&str, Option<&str>)],
+    validate_only: bool,
+) -> Result<(), ClientError> {
     let (code, owner) = resource.address();
     let request = IncrementalAlterConfigsRequest {
         resources: vec![AlterConfigsResource {
             resource_type: code,
             resource_name: &owner,
-            configs: wanted
+            configs: changes
                 .iter()
-                .map(|(name, value)| AlterableConfig {
+                .map(|&(name, value)| AlterableConfig {
                     name,
-                    config_operation: if value.is_empty() { DELETE } else { SET },
-                    value: (!value.is_empty()).then_some(value),
+                    config_operation: if value.is_none() { DELETE } else { SET },
+                    value,
                 })
                 .collect(),
         }],
-        validate_only: false,
+        validate_only,
     };
     // Only a broker itself can check its new settings.
     let api = ApiKey::IncrementalAlterConfigs;

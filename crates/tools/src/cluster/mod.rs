@@ -16,6 +16,7 @@ pub mod config;
 mod configure;
 pub mod consume;
 mod context;
+mod defaults;
 mod dlq;
 mod expiry;
 pub mod fetch;

@@ -321,20 +321,17 @@ pub fn create(
     settings: &[String],
 ) -> Result<(), CommandError> {
     let settings: Result<Vec<_>, _> = settings.iter().map(|text| values::setting(text)).collect();
-    Ok(create_with(
-        cluster,
-        name,
-        (partitions, replicas),
-        &settings?,
-    )?)
+    let shape = (partitions, replicas);
+    Ok(submit_creation(cluster, name, shape, &settings?, false)?)
 }
 
-/// The same with settings as Kafka names them.
-pub(super) fn create_with(
+/// Creates a topic with settings as Kafka names them, or only lets the controller check that.
+pub(super) fn submit_creation(
     cluster: &mut Cluster,
     name: &str,
     (partitions, replicas): (i32, i16),
     settings: &[(String, String)],
+    validate_only: bool,
 ) -> Result<(), ClientError> {
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {
@@ -351,7 +348,7 @@ pub(super) fn create_with(
             ..CreatableTopic::default()
         }],
         timeout_ms: cluster.timeout_ms(),
-        validate_only: false,
+        validate_only,
     };
     cluster.change(
         ApiKey::CreateTopics,

@@ -6,6 +6,7 @@ use std::sync::mpsc::Receiver;
 
 use super::objects::{Objects, ask};
 use super::replay::Stream;
+use super::scan::OnDamage;
 use crate::base::Offset;
 use crate::cluster::CommandError;
 use crate::protocol::records::Batches;
@@ -29,6 +30,7 @@ type Load = (Receiver<Result<Window, Failure>>, Range<Offset>);
 
 pub(super) struct Download<'a> {
     objects: &'a Objects,
+    on_damage: OnDamage,
     /// Each with the first of its windows that is not asked for yet.
     unread: VecDeque<(&'a Stretch, Layout, usize)>,
     uncommitted: Uncommitted,
@@ -41,12 +43,17 @@ impl<'a> Download<'a> {
     pub(super) fn begin(
         objects: &'a Objects,
         remains: &'a Remains,
+        on_damage: OnDamage,
     ) -> Result<Download<'a>, CommandError> {
         let (mut unread, mut uncommitted) = (VecDeque::new(), remains.open.clone());
         let load = |it: &Stretch| ask(|reply| objects.store.layout(it.segment.clone(), reply));
         let loads = Vec::from_iter(remains.stretches.iter().map(load));
         for (stretch, load) in remains.stretches.iter().zip(loads) {
-            let (layout, mut aborted) = (objects.answer(&load)?, Vec::new());
+            let layout = objects.answer_or_damage(&load)?;
+            let Some(layout) = objects.unless_damaged(layout, on_damage)? else {
+                continue;
+            };
+            let mut aborted = Vec::new();
             layout.collect_aborted(stretch.offsets.clone(), Offset(i64::MAX), &mut aborted);
             uncommitted.add(&aborted);
             let first = layout.window_at(stretch.offsets.start);
@@ -54,6 +61,7 @@ impl<'a> Download<'a> {
         }
         Ok(Download {
             objects,
+            on_damage,
             unread,
             uncommitted,
             loads: VecDeque::new(),
@@ -89,7 +97,10 @@ impl Stream for Download<'_> {
             let Some((load, offsets)) = self.loads.pop_front() else {
                 break;
             };
-            let window = self.objects.answer(&load)?;
+            let window = self.objects.answer_or_damage(&load)?;
+            let Some(window) = self.objects.unless_damaged(window, self.on_damage)? else {
+                continue;
+            };
             let bytes = window
                 .read(offsets, usize::MAX, true)
                 .map_or(&[][..], |it| it.0);

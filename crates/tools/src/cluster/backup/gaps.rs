@@ -1,46 +1,51 @@
-//! The topics that a run of `ringlog backup` does not save.
+//! The topics that a backup or a restore has not finished. The failure of one topic must not stop the others.
+
+use std::collections::BTreeMap;
 
 use crate::cluster::CommandError;
 use crate::cluster::nodes::Cluster;
+use crate::io::terminal;
 use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 
-/// A reason for each.
+/// The reasons in the final error, so that it stays readable.
+const SHOWN_MAX: usize = 5;
+
+/// The reason by topic. Each reason names its topic.
 #[derive(Default)]
-pub(super) struct Gaps(pub Vec<String>);
+pub(super) struct Gaps(pub BTreeMap<String, String>);
 
 impl Gaps {
-    pub(super) fn told(&self) -> String {
-        const SHOWN: usize = 5;
-        let first = self.0[..self.0.len().min(SHOWN)].join("; ");
-        match self.0.len().saturating_sub(SHOWN) {
+    /// Keeps the first reason of a topic.
+    pub(super) fn add(&mut self, name: &str, why: String) {
+        self.0.entry(name.to_owned()).or_insert(why);
+    }
+
+    /// The first reasons, for an error. Prints the others.
+    pub(super) fn summarize(&self) -> String {
+        self.0.values().skip(SHOWN_MAX).for_each(terminal::note);
+        let first = Vec::from_iter(self.0.values().take(SHOWN_MAX).map(String::as_str)).join("; ");
+        match self.0.len().saturating_sub(SHOWN_MAX) {
             0 => first,
-            more => format!("{first}; and {more} more"),
+            more => format!("{first}; and {more} more, which are listed above"),
         }
     }
 
-    /// `None` for a failure of this topic alone, which must not cost the others their backup.
-    pub(super) fn sift<T>(
-        &mut self,
-        cluster: &mut Cluster,
-        name: &str,
-        result: Result<T, CommandError>,
-    ) -> Result<Option<T>, CommandError> {
-        match result {
-            Err(CommandError::Client(ClientError::Unknown { kind: "topic", .. })) => {
-                self.0
-                    .push(format!("the topic {name} was deleted during this run"));
+    /// Notes why a backup cannot save a topic.
+    pub(super) fn add_unsaved(&mut self, cluster: &mut Cluster, name: &str, error: CommandError) {
+        let why = match error {
+            CommandError::Client(ClientError::Unknown { kind: "topic", .. }) => {
+                format!("the topic {name} does not exist, or was deleted during this run")
             }
-            Err(CommandError::Client(error))
+            CommandError::Client(error)
                 if cluster.may_pass(&error) || error.is(ErrorCode::KafkaStorageError) =>
             {
                 // The same broker probably keeps further topics offline.
                 cluster.set_patience(cluster.timeout() / 10);
-                self.0
-                    .push(format!("{name} is left for a later run, because {error}"));
+                format!("{name} is left for a later run, because {error}")
             }
-            result => return result.map(Some),
-        }
-        Ok(None)
+            error => format!("{name} is not saved: {error}"),
+        };
+        self.add(name, why);
     }
 }

@@ -5,36 +5,26 @@ use std::path::PathBuf;
 
 use super::bucket::Bucket;
 use super::epochs;
-use super::files::Scan;
-use super::manifest::{Part, SavedTopic};
+use super::manifest::SavedTopic;
 use super::replay::{self, Source, Stream, view, whole};
+use super::scan::{OnDamage, Scan};
+use super::settings::{self, Settings, TargetTopic};
 use crate::cluster::CommandError;
-use crate::cluster::config::{Resource, Setting, applied, describe, store};
-use crate::cluster::expiry::default_retention_ms;
 use crate::cluster::groups::Group;
 use crate::cluster::nodes::{Cluster, EARLIEST, Isolation, LATEST, Place, Topic};
 use crate::cluster::offsets::{Offsets, places};
 use crate::cluster::reader::Reader;
-use crate::cluster::topic::{check_led, create_with};
-use crate::cluster::values::{self, now_ms};
+use crate::cluster::topic::check_led;
 use crate::io::terminal;
 use crate::net::client::ClientError;
 use crate::protocol::records::{BatchView, Record};
 
-/// The settings of a topic until it is whole. Records keep their times, and none is refused for its age or size, or deleted.
-const MEANWHILE: [(&str, &str); 7] = [
-    ("cleanup.policy", "delete"),
-    ("max.message.bytes", "2147483647"),
-    ("message.timestamp.after.max.ms", "9223372036854775807"),
-    ("message.timestamp.before.max.ms", "9223372036854775807"),
-    ("message.timestamp.type", "CreateTime"),
-    ("retention.bytes", "-1"),
-    ("retention.ms", "-1"),
-];
+/// How often the records are offered again after the topic's limits were raised. A leader may learn of that late.
+const RETRIES_MAX: usize = 3;
 
 /// Where the records come from.
 pub(super) enum Origin {
-    Directory(PathBuf),
+    Directory(PathBuf, OnDamage),
     Bucket(Bucket),
 }
 
@@ -42,19 +32,36 @@ impl Origin {
     fn open(
         &self,
         topic: &str,
+        saved: &SavedTopic,
         index: i32,
-        part: &Part,
     ) -> Result<Box<dyn Stream + '_>, CommandError> {
         Ok(match self {
-            Origin::Directory(path) => Box::new(Scan::open(path, topic, index, part)?),
+            Origin::Directory(path, on_damage) => {
+                let part = &saved.partitions[index as usize];
+                Box::new(Scan::open(
+                    path,
+                    &saved.folder(topic),
+                    index,
+                    part,
+                    *on_damage,
+                )?)
+            }
             Origin::Bucket(bucket) => Box::new(bucket.download(topic, index)?),
         })
+    }
+
+    /// The reason why a topic fails although all of its records that could be found are restored.
+    pub(super) fn shortfall(&self, topic: &str) -> Option<&str> {
+        match self {
+            Origin::Directory(..) => None,
+            Origin::Bucket(bucket) => bucket.shortfall(topic),
+        }
     }
 
     /// The partitions that are read side by side. Each download holds some windows in memory.
     fn open_max(&self) -> usize {
         match self {
-            Origin::Directory(_) => usize::MAX,
+            Origin::Directory(..) => usize::MAX,
             Origin::Bucket(_) => 8,
         }
     }
@@ -62,7 +69,7 @@ impl Origin {
     /// The first records of a partition that are read before any change. A bucket is too large to read it twice.
     fn surveyed(&self, restored: u64) -> u64 {
         match self {
-            Origin::Directory(_) => u64::MAX,
+            Origin::Directory(..) => u64::MAX,
             Origin::Bucket(_) => restored,
         }
     }
@@ -74,7 +81,7 @@ pub(super) struct Job<'a> {
     pub source: &'a str,
     pub name: &'a str,
     pub saved: &'a SavedTopic,
-    pub settings: BTreeMap<String, String>,
+    pub settings: Settings,
     pub replicas: i16,
     pub exists: bool,
     /// True if an earlier run has ended. The topic may be in use since, so it keeps its settings and the offsets of its groups.
@@ -85,6 +92,8 @@ pub(super) struct Job<'a> {
     pub loss: Option<String>,
     /// By partition, the records that an earlier run has restored.
     pub restored: Vec<u64>,
+    /// The partitions whose files cannot be read, with the reasons. They get no records, and the topic stays unfinished.
+    pub damaged: BTreeMap<i32, String>,
     /// The new offsets of each group.
     pub groups: BTreeMap<&'a str, Offsets>,
 }
@@ -138,63 +147,18 @@ impl<'a> Job<'a> {
             Err(ClientError::Unknown { .. }) => BTreeMap::new(),
             topic => self.read_lasts(cluster, topic?)?,
         };
-        let saved: &'a SavedTopic = self.saved;
         let has_groups = has_groups && !self.is_finished;
-        for (index, part) in (0..).zip(&saved.partitions) {
-            let groups = saved.groups.iter().filter(|_| has_groups);
-            let mut marks = Vec::from_iter(
-                groups.filter_map(|(name, it)| Some((*it.offsets.get(&index)?, name.as_str()))),
-            );
-            marks.sort_unstable_by(|a, b| b.cmp(a));
-            let surveyed = self.origin.surveyed(self.restored[index as usize]);
-            if surveyed == 0 {
-                continue;
-            }
-            let (mut scan, mut before) = (self.origin.open(self.source, index, part)?, 0);
-            let policy = self.saved.settings.get("cleanup.policy");
-            // A registry's topic may have any name and policy. Its first batch tells it then.
-            let mut may_be_registry =
-                policy.is_some_and(|it| it.contains("compact")) || self.source.starts_with('_');
-            let (restored, mut last) = (self.restored[index as usize], None);
-            let mut mark = |name, offset: u64| {
-                self.groups
-                    .entry(name)
-                    .or_default()
-                    .insert((self.name.to_owned(), index), offset as i64)
+        for index in 0..self.saved.partitions.len() as i32 {
+            let restored = self.restored[index as usize];
+            let last = match self.survey_partition(index, has_groups, on_read) {
+                Ok(last) => last,
+                // A partition that has records must be compared before any other one is written to.
+                Err(why) if restored > 0 || self.is_finished => return Err(self.advise(why)),
+                Err(why) => {
+                    self.damaged.insert(index, why.to_string());
+                    continue;
+                }
             };
-            while before < surveyed
-                && let Some(bytes) = scan.next()?
-            {
-                let batch = view(&bytes)?;
-                if index == 0 && (may_be_registry || before == 0) && !self.has_validation {
-                    let (is_registry, validates) = of_registry(&batch)?;
-                    (may_be_registry, self.has_validation) =
-                        (may_be_registry || is_registry, validates);
-                }
-                let after = before + u64::from(batch.header().record_count.unsigned_abs());
-                let has_mark = marks
-                    .last()
-                    .is_some_and(|it| it.0 < batch.header().next_offset().get());
-                if has_mark || (before + 1..=after).contains(&restored) {
-                    whole(index, &batch).each_record(&|_| true, |record| {
-                        while let Some((_, name)) =
-                            marks.pop_if(|it| it.0 <= batch.offset_of(record).get())
-                        {
-                            mark(name, before);
-                        }
-                        before += 1;
-                        last = last
-                            .take()
-                            .or_else(|| (before == restored).then(|| content(&batch, record)));
-                        true
-                    })?;
-                }
-                before = after;
-                on_read(bytes.len() as u64);
-            }
-            for (_, name) in marks {
-                mark(name, before);
-            }
             let found = lasts.remove(&index);
             // Retention or compaction may have removed it.
             let is_gone = self.is_finished && found.is_none();
@@ -203,6 +167,10 @@ impl<'a> Job<'a> {
                     "its partition {index} has other records than the backup"
                 )));
             }
+        }
+        let mut parts = (0..).zip(&self.saved.partitions);
+        if !parts.any(|(index, it)| it.records > 0 && !self.damaged.contains_key(&index)) {
+            self.check_undamaged()?;
         }
         let name = self.name;
         if let Some(why) = &self.loss {
@@ -213,6 +181,93 @@ impl<'a> Job<'a> {
             ));
         }
         Ok(())
+    }
+
+    /// Reads a partition, and translates the offsets of its groups. Returns the last record that an earlier run has restored.
+    fn survey_partition(
+        &mut self,
+        index: i32,
+        has_groups: bool,
+        on_read: &mut dyn FnMut(u64),
+    ) -> Result<Option<Content>, CommandError> {
+        let saved: &'a SavedTopic = self.saved;
+        let groups = saved.groups.iter().filter(|_| has_groups);
+        let mut marks = Vec::from_iter(
+            groups.filter_map(|(name, it)| Some((*it.offsets.get(&index)?, name.as_str()))),
+        );
+        marks.sort_unstable_by(|a, b| b.cmp(a));
+        let restored = self.restored[index as usize];
+        let surveyed = self.origin.surveyed(restored);
+        if surveyed == 0 {
+            return Ok(None);
+        }
+        let mut scan = self.origin.open(self.source, saved, index)?;
+        let policy = saved.settings.get("cleanup.policy");
+        // A registry's topic may have any name and policy. Its first batch tells it then.
+        let mut may_be_registry =
+            policy.is_some_and(|it| it.contains("compact")) || self.source.starts_with('_');
+        let mut before = 0;
+        let mut last = None;
+        let mut mark = |name, offset: u64| {
+            self.groups
+                .entry(name)
+                .or_default()
+                .insert((self.name.to_owned(), index), offset as i64)
+        };
+        while before < surveyed
+            && let Some(bytes) = scan.next()?
+        {
+            let batch = view(&bytes)?;
+            if index == 0 && (may_be_registry || before == 0) && !self.has_validation {
+                let (is_registry, validates) = of_registry(&batch)?;
+                (may_be_registry, self.has_validation) =
+                    (may_be_registry || is_registry, validates);
+            }
+            let after = before + u64::from(batch.header().record_count.unsigned_abs());
+            let has_mark = marks
+                .last()
+                .is_some_and(|it| it.0 < batch.header().next_offset().get());
+            if has_mark || (before + 1..=after).contains(&restored) {
+                whole(index, &batch).each_record(&|_| true, |record| {
+                    while let Some((_, name)) =
+                        marks.pop_if(|it| it.0 <= batch.offset_of(record).get())
+                    {
+                        mark(name, before);
+                    }
+                    before += 1;
+                    last = last
+                        .take()
+                        .or_else(|| (before == restored).then(|| content(&batch, record)));
+                    true
+                })?;
+            }
+            before = after;
+            on_read(bytes.len() as u64);
+        }
+        for (_, name) in marks {
+            mark(name, before);
+        }
+        Ok(last)
+    }
+
+    /// Adds what to do about a file that cannot be read.
+    fn advise(&self, why: impl std::fmt::Display) -> CommandError {
+        CommandError::Usage(match self.origin {
+            Origin::Directory(_, OnDamage::Fail) => format!(
+                "{why}. Repeat the command with an intact copy of the backup, or with --skip-damage to restore all intact records"
+            ),
+            _ => why.to_string(),
+        })
+    }
+
+    pub(super) fn check_undamaged(&self) -> Result<(), CommandError> {
+        match (self.damaged.values().next(), self.damaged.len()) {
+            (None, _) => Ok(()),
+            (Some(why), 1) => Err(self.advise(why)),
+            (Some(why), all) => {
+                Err(self.advise(format!("{why}. In all, {all} partitions cannot be read")))
+            }
+        }
     }
 
     /// Notes the ends of a topic that exists. Returns the last record of each partition.
@@ -268,63 +323,60 @@ impl<'a> Job<'a> {
 
     /// Finds out if a topic that exists is finished. Otherwise names the settings that it would lose.
     fn compare_settings(&mut self, cluster: &mut Cluster) -> Result<(), CommandError> {
-        let all = describe(cluster, &[Resource::Topic(self.name)], None)?.remove(0);
-        let own = all.into_iter().filter(Setting::is_own);
-        let own = BTreeMap::from_iter(own.map(|it| (it.name, it.value.unwrap_or_default())));
-        let is_meanwhile = MEANWHILE
-            .iter()
-            .all(|it| own.get(it.0).is_some_and(|own| own == it.1));
+        let own = settings::own_settings(cluster, self.name)?;
+        let is_meanwhile = settings::is_meanwhile(&own);
         let counts = self.saved.partitions.iter().map(|it| &it.records);
         self.is_finished = counts.eq(&self.restored) && !is_meanwhile;
-        let lost = own
-            .iter()
-            .filter(|(name, value)| match self.settings.get(*name) {
-                Some(wanted) => wanted != *value,
-                None => MEANWHILE.iter().any(|it| it.0 == *name),
-            });
-        let lost = Vec::from_iter(lost.map(|(name, value)| format!("{name}={value}")));
-        if !self.is_finished && !is_meanwhile && !lost.is_empty() {
-            let (name, lost) = (self.name, lost.join(" "));
-            terminal::note(format!(
-                "Warning: {name} gets the settings of the backup instead of {lost}. Repeat those with --set to keep them."
-            ));
+        if !self.is_finished && !is_meanwhile {
+            settings::warn_of_replaced(self.name, &own, &self.settings);
         }
         Ok(())
     }
 
+    /// That topic may be all that is left of its records, so the advice never is to delete it.
     pub(super) fn is_taken(&self, why: &str) -> CommandError {
         CommandError::Usage(format!(
-            "the topic {} exists, and {why}: delete it, or choose another name with --as",
+            "the topic {} exists, and {why}: choose another name with --as",
             self.name
         ))
     }
 
-    /// Records keep their times, so an old backup may be deleted as soon as it is restored.
-    pub(super) fn warn_of_retention(&self, cluster: &mut Cluster) -> Result<(), CommandError> {
-        let setting = |name: &str| self.settings.get(name).map(String::as_str);
-        let Some(oldest_ms) = self
-            .saved
-            .partitions
-            .iter()
-            .filter_map(|it| it.oldest_ms)
-            .min()
-        else {
-            return Ok(());
-        };
-        let kept_ms = match setting("retention.ms") {
-            Some(own) => own.parse().ok(),
-            None => default_retention_ms(cluster)?,
-        };
-        if let Some(kept_ms) =
-            kept_ms.filter(|it| (0..now_ms().saturating_sub(oldest_ms)).contains(it))
-            && setting("cleanup.policy") != Some("compact")
-        {
-            let (name, kept) = (self.name, values::duration(kept_ms));
-            terminal::note(format!(
-                "Warning: {name} has records beyond its retention of {kept}, which are soon deleted. --set retention=forever keeps them."
-            ));
+    pub(super) fn target(&self) -> TargetTopic<'a> {
+        TargetTopic {
+            name: self.name,
+            partitions: self.saved.partitions.len() as i32,
+            replicas: self.replicas,
+            exists: self.exists,
         }
-        Ok(())
+    }
+
+    /// Writes the records that the topic lacks. Returns the number of records that each intact partition should have now.
+    fn write_records(
+        &self,
+        cluster: &mut Cluster,
+        topic: &Topic,
+        on_read: &mut dyn FnMut(u64),
+    ) -> Result<BTreeMap<i32, u64>, CommandError> {
+        let mut restored = self.restored.clone();
+        let mut retries = 0;
+        loop {
+            let intact = (0..)
+                .zip(&restored)
+                .filter(|it| !self.damaged.contains_key(&it.0));
+            let sources = intact.map(|(index, &skipped)| {
+                let stream = self.origin.open(self.source, self.saved, index)?;
+                Ok(Source::new(index, stream, skipped))
+            });
+            match replay::write(cluster, topic, sources, self.origin.open_max(), on_read) {
+                Err(error) if settings::is_beyond_limit(&error) && retries < RETRIES_MAX => {
+                    retries += 1
+                }
+                written => return written,
+            }
+            self.target().raise_limits(cluster)?;
+            let ends = settled_ends(cluster, topic)?;
+            restored = ends.values().map(|it| it.unsigned_abs()).collect();
+        }
     }
 
     pub(super) fn carry_out(
@@ -332,36 +384,23 @@ impl<'a> Job<'a> {
         cluster: &mut Cluster,
         on_read: &mut dyn FnMut(u64),
     ) -> Result<(), CommandError> {
-        let (owner, count) = (
-            Resource::Topic(self.name),
-            self.saved.partitions.len() as i32,
-        );
-        let mut meanwhile = self.settings.clone();
-        meanwhile.extend(MEANWHILE.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        let meanwhile = Vec::from_iter(meanwhile);
-        if !self.exists {
-            create_with(cluster, self.name, (count, self.replicas), &meanwhile)?;
-            cluster.await_partitions(self.name, count)?;
-        } else if self.restored.iter().sum::<u64>() < self.saved.records() {
-            store(cluster, owner, &meanwhile)?;
-            applied(cluster, owner, &meanwhile)?;
+        let mut counts = self.saved.partitions.iter().zip(&self.restored);
+        if !self.exists || counts.any(|(part, restored)| *restored < part.records) {
+            self.target().begin(cluster, &self.settings)?;
         }
         let topic = cluster.topic(self.name)?;
-        let parts = (0..).zip(&self.saved.partitions).zip(&self.restored);
-        let sources = parts.map(|((index, part), &skipped)| {
-            Ok(Source::new(
-                index,
-                self.origin.open(self.source, index, part)?,
-                skipped,
+        let counts = self.write_records(cluster, &topic, on_read)?;
+        self.check_undamaged().map_err(|why| {
+            CommandError::Usage(format!(
+                "only its intact partitions have records, and it lacks its settings and the offsets of its groups: {why}"
             ))
-        });
-        let counts = replay::write(cluster, &topic, sources, self.origin.open_max(), on_read)?;
+        })?;
         let ends = cluster.offsets([&topic], LATEST)?;
         let is_other =
             |(place, end): &(&Place, &i64)| counts.get(&place.1) != Some(&end.unsigned_abs());
         if let Some((place, end)) = ends.iter().find(is_other) {
             let why = format!(
-                "{}-{} ends at offset {end}, so someone else has written to it: delete the topic, and restore it again",
+                "{}-{} ends at offset {end}, so someone else has written to it: restore it under another name with --as",
                 place.0, place.1
             );
             return Err(CommandError::Usage(why));
@@ -381,12 +420,7 @@ impl<'a> Job<'a> {
             }
         }
         // This comes last, because it tells a later run that nothing is left to do.
-        let mut settings = BTreeMap::from(MEANWHILE.map(|it| (it.0.to_owned(), String::new())));
-        settings.extend(self.settings.clone());
-        let settings = Vec::from_iter(settings);
-        store(cluster, owner, &settings)?;
-        applied(cluster, owner, &settings)?;
-        Ok(())
+        self.target().finish(cluster, &self.settings)
     }
 }
 

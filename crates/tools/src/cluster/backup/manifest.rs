@@ -1,6 +1,6 @@
 //! The file that says what a backup has. Only what it names counts: a crash may leave more bytes in the other files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
@@ -10,15 +10,18 @@ use serde_json::value::RawValue;
 
 use crate::cluster::CommandError;
 use crate::cluster::table::{Cell, Table};
+use crate::cluster::values::some;
 use crate::io::terminal;
 use crate::metadata::topic_name;
 use crate::protocol::crc::crc32c;
 
 pub(super) const NAME: &str = "backup.json";
-pub(super) const DRAFT: &str = "backup.json.new";
+const DRAFT: &str = "backup.json.new";
+/// The same contents again. Otherwise one damaged byte would cost the whole backup.
+const SPARE: &str = "backup.json.copy";
 
-/// A release reads all formats up to its own.
-const FORMAT: u32 = 1;
+/// A release reads all formats up to its own. Format 2 is written only if the name of a folder has a suffix.
+const FORMAT: u32 = 2;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Manifest {
@@ -31,11 +34,17 @@ pub(super) struct Manifest {
     pub topics: BTreeMap<String, SavedTopic>,
     /// The topics that a run has begun, and not finished.
     pub drafts: BTreeMap<String, SavedTopic>,
+    /// By topic, why the last run for it has not saved it completely.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub gaps: BTreeMap<String, String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SavedTopic {
     pub id: String,
+    /// Set if the plain name would be the folder of another topic on some disks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder_suffix: Option<u32>,
     pub replicas: i16,
     /// Every tombstone from before this time is in the files, or has removed its records before they were copied.
     pub since_ms: i64,
@@ -62,6 +71,9 @@ pub(super) struct Part {
     /// The leader epoch of the last record, and the offset after it.
     #[serde(default)]
     pub last: Option<(i32, i64)>,
+    /// The offsets that the cluster deleted between two runs, before they were saved.
+    #[serde(default)]
+    pub missed: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -78,7 +90,16 @@ struct Envelope<'a> {
     backup: &'a RawValue,
 }
 
+/// No topic has a tilde in its name.
+pub(super) fn folder_name(topic: &str, suffix: Option<u32>) -> String {
+    suffix.map_or_else(|| topic.to_owned(), |it| format!("{topic}~{it}"))
+}
+
 impl SavedTopic {
+    pub(super) fn folder(&self, name: &str) -> String {
+        folder_name(name, self.folder_suffix)
+    }
+
     pub(super) fn records(&self) -> u64 {
         self.partitions
             .iter()
@@ -97,40 +118,91 @@ impl SavedTopic {
 impl Manifest {
     /// `None` if the directory has none.
     pub(super) fn read(directory: &Path) -> Result<Option<Manifest>, CommandError> {
-        let path = directory.join(NAME);
-        match fs::read(&path) {
+        let read = Manifest::read_file(&directory.join(NAME));
+        let why = match &read {
+            Ok(Some(_)) => return read,
+            _ if !matches!(Manifest::read_file(&directory.join(SPARE)), Ok(Some(_))) => {
+                return read;
+            }
+            Ok(None) => format!("{} has no {NAME}", directory.display()),
+            Err(why) => why.to_string(),
+        };
+        Err(CommandError::Usage(format!(
+            "{why}. `ringlog restore --skip-damage` can use {SPARE} instead. Further backups need a new directory"
+        )))
+    }
+
+    fn read_file(path: &Path) -> Result<Option<Manifest>, CommandError> {
+        match fs::read(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(failed("read", &path, error)),
+            Err(error) => Err(failed("read", path, error)),
             Ok(bytes) => Manifest::parse(&bytes)
                 .map(Some)
-                .map_err(|why| failed("use", &path, why)),
+                .map_err(|why| failed("use", path, why)),
         }
     }
 
     /// The manifest of a backup that has ended at least once.
     pub(super) fn read_finished(directory: &Path) -> Result<Manifest, CommandError> {
-        match Manifest::read(directory)? {
-            Some(manifest) if manifest.time.is_some() => {
-                let drafts = manifest.drafts.keys();
-                for name in drafts.filter(|it| !manifest.topics.contains_key(*it)) {
-                    terminal::note(format!(
-                        "Warning: the backup lacks {name}, because no run has finished it."
-                    ));
-                }
-                Ok(manifest)
+        let why = match Manifest::read(directory)? {
+            Some(manifest) if manifest.time.is_some() => return Ok(manifest),
+            Some(_) => {
+                "its backup was interrupted: run `ringlog backup` again to finish it. `ringlog restore --skip-damage` restores what it has".to_owned()
             }
-            Some(_) => Err(failed(
-                "use",
-                directory,
-                "its backup was interrupted: run `ringlog backup` again to finish it",
-            )),
-            None => Err(failed(
-                "use",
-                directory,
-                format!(
-                    "it has no {NAME}. The store of tiered storage needs file:// before its path"
-                ),
-            )),
+            None => format!("it has no {NAME}. The store of tiered storage needs file:// before its path"),
+        };
+        Err(failed("use", directory, why))
+    }
+
+    /// All that the directory has, also if a run did not finish a topic or the manifest is damaged.
+    pub(super) fn read_remains(directory: &Path) -> Result<Manifest, CommandError> {
+        let mut manifest = match Manifest::read(directory) {
+            Ok(Some(manifest)) => manifest,
+            _ => {
+                let Ok(Some(spare)) = Manifest::read_file(&directory.join(SPARE)) else {
+                    return Manifest::read_finished(directory);
+                };
+                terminal::note(format!(
+                    "Warning: {NAME} is damaged or missing, so {SPARE} is used. Its last finished run: {}.",
+                    spare.time.as_deref().unwrap_or("none")
+                ));
+                spare
+            }
+        };
+        let generation = |it: &SavedTopic| it.partitions.first().map(|it| it.generation);
+        for (name, draft) in &manifest.drafts {
+            // A later copy of a compacted topic begins anew, so it may have less than the finished one.
+            let finished = manifest.topics.get(name);
+            if draft.records() > 0 && finished.is_none_or(|it| generation(it) == generation(draft))
+            {
+                manifest.topics.insert(name.clone(), draft.clone());
+            }
+        }
+        Ok(manifest)
+    }
+
+    /// Says what the backup lacks of these topics, or of all.
+    pub(super) fn warn_of_gaps(&self, wanted: &[String]) {
+        let is_wanted = |name: &&String| wanted.is_empty() || wanted.contains(name);
+        let unfinished = BTreeSet::from_iter(self.drafts.keys().chain(self.gaps.keys()));
+        for name in unfinished.into_iter().filter(is_wanted) {
+            let state = if self.topics.contains_key(name) {
+                format!("the backup of {name} is incomplete")
+            } else {
+                format!("the backup lacks {name}")
+            };
+            let why = self.gaps.get(name);
+            let why = why.map_or("the last run did not finish it", String::as_str);
+            terminal::note(format!("Warning: {state}: {why}."));
+        }
+        for (name, topic) in self.topics.iter().filter(|it| is_wanted(&it.0)) {
+            let missed = topic.partitions.iter().map(|it| it.missed);
+            if let missed @ 1.. = missed.fold(0, u64::saturating_add) {
+                terminal::note(format!(
+                    "Warning: the backup of {name} lacks {}, which the cluster deleted before a run could save them.",
+                    some(missed as usize, "offset")
+                ));
+            }
         }
     }
 
@@ -158,25 +230,33 @@ impl Manifest {
 
     fn encode(&self) -> Vec<u8> {
         let backup = serde_json::value::to_raw_value(self).expect("all keys are texts or numbers");
+        let mut topics = self.topics.values().chain(self.drafts.values());
+        let has_suffix = topics.any(|it| it.folder_suffix.is_some());
         let envelope = Envelope {
-            format: FORMAT,
+            format: if has_suffix { FORMAT } else { 1 },
             checksum: crc32c(backup.get().as_bytes()),
             backup: &backup,
         };
         serde_json::to_vec(&envelope).expect("it has no map")
     }
 
-    /// Replaces the file in one step, durably.
+    /// Replaces the file and its spare, each in one step and durably.
     pub(super) fn write(&self, directory: &Path) -> Result<(), CommandError> {
-        let (path, draft) = (directory.join(NAME), directory.join(DRAFT));
-        let write = || {
-            let mut file = File::create(&draft)?;
-            file.write_all(&self.encode())?;
+        let draft = directory.join(DRAFT);
+        let contents = self.encode();
+        let write = |path: &Path| {
+            // A leftover may be a symbolic link, which must not be followed.
+            let _ = fs::remove_file(&draft);
+            let mut file = File::create_new(&draft)?;
+            file.write_all(&contents)?;
             file.sync_all()?;
-            fs::rename(&draft, &path)?;
+            fs::rename(&draft, path)?;
             File::open(directory)?.sync_all()
         };
-        write().map_err(|why| failed("write", &path, why))
+        [NAME, SPARE].iter().try_for_each(|name| {
+            let path = directory.join(name);
+            write(&path).map_err(|why| failed("write", &path, why))
+        })
     }
 
     pub(super) fn contents(&self) -> Table {

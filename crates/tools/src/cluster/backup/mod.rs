@@ -5,6 +5,7 @@
 //! the end of a restored partition says how far it has come. It also reads the [`bucket`] of tiered storage.
 
 mod bucket;
+mod directory;
 mod download;
 mod epochs;
 mod files;
@@ -12,9 +13,13 @@ mod gaps;
 mod load;
 pub(super) mod manifest;
 pub(super) mod objects;
+mod offsets;
 mod replay;
 mod restore;
+mod salvage;
 mod save;
+mod scan;
+mod settings;
 
 pub(super) use restore::{RestoreArgs, restore};
 pub(super) use save::{BackupArgs, backup};

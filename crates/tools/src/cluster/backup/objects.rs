@@ -1,10 +1,14 @@
 //! The store of tiered storage for a command, which waits for its answers.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, channel};
 
+use super::scan::OnDamage;
 use crate::cluster::CommandError;
+use crate::io::terminal;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::config::remote::Location;
 use crate::net::settings::{self, Given, Variables};
@@ -15,6 +19,8 @@ const URL: &str = "ringlog.remote.url";
 pub(crate) struct Objects {
     url: String,
     pub store: Store,
+    /// Those that were printed. A restore may read an object several times.
+    warnings: RefCell<BTreeSet<String>>,
 }
 
 /// Begins a job of the store.
@@ -72,6 +78,7 @@ impl Objects {
         }
         Ok(Objects {
             url: url.to_owned(),
+            warnings: RefCell::default(),
             store: Store::start(remote).map_err(|why| failed(&why))?,
         })
     }
@@ -81,13 +88,42 @@ impl Objects {
     }
 
     pub(crate) fn answer<T>(&self, job: &Receiver<Result<T, Failure>>) -> Result<T, CommandError> {
-        job.recv()
-            .map_err(|why| self.failed(why))?
-            .map_err(|why| match why {
-                Failure::Unavailable(_) => self.failed(explained(&why)),
-                _ => self.failed(format!(
-                    "{why}. To do without its records, move the segment's .rsm-manifest away"
-                )),
-            })
+        self.answer_or_damage(job)?.map_err(|why| self.failed(why))
+    }
+
+    /// The inner error is an object that is missing or damaged. A store that is only unavailable says nothing about its objects.
+    pub(super) fn answer_or_damage<T>(
+        &self,
+        job: &Receiver<Result<T, Failure>>,
+    ) -> Result<Result<T, Failure>, CommandError> {
+        match job.recv().map_err(|why| self.failed(why))? {
+            Ok(answer) => Ok(Ok(answer)),
+            Err(why @ (Failure::Missing(_) | Failure::Damaged { .. })) => Ok(Err(why)),
+            Err(why) => Err(self.failed(explained(&why))),
+        }
+    }
+
+    /// `None`, with a warning, for damage that may be skipped.
+    pub(super) fn unless_damaged<T>(
+        &self,
+        answer: Result<T, Failure>,
+        on_damage: OnDamage,
+    ) -> Result<Option<T>, CommandError> {
+        match (answer, on_damage) {
+            (Ok(answer), _) => Ok(Some(answer)),
+            (Err(why), OnDamage::Fail) => Err(self.failed(format!(
+                "{why}. Put an intact copy of the object back, or add --skip-damage to restore all intact records"
+            ))),
+            (Err(why), OnDamage::Skip) => {
+                let warning = format!(
+                    "Warning: records are left out, because {why}. Without a segment's indexes or manifest, a transaction that was \
+                     aborted in it comes back as committed."
+                );
+                if self.warnings.borrow_mut().insert(warning.clone()) {
+                    terminal::note(warning);
+                }
+                Ok(None)
+            }
+        }
     }
 }

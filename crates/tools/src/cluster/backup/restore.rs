@@ -7,13 +7,17 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::bucket::Bucket;
+use super::gaps::Gaps;
 use super::load::{Job, Origin};
 use super::manifest::{Manifest, failed};
 use super::objects::Objects;
+use super::scan::OnDamage;
+use super::{salvage, settings};
+use crate::cluster::defaults::BrokerSettings;
 use crate::cluster::groups::Group;
 use crate::cluster::nodes::Cluster;
 use crate::cluster::table::{Cell, Table};
-use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs, tiers, values};
+use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs, values};
 use crate::io::terminal;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::progress::Bar;
@@ -41,12 +45,23 @@ pub struct RestoreArgs {
     /// Leave the offsets of groups as they are.
     #[arg(long)]
     no_groups: bool,
+    /// Restore all intact records of a damaged or unfinished backup, or of a damaged bucket, and name what is missing.
+    #[arg(long)]
+    skip_damage: bool,
     /// Make the change. Without this, the command only shows its plan.
     #[arg(long)]
     yes: bool,
 }
 
 impl RestoreArgs {
+    fn on_damage(&self) -> OnDamage {
+        if self.skip_damage {
+            OnDamage::Skip
+        } else {
+            OnDamage::Fail
+        }
+    }
+
     fn changes(&self) -> Result<Vec<(String, String)>, CommandError> {
         self.settings.iter().map(|it| values::setting(it)).collect()
     }
@@ -60,84 +75,163 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
                 "--config is for a bucket: name that as s3://BUCKET/PREFIX or file://DIRECTORY";
             return Err(CommandError::Usage(why.to_owned()));
         }
-        let manifest = Manifest::read_finished(&args.directory)?;
-        let origin = Origin::Directory(args.directory.clone());
+        let manifest = read_directory(args)?;
+        let origin = Origin::Directory(args.directory.clone(), args.on_damage());
         return args
             .server
-            .on_cluster(|cluster| from(&origin, &manifest, args, cluster));
+            .on_cluster(|cluster| from(&origin, &manifest, args, cluster, Gaps::default()));
     };
     args.server.on_cluster(|cluster| {
-        let mut bucket = Bucket::new(Objects::open(url, args.config.as_deref())?);
-        let manifest = bucket.survey(
+        let objects = Objects::open(url, args.config.as_deref())?;
+        let mut bucket = Bucket::new(objects, args.on_damage());
+        let (manifest, gaps) = bucket.survey(
             cluster,
             &args.topics,
             args.rename.as_deref(),
             &args.changes()?,
         )?;
-        from(
-            &Origin::Bucket(bucket),
-            &manifest,
-            &RestoreArgs {
-                topics: Vec::new(),
-                ..args.clone()
-            },
-            cluster,
-        )
+        let args = RestoreArgs {
+            topics: Vec::new(),
+            ..args.clone()
+        };
+        from(&Origin::Bucket(bucket), &manifest, &args, cluster, gaps)
     })
 }
 
+fn read_directory(args: &RestoreArgs) -> Result<Manifest, CommandError> {
+    let manifest = if args.skip_damage {
+        let mut manifest = Manifest::read_remains(&args.directory)?;
+        salvage::recount(&args.directory, &mut manifest, &args.topics);
+        manifest
+    } else {
+        Manifest::read_finished(&args.directory)?
+    };
+    manifest.warn_of_gaps(&args.topics);
+    Ok(manifest)
+}
+
+/// Restores each topic that can be restored. `gaps` has the topics that are already known to fail.
 fn from(
     origin: &Origin,
     manifest: &Manifest,
     args: &RestoreArgs,
     cluster: &mut Cluster,
+    mut gaps: Gaps,
 ) -> Result<ExitCode, CommandError> {
-    let mut jobs = jobs(args, cluster, origin, manifest)?;
+    let jobs = jobs(args, cluster, origin, manifest)?;
     cluster.persist();
-    let total = jobs
-        .iter()
-        .map(|it| it.saved.bytes())
-        .fold(0, u64::saturating_add);
-    let (mut bar, mut done) = (Bar::new(total), 0);
-    for job in &mut jobs {
-        job.survey(cluster, !args.no_groups, &mut |bytes| {
-            done += bytes;
-            bar.show(done);
-        })?;
+    let mut jobs = survey(jobs, args, cluster, &mut gaps)?;
+    if jobs.is_empty() && !gaps.0.is_empty() {
+        return Err(CommandError::Usage(gaps.summarize()));
     }
-    drop(bar);
     jobs.sort_by_key(|it| it.has_validation);
     args.server.show(&plan(&jobs))?;
-    check_groups(cluster, &jobs, args.yes)?;
-    jobs.iter()
-        .try_for_each(|it| it.warn_of_retention(cluster))?;
-    let is_tiered = |it: &Job<'_>| {
-        it.settings
-            .get(tiers::ENABLE)
-            .is_some_and(|it| it == "true")
-    };
-    if jobs.iter().any(|it| !it.exists && is_tiered(it))
-        && !tiers::has_store(cluster).unwrap_or(true)
-    {
-        terminal::note(format!(
-            "Warning: no remote storage is known for this cluster. Without one, a tiered topic needs --set {}=false.",
-            tiers::ENABLE
-        ));
+    check_groups(cluster, &mut jobs, args.yes, &mut gaps)?;
+    let defaults = BrokerSettings::of_any_node(cluster)?.topic_defaults();
+    for job in jobs.iter().filter(|it| !it.is_finished) {
+        settings::warn_of_retention(job.name, job.saved, &job.settings, &defaults);
     }
     if !args.server.confirms(args.yes) {
-        return Ok(ExitCode::from(NOT_CONFIRMED));
+        for job in &jobs {
+            if let Err(why) = job.check_undamaged() {
+                gaps.add(
+                    job.name,
+                    format!("{} cannot be restored completely: {why}", job.name),
+                );
+            }
+        }
+        return conclude(&gaps, ExitCode::from(NOT_CONFIRMED));
     }
-    let (mut bar, mut done) = (Bar::new(total), 0);
-    for job in jobs.iter().filter(|it| !it.is_finished) {
-        job.carry_out(cluster, &mut |bytes| {
+    let mut bar = Bar::new(total_bytes(&jobs));
+    let mut done = 0;
+    let mut whole = 0;
+    for job in &jobs {
+        let result = match &job.loss {
+            Some(why) => Err(job.is_taken(why)),
+            None if job.is_finished => Ok(()),
+            None => job.carry_out(cluster, &mut |bytes| {
+                done += bytes;
+                bar.show(done);
+            }),
+        };
+        if let Err(error) = result {
+            note_failure(cluster, &mut gaps, job.name, error)?;
+        } else if let Some(why) = origin.shortfall(job.source) {
+            gaps.add(job.name, why.to_owned());
+        } else {
+            whole += 1;
+        }
+    }
+    drop(bar);
+    if !gaps.0.is_empty() && whole > 0 {
+        terminal::note(format!(
+            "Restored {} completely.",
+            values::some(whole, "topic")
+        ));
+    }
+    conclude(&gaps, ExitCode::SUCCESS)
+}
+
+fn conclude(gaps: &Gaps, code: ExitCode) -> Result<ExitCode, CommandError> {
+    if gaps.0.is_empty() {
+        return Ok(code);
+    }
+    Err(CommandError::Usage(gaps.summarize()))
+}
+
+fn total_bytes(jobs: &[Job<'_>]) -> u64 {
+    let sizes = jobs.iter().map(|it| it.saved.bytes());
+    sizes.fold(0, u64::saturating_add)
+}
+
+/// Notes why a topic has failed. Fails itself only if no broker is left for the other topics.
+fn note_failure(
+    cluster: &mut Cluster,
+    gaps: &mut Gaps,
+    topic: &str,
+    error: CommandError,
+) -> Result<(), CommandError> {
+    gaps.add(topic, format!("{topic} is not restored: {error}"));
+    if matches!(&error, CommandError::Client(it) if cluster.may_pass(it)) {
+        // The same broker probably holds up further topics.
+        cluster.set_patience(cluster.timeout());
+        if cluster.patiently(|it| it.any().map(drop)).is_err() {
+            let why = format!(
+                "{}. No broker answers, so the restore has stopped",
+                gaps.summarize()
+            );
+            return Err(CommandError::Usage(why));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the jobs that can begin. Nothing is changed.
+fn survey<'a>(
+    jobs: Vec<Job<'a>>,
+    args: &RestoreArgs,
+    cluster: &mut Cluster,
+    gaps: &mut Gaps,
+) -> Result<Vec<Job<'a>>, CommandError> {
+    let changes = args.changes()?;
+    let mut bar = Bar::new(total_bytes(&jobs));
+    let mut done = 0;
+    let mut ready = Vec::new();
+    for mut job in jobs {
+        let mut result = job.survey(cluster, !args.no_groups, &mut |bytes| {
             done += bytes;
             bar.show(done);
-        })?;
+        });
+        if result.is_ok() && !job.is_finished {
+            let accepted = job.target().accepted(cluster, &job.settings, &changes);
+            result = accepted.map(|it| job.settings = it);
+        }
+        match result {
+            Ok(()) => ready.push(job),
+            Err(error) => note_failure(cluster, gaps, job.name, error)?,
+        }
     }
-    let loss = jobs
-        .iter()
-        .find_map(|it| Some(it.is_taken(it.loss.as_ref()?)));
-    loss.map_or(Ok(ExitCode::SUCCESS), Err)
+    Ok(ready)
 }
 
 fn jobs<'a>(
@@ -172,8 +266,13 @@ fn jobs<'a>(
         });
     let jobs = wanted.map(|(source, saved)| {
         let mut settings = saved.settings.clone();
-        settings.extend(changes.iter().cloned());
-        settings.retain(|_, value| !value.is_empty());
+        for (name, value) in &changes {
+            if value.is_empty() {
+                settings.remove(name);
+            } else {
+                settings.insert(name.clone(), value.clone());
+            }
+        }
         Job {
             origin,
             source,
@@ -186,6 +285,7 @@ fn jobs<'a>(
             has_validation: false,
             loss: None,
             restored: vec![0; saved.partitions.len()],
+            damaged: BTreeMap::new(),
             groups: BTreeMap::new(),
         }
     });
@@ -229,28 +329,34 @@ fn plan(jobs: &[Job<'_>]) -> Table {
 }
 
 /// A member would read the records while they arrive, and its commits would replace the restored ones.
-fn check_groups(cluster: &mut Cluster, jobs: &[Job<'_>], yes: bool) -> Result<(), CommandError> {
-    let obstacle = |group: Group| {
-        let job = jobs
-            .iter()
-            .find(|it| it.groups.contains_key(&*group.name))?;
-        let name = &group.name;
-        match group.is_share() == job.saved.groups[name].is_share {
-            false => Some(format!(
-                "the group {name} is now of another kind than in the backup: delete it first"
-            )),
-            true => group
-                .has_members()
-                .then(|| format!("the group {name} has members: stop them first")),
+fn check_groups(
+    cluster: &mut Cluster,
+    jobs: &mut Vec<Job<'_>>,
+    yes: bool,
+    gaps: &mut Gaps,
+) -> Result<(), CommandError> {
+    let groups = cluster.groups()?;
+    let groups = BTreeMap::<&str, &Group>::from_iter(groups.iter().map(|it| (&*it.name, it)));
+    jobs.retain(|job| {
+        let obstacle = job.groups.keys().find_map(|name| {
+            let group = groups.get(name)?;
+            if group.is_share() != job.saved.groups[*name].is_share {
+                return Some(format!(
+                    "the group {name} is now of another kind than in the backup: delete it first"
+                ));
+            }
+            (group.has_members()).then(|| format!("the group {name} has members: stop them first"))
+        });
+        let Some(why) = obstacle else {
+            return true;
+        };
+        let why = format!("{why}, or give --no-groups");
+        if yes {
+            gaps.add(job.name, format!("{} is not restored: {why}", job.name));
+        } else {
+            terminal::note(format!("Warning for {}: {why}.", job.name));
         }
-    };
-    let Some(why) = cluster.groups()?.into_iter().find_map(obstacle) else {
-        return Ok(());
-    };
-    let why = format!("{why}, or give --no-groups");
-    match yes {
-        true => return Err(CommandError::Usage(why)),
-        false => terminal::note(format!("Warning: {why}.")),
-    }
+        !yes
+    });
     Ok(())
 }

@@ -1,21 +1,21 @@
 //! `ringlog backup`.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
 use std::ops::Range;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use super::epochs;
-use super::files::{self, Appender, Scan, check_present};
+use super::directory::{self, Folders};
+use super::files::{self, Appender, check_present};
 use super::gaps::Gaps;
-use super::manifest::{self, Manifest, Part, SavedGroup, SavedTopic, failed};
-use super::replay::Stream;
-use super::replay::view;
-use crate::cluster::config::{Resource, Setting, describe};
+use super::manifest::{Manifest, Part, SavedTopic, failed};
+use super::replay::{Stream, view};
+use super::scan::{OnDamage, Scan};
+use super::{epochs, offsets, salvage};
+use crate::cluster::config::{Resource, Setting, describe_each};
 use crate::cluster::nodes::{Cluster, EARLIEST, Isolation, LATEST, Topic};
 use crate::cluster::offsets::places;
 use crate::cluster::reader::{Piece, Reader};
@@ -23,7 +23,7 @@ use crate::cluster::routes::leaderless;
 use crate::cluster::values::{date, now_ms, some};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::metadata::topic_name::{self, CONSUMER_OFFSETS};
+use crate::metadata::topic_name;
 use crate::net::client::ClientError;
 use crate::progress::Bar;
 use crate::protocol::records::BatchBuilder;
@@ -55,138 +55,118 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<ExitCode, CommandError> {
 
 fn verify(args: &BackupArgs) -> Result<ExitCode, CommandError> {
     let manifest = Manifest::read_finished(&args.directory)?;
-    let parts = || {
-        manifest
-            .topics
-            .iter()
-            .flat_map(|(name, it)| (0..).zip(&it.partitions).map(move |it| (name, it)))
-    };
-    let (mut bar, mut done) = (Bar::new(parts().map(|it| it.1.1.bytes).sum()), 0);
-    for (name, (index, part)) in parts() {
-        let mut file = Scan::open(&args.directory, name, index, part)?;
-        while let Some(batch) = file.next()? {
-            done += batch.len() as u64;
-            bar.show(done);
-        }
-    }
-    drop(bar);
+    manifest.warn_of_gaps(&[]);
+    salvage::verify(&args.directory, &manifest)?;
     terminal::note("All checksums are right.");
     args.server.show(&manifest.contents())
+}
+
+/// Notes the named topics that cannot be saved. Fails if that is true for all of them.
+fn check_named(names: &[String], cluster: &mut Cluster) -> Result<Gaps, CommandError> {
+    let mut errors = BTreeMap::new();
+    for name in names {
+        match cluster.topic(name) {
+            Ok(topic) if topic.is_internal => {
+                return Err(CommandError::Usage(format!(
+                    "{name} is internal: a backup has the offsets of groups without it"
+                )));
+            }
+            Ok(_) => {}
+            Err(error) => drop(errors.insert(name, error)),
+        }
+    }
+    if names.iter().all(|it| errors.contains_key(it))
+        && let Some((_, error)) = errors.pop_first()
+    {
+        return Err(error.into());
+    }
+    let mut gaps = Gaps::default();
+    for (name, error) in errors {
+        gaps.add_unsaved(cluster, name, error.into());
+    }
+    Ok(gaps)
 }
 
 fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
     let (directory, began_ms) = (args.directory.as_path(), now_ms());
     let all = cluster.topics()?;
-    for name in &args.topics {
-        if cluster.topic(name)?.is_internal {
-            return Err(CommandError::Usage(format!(
-                "{name} is internal: a backup has the offsets of groups without it"
-            )));
-        }
-    }
-    let (_lock, mut manifest) = open(directory, cluster.id(), args.topics.is_empty())?;
-    let exists = |name: &String| all.binary_search_by(|it| it.name.cmp(name)).is_ok();
-    // A run may have deleted the files of an outdated draft, and then have failed.
-    let has_files = |name: &str, draft: &SavedTopic| {
-        let mut parts = (0..).zip(&draft.partitions);
-        parts.all(|(index, it)| check_present(directory, name, index, it).is_ok())
-    };
-    manifest
-        .drafts
-        .retain(|name, it| exists(name) && has_files(name, it));
-    cluster.persist();
-    let is_wanted = |it: &&Topic| match args.topics.is_empty() {
-        true => {
-            let is_begun = [&manifest.topics, &manifest.drafts]
-                .iter()
-                .any(|all| all.contains_key(&it.name));
-            !it.is_internal && (manifest.has_all_topics || is_begun)
-        }
-        false => args.topics.contains(&it.name),
-    };
-    let topics = Vec::from_iter(all.iter().filter(is_wanted));
-    // Offsets from before the ends never point beyond the backup.
-    let mut groups = groups(cluster, &all)?;
-    let resources = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
-    let (mut readers, mut gaps) = (Vec::new(), Gaps::default());
-    let mut files = Appender::new(directory);
-    for (topic, settings) in topics.iter().zip(describe(cluster, &resources, None)?) {
-        topic_name::validate(&topic.name).map_err(CommandError::Usage)?;
-        let policy = settings.iter().find(|it| it.name == "cleanup.policy");
-        let is_compacted = policy
-            .and_then(|it| it.value.as_ref())
-            .is_none_or(|it| it.contains("compact"));
-        let (mut draft, finished) = (
-            draft(&manifest, topic, settings, began_ms),
-            manifest.topics.get(&topic.name),
-        );
-        // An abandoned copy may fill the disk that this one needs.
-        let copies = [
-            &draft.partitions[..],
-            finished.map_or(&[], |it| &it.partitions),
-        ];
-        files::remove_outdated(directory, &topic.name, &copies)?;
-        let unsaved = unsaved(
-            cluster,
-            &mut files,
-            (topic, is_compacted),
-            &mut draft,
-            finished,
-        );
-        match gaps.sift(cluster, &topic.name, unsaved)? {
-            Some(Ok(unsaved)) => {
-                readers.push(Reader::new((*topic).clone(), unsaved, Isolation::Committed));
-                manifest.drafts.insert(topic.name.clone(), draft);
-            }
-            Some(Err(why)) => gaps.0.push(format!("{why}, so it needs a new directory")),
-            // A later run then knows that the topic is wanted, and a restore that it is missing.
-            None => drop(manifest.drafts.entry(topic.name.clone()).or_insert(draft)),
-        }
-    }
-    cluster.persist();
+    let mut gaps = check_named(&args.topics, cluster)?;
+    let (_lock, manifest) = directory::open(directory, cluster.id(), args.topics.is_empty())?;
     let mut copy = Copy {
-        directory,
+        folders: Folders::of(&manifest),
         manifest,
-        files,
+        files: Appender::new(directory),
         saved: Instant::now(),
     };
-    copy.checkpoint()?;
-    let (mut bar, mut done) = (Bar::new(readers.iter().map(Reader::left).sum()), 0);
-    for reader in &mut readers {
-        let all = reader.left();
-        let mut read = Ok(());
-        while read.is_ok() && !reader.is_done() {
-            read = copy.round(cluster, reader);
-            bar.show(done + all - reader.left());
+    copy.forget_obsolete(&all, args.topics.is_empty());
+    cluster.persist();
+    let topics = Vec::from_iter(all.iter().filter(|it| copy.wants(it, &args.topics)));
+    // Offsets from before the ends never point beyond the backup.
+    let mut groups = offsets::of_groups(cluster, &all);
+    let resources = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
+    let mut readers = Vec::new();
+    for (topic, settings) in topics.iter().zip(describe_each(cluster, &resources, None)?) {
+        let settings = settings.map_err(CommandError::from);
+        match settings.and_then(|it| copy.begin(cluster, topic, it, began_ms)) {
+            Ok(Ok(reader)) => readers.push(reader),
+            Ok(Err(why)) => gaps.add(&topic.name, format!("{why}, so it needs a new directory")),
+            Err(error) => gaps.add_unsaved(cluster, &topic.name, error),
         }
-        done += all;
-        let name = &reader.topic.name;
-        if gaps.sift(cluster, name, read)?.is_none() {
+    }
+    cluster.persist();
+    copy.manifest.gaps.extend(gaps.0.clone());
+    copy.checkpoint()?;
+    let mut bar = Bar::new(readers.iter().map(Reader::left).sum());
+    let mut done = 0;
+    let mut finished = Vec::new();
+    for mut reader in readers {
+        let name = reader.topic.name.clone();
+        let mut on_read = |offsets| {
+            done += offsets;
+            bar.show(done);
+        };
+        if let Err(error) = copy.read_topic(cluster, &mut reader, &mut on_read)? {
+            gaps.add_unsaved(cluster, &name, error);
             continue;
         }
-        let finished = SavedTopic {
-            groups: groups.remove(name).unwrap_or_default(),
-            since_ms: began_ms,
-            ..copy.manifest.drafts.remove(name).unwrap_or_default()
-        };
-        copy.manifest.topics.insert(name.clone(), finished);
+        let mut saved = copy.manifest.drafts.remove(&name).unwrap_or_default();
+        saved.since_ms = began_ms;
+        copy.manifest.gaps.remove(&name);
+        match &mut groups {
+            Ok(groups) => saved.groups = groups.remove(&name).unwrap_or_default(),
+            Err(why) => {
+                let earlier = copy.manifest.topics.get(&name);
+                saved.groups = earlier.map(|it| it.groups.clone()).unwrap_or_default();
+                let why = format!(
+                    "{name} has its records, but not the current offsets of its groups: {why}"
+                );
+                gaps.add(&name, why);
+            }
+        }
+        copy.manifest.topics.insert(name.clone(), saved);
+        finished.push(name);
     }
     drop(bar);
     copy.manifest.time = Some(date(began_ms));
+    copy.manifest.gaps.extend(gaps.0.clone());
     copy.checkpoint()?;
-    let names = readers.iter().map(|it| &it.topic.name);
-    for name in names.filter(|it| !copy.manifest.drafts.contains_key(*it)) {
-        files::remove_outdated(directory, name, &[&copy.manifest.topics[name].partitions])?;
+    for name in finished {
+        let saved = &copy.manifest.topics[&name];
+        if let Err(why) =
+            files::remove_outdated(directory, &saved.folder(&name), &[&saved.partitions])
+        {
+            gaps.add(
+                &name,
+                format!("{name} is saved, but its older copy remains: {why}"),
+            );
+        }
     }
     args.server.show(&copy.manifest.contents())?;
-    match gaps.0.is_empty() {
-        true => Ok(ExitCode::SUCCESS),
-        false => Err(failed(
-            "extend",
-            directory,
-            format!("{}. The other topics are saved", gaps.told()),
-        )),
+    if gaps.0.is_empty() {
+        return Ok(ExitCode::SUCCESS);
     }
+    let why = format!("{}. The other topics are saved", gaps.summarize());
+    Err(failed("complete", directory, why))
 }
 
 /// What this run goes on with: an interrupted copy of the topic, a finished one, or nothing.
@@ -235,87 +215,6 @@ fn draft(manifest: &Manifest, topic: &Topic, settings: Vec<Setting>, now_ms: i64
     draft
 }
 
-/// Locks the directory against a second run, and reads its manifest.
-fn open(
-    directory: &Path,
-    cluster: &str,
-    has_all_topics: bool,
-) -> Result<(File, Manifest), CommandError> {
-    let lock = fs::create_dir_all(directory).and_then(|()| File::open(directory));
-    let lock = lock.map_err(|why| failed("open", directory, why))?;
-    // Some network file systems have no locks.
-    if let Err(fs::TryLockError::WouldBlock) = lock.try_lock() {
-        return Err(failed("use", directory, "another backup writes to it"));
-    }
-    let manifest = match Manifest::read(directory)? {
-        Some(manifest) if manifest.cluster == cluster => manifest,
-        Some(other) => {
-            return Err(failed(
-                "use",
-                directory,
-                format!(
-                    "it has a backup of the cluster {}: name a new directory",
-                    other.cluster
-                ),
-            ));
-        }
-        None if directory.join(files::TOPICS).exists() => {
-            return Err(failed(
-                "use",
-                directory,
-                format!(
-                    "it has a folder {}, but no {}: name a new directory",
-                    files::TOPICS,
-                    manifest::NAME
-                ),
-            ));
-        }
-        None => Manifest {
-            cluster: cluster.to_owned(),
-            has_all_topics,
-            ..Manifest::default()
-        },
-    };
-    Ok((lock, manifest))
-}
-
-/// The offsets of all groups, by topic. Fails if a coordinator is missing, because nothing would show the gap.
-fn groups(
-    cluster: &mut Cluster,
-    topics: &[Topic],
-) -> Result<BTreeMap<String, BTreeMap<String, SavedGroup>>, CommandError> {
-    let offsets = topics.iter().find(|it| it.name == CONSUMER_OFFSETS);
-    let groups = cluster.patiently(|cluster| {
-        cluster.forget_absences();
-        cluster.refresh(offsets.as_slice())?;
-        let groups = cluster.list_groups()?;
-        let is_led = |topic, index| {
-            cluster
-                .leader(topic, index)
-                .is_some_and(|it| cluster.is_up(it))
-        };
-        match offsets.and_then(|topic| topic.partitions.iter().find(|it| !is_led(topic, it.index)))
-        {
-            Some(partition) => Err(leaderless(CONSUMER_OFFSETS, partition.index)),
-            None => Ok(groups),
-        }
-    })?;
-    let mut committed = cluster.committed(&groups)?;
-    let mut by_topic = BTreeMap::<String, BTreeMap<String, SavedGroup>>::new();
-    for group in groups {
-        for ((topic, index), offset) in committed.remove(&group.name).unwrap_or_default() {
-            let saved = by_topic
-                .entry(topic)
-                .or_default()
-                .entry(group.name.clone())
-                .or_default();
-            saved.is_share = group.is_share();
-            saved.offsets.insert(index, offset);
-        }
-    }
-    Ok(by_topic)
-}
-
 /// The committed offsets of a topic that the backup lacks, or the reason why they do not continue it.
 fn unsaved(
     cluster: &mut Cluster,
@@ -325,6 +224,7 @@ fn unsaved(
     finished: Option<&SavedTopic>,
 ) -> Result<Result<BTreeMap<i32, Range<i64>>, String>, CommandError> {
     let name = &topic.name;
+    let folder = saved.folder(name);
     if saved.id != topic.id.to_string() {
         return Ok(Err(format!(
             "the topic {name} was deleted and created again"
@@ -350,22 +250,24 @@ fn unsaved(
     let (mut unsaved, mut held_back) = (BTreeMap::new(), 0);
     for (place, part) in places(topic).zip(&mut saved.partitions) {
         let (index, [start, written, end]) = (place.1, all.each_ref().map(|it| it[&place]));
-        check_present(files.directory, name, index, part)?;
+        check_present(files.directory, &folder, index, part)?;
         let old = finished.and_then(|it| it.partitions.get(index as usize));
         if forked == Some(index) || written < part.next.max(old.map_or(0, |it| it.next)) {
             return Ok(Err(format!(
                 "{name}-{index} has lost records that the backup has"
             )));
         }
-        carry_over(files, (name, index), old, part, start)?;
+        carry_over(files, (&folder, index), old, part, start)?;
         held_back += usize::try_from(written - end).unwrap_or(0);
-        if (1..start).contains(&part.next) {
+        if part.next < start && (part.next > 0 || old.is_some()) {
+            part.missed += start.abs_diff(part.next);
             terminal::note(format!(
                 "{name}-{index}: the offsets from {} to {start} were deleted before this run.",
                 part.next
             ));
         }
-        unsaved.insert(index, start.max(part.next)..end);
+        part.next = part.next.max(start);
+        unsaved.insert(index, part.next..end);
     }
     if held_back > 0 {
         let records = some(held_back, "record");
@@ -376,64 +278,198 @@ fn unsaved(
     Ok(Ok(unsaved))
 }
 
-/// Gives a new copy the records of the old one before `start`, which the cluster has deleted since.
+/// Gives a new copy the records of the old one before `start`, which the cluster has deleted since. A failure leaves `part` as it is.
 fn carry_over(
     files: &mut Appender<'_>,
-    (name, partition): (&str, i32),
+    (folder, partition): (&str, i32),
     old: Option<&Part>,
-    new: &mut Part,
+    part: &mut Part,
     start: i64,
 ) -> Result<(), CommandError> {
+    let mut new = *part;
     let has_more = |it: &&Part| it.generation != new.generation && new.next < start.min(it.next);
     let Some(old) = old.filter(has_more) else {
         return Ok(());
     };
     let end = start.min(old.next);
-    let (mut scan, mut kept) = (
-        Scan::open(files.directory, name, partition, old)?,
-        Vec::new(),
-    );
+    let mut scan = Scan::open(files.directory, folder, partition, old, OnDamage::Fail)?;
+    let mut kept = Vec::new();
     while let Some(bytes) = scan.next()? {
         let (batch, wanted) = (&view(&bytes)?, new.next..end);
         if batch.header().base_offset.get() < end && new.next < batch.header().next_offset().get() {
-            new.records += take(
-                &Piece {
-                    partition,
-                    batch,
-                    wanted,
-                },
-                &mut kept,
-            )?;
+            let piece = Piece {
+                partition,
+                batch,
+                wanted,
+            };
+            new.records += take(&piece, &mut kept)?;
         }
         if kept.len() >= CARRIED_BYTES {
-            files.append(name, partition, new, &std::mem::take(&mut kept))?;
+            files.append(folder, partition, &mut new, &std::mem::take(&mut kept))?;
         }
     }
-    (new.next, new.oldest_ms) = (end, old.oldest_ms.into_iter().chain(new.oldest_ms).min());
-    files.append(name, partition, new, &kept)
+    files.append(folder, partition, &mut new, &kept)?;
+    *part = Part {
+        next: end,
+        oldest_ms: old.oldest_ms.into_iter().chain(new.oldest_ms).min(),
+        missed: old.missed.max(new.missed),
+        ..new
+    };
+    Ok(())
 }
 
 struct Copy<'a> {
-    directory: &'a Path,
     manifest: Manifest,
+    folders: Folders,
     files: Appender<'a>,
     /// The time of the last checkpoint.
     saved: Instant,
 }
 
 impl Copy<'_> {
+    /// Forgets the drafts that cannot be continued and have nothing to restore. `all` are the cluster's topics, by name.
+    fn forget_obsolete(&mut self, all: &[Topic], is_for_all: bool) {
+        let exists = |name: &String| all.binary_search_by(|it| it.name.cmp(name)).is_ok();
+        let Manifest {
+            topics,
+            drafts,
+            gaps,
+            ..
+        } = &mut self.manifest;
+        drafts.retain(|name, draft| {
+            // A run may have deleted the files of an outdated draft, and then have failed.
+            let folder = draft.folder(name);
+            let mut parts = (0..).zip(&draft.partitions);
+            let has_files = parts
+                .all(|(index, it)| check_present(self.files.directory, &folder, index, it).is_ok());
+            has_files && (exists(name) || draft.records() > 0)
+        });
+        gaps.retain(|name, _| {
+            exists(name) || topics.contains_key(name) || drafts.contains_key(name)
+        });
+        for name in topics.keys().filter(|it| is_for_all && !exists(it)) {
+            terminal::note(format!(
+                "{name} stays as an earlier run has saved it: it was deleted, or this user may not describe it."
+            ));
+        }
+    }
+
+    fn wants(&self, topic: &Topic, named: &[String]) -> bool {
+        if !named.is_empty() {
+            return named.contains(&topic.name);
+        }
+        let (manifest, name) = (&self.manifest, &topic.name);
+        let is_begun = manifest.topics.contains_key(name)
+            || manifest.drafts.contains_key(name)
+            || manifest.gaps.contains_key(name);
+        !topic.is_internal && (manifest.has_all_topics || is_begun)
+    }
+
+    /// Enters the draft of a topic. Returns the reader of what it lacks, or the reason why the topic does not continue the backup.
+    fn begin(
+        &mut self,
+        cluster: &mut Cluster,
+        topic: &Topic,
+        settings: Vec<Setting>,
+        began_ms: i64,
+    ) -> Result<Result<Reader, String>, CommandError> {
+        let (name, directory) = (&topic.name, self.files.directory);
+        topic_name::validate(name).map_err(CommandError::Usage)?;
+        let policy = settings.iter().find(|it| it.name == "cleanup.policy");
+        let is_compacted = policy
+            .and_then(|it| it.value.as_ref())
+            .is_none_or(|it| it.contains("compact"));
+        let mut draft = draft(&self.manifest, topic, settings, began_ms);
+        let finished = self.manifest.topics.get(name);
+        let begun = self.manifest.drafts.get(name);
+        // The draft may be all that is left of a deleted topic.
+        if begun.is_some_and(|it| it.id != topic.id.to_string() && it.records() > 0) {
+            return Ok(Err(format!(
+                "the topic {name} was deleted and created again"
+            )));
+        }
+        draft.folder_suffix = match finished.or(begun) {
+            Some(known) => known.folder_suffix,
+            None => self.folders.claim(name),
+        };
+        let folder = draft.folder(name);
+        self.folders.check_unshared(directory, &folder)?;
+        // An abandoned copy may fill the disk that this one needs.
+        let copies = [
+            &draft.partitions[..],
+            finished.map_or(&[], |it| &it.partitions),
+        ];
+        files::remove_outdated(directory, &folder, &copies)?;
+        match unsaved(
+            cluster,
+            &mut self.files,
+            (topic, is_compacted),
+            &mut draft,
+            finished,
+        )? {
+            Ok(unsaved) => {
+                self.manifest.drafts.insert(name.clone(), draft);
+                Ok(Ok(Reader::new(
+                    topic.clone(),
+                    unsaved,
+                    Isolation::Committed,
+                )))
+            }
+            Err(why) => Ok(Err(why)),
+        }
+    }
+
+    /// Saves as much of a topic as can be read. The inner error concerns only this topic.
+    fn read_topic(
+        &mut self,
+        cluster: &mut Cluster,
+        reader: &mut Reader,
+        on_read: &mut dyn FnMut(u64),
+    ) -> Result<Result<(), CommandError>, CommandError> {
+        let result = self.read_rest(cluster, reader, on_read)?;
+        if matches!(result, Err(CommandError::Usage(_))) {
+            // A damaged batch or an unwritable file stops only its own partition.
+            for (index, unread) in std::mem::take(&mut reader.unread) {
+                let next = self.manifest.drafts[&reader.topic.name].partitions[index as usize].next;
+                reader.unread = BTreeMap::from([(index, next..unread.end)]);
+                if let Err(CommandError::Client(_)) = self.read_rest(cluster, reader, on_read)? {
+                    break;
+                }
+            }
+        }
+        Ok(result)
+    }
+
+    fn read_rest(
+        &mut self,
+        cluster: &mut Cluster,
+        reader: &mut Reader,
+        on_read: &mut dyn FnMut(u64),
+    ) -> Result<Result<(), CommandError>, CommandError> {
+        while !reader.is_done() {
+            let left = reader.left();
+            if let Err(error) = self.round(cluster, reader) {
+                return Ok(Err(error));
+            }
+            on_read(left - reader.left());
+            if self.saved.elapsed() > CHECKPOINT {
+                self.checkpoint()?;
+            }
+        }
+        Ok(Ok(()))
+    }
+
+    /// Fetches once, and appends the records. The draft describes its files also after a failure.
     fn round(&mut self, cluster: &mut Cluster, reader: &mut Reader) -> Result<(), CommandError> {
         let name = reader.topic.name.clone();
-        let parts = &mut self
-            .manifest
-            .drafts
-            .entry(name.clone())
-            .or_default()
-            .partitions;
+        let draft = self.manifest.drafts.entry(name.clone()).or_default();
+        let folder = draft.folder(&name);
+        let parts = &mut draft.partitions;
         let mut read = BTreeMap::<i32, Vec<u8>>::new();
         let mut before = BTreeMap::<i32, Part>::new();
         // A round that fails has still passed some records on.
         let fetched = reader.round(cluster, &mut |piece| {
+            let records = take(&piece, read.entry(piece.partition).or_default())?;
             let part = &mut parts[piece.partition as usize];
             before.entry(piece.partition).or_insert(*part);
             let header = piece.batch.header();
@@ -441,45 +477,42 @@ impl Copy<'_> {
             part.last =
                 (epoch >= 0).then(|| (epoch, header.next_offset().get().min(piece.wanted.end)));
             part.oldest_ms = Some(part.oldest_ms.map_or(time_ms, |it| it.min(time_ms)));
-            part.records += take(&piece, read.entry(piece.partition).or_default())?;
+            part.records += records;
             Ok(None)
         });
-        let fetched = match fetched {
-            Err(CommandError::Client(error)) => Err(error),
-            other => Ok(other?),
-        };
-        if let Err(error) = check_elections(cluster, &reader.topic, &before, parts) {
-            before
-                .into_iter()
-                .for_each(|(index, it)| parts[index as usize] = it);
-            return Err(error.into());
-        }
-        for (index, batches) in read.iter().filter(|it| !it.1.is_empty()) {
-            self.files
-                .append(&name, *index, &mut parts[*index as usize], batches)?;
-        }
-        for &index in &reader.skipped {
-            let old = self
-                .manifest
-                .topics
-                .get(&name)
-                .and_then(|it| it.partitions.get(index as usize));
-            let (new, start) = (&mut parts[index as usize], reader.unread[&index].start);
-            carry_over(&mut self.files, (&name, index), old, new, start)?;
+        let checked = check_elections(cluster, &reader.topic, &before, parts);
+        let appended = checked.map_err(CommandError::from).and_then(|()| {
+            let mut filled = read.iter().filter(|it| !it.1.is_empty());
+            filled.try_for_each(|(&index, batches)| {
+                self.files
+                    .append(&folder, index, &mut parts[index as usize], batches)
+            })
+        });
+        if appended.is_err() {
+            for (index, part) in before {
+                parts[index as usize] = part;
+            }
+            return appended;
         }
         for (index, unread) in &reader.unread {
-            parts[*index as usize].next = unread.start;
+            if !reader.skipped.contains(index) {
+                parts[*index as usize].next = unread.start;
+            }
         }
-        fetched?;
-        match self.saved.elapsed() > CHECKPOINT {
-            true => self.checkpoint(),
-            false => Ok(()),
+        for &index in &reader.skipped {
+            let finished = self.manifest.topics.get(&name);
+            let old = finished.and_then(|it| it.partitions.get(index as usize));
+            let (new, start) = (&mut parts[index as usize], reader.unread[&index].start);
+            carry_over(&mut self.files, (&folder, index), old, new, start)?;
+            new.missed += start.abs_diff(new.next);
+            new.next = start;
         }
+        fetched
     }
 
     fn checkpoint(&mut self) -> Result<(), CommandError> {
         self.files.sync()?;
-        self.manifest.write(self.directory)?;
+        self.manifest.write(self.files.directory)?;
         self.saved = Instant::now();
         Ok(())
     }
