@@ -5,6 +5,7 @@ mod backups;
 mod daily;
 mod damage;
 mod dead_letters;
+mod deleting_settings;
 mod input;
 mod other_registries;
 mod schemas;

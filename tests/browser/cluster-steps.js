@@ -106,6 +106,9 @@ exports.topicSettings = async (browser) => {
   await browser.visit("topics/orders?tab=settings");
   await browser.inspect("topic-settings");
   await browser.press("Edit retention.ms");
+  await browser.fill("New value", "1s");
+  await browser.press("Save");
+  await browser.see(/of orders will be deleted/);
   await browser.fill("New value", "12h");
   await browser.inspect("edit");
   await browser.press("Save");

@@ -9,6 +9,7 @@ use super::http::{Body, Failure, Query};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::metadata::config::{Check, broker_config_def, topic_config_def};
 use crate::tools::cluster::config::{Resource, Setting, alter, check_name, describe};
+use crate::tools::cluster::expiry;
 use crate::tools::cluster::nodes::Cluster;
 
 /// Names by their numbers in DescribeConfigs.
@@ -36,6 +37,9 @@ pub(super) struct Asked {
     node: Option<i32>,
     #[serde(default)]
     settings: Changes,
+    /// Changes nothing, and returns sentences about the records that the change would delete.
+    #[serde(default)]
+    plan: bool,
 }
 
 impl Asked {
@@ -91,6 +95,9 @@ pub(super) async fn change(brokers: Brokers, Body(asked): Body<Asked>) -> Reply 
     let work = move |cluster: &mut Cluster| {
         if asked.topic.is_none() {
             wanted.iter().try_for_each(|text| check_name(text))?;
+        }
+        if asked.plan {
+            return Ok(json!({"losses": expiry::plan(cluster, asked.resource()?, &wanted)?}));
         }
         alter(cluster, asked.resource()?, &wanted)?;
         Ok(json!({}))

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::fmt::Display;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 
 use crate::base::text::{escaped, escaped_json, escaped_lines};
 
@@ -33,6 +33,21 @@ pub fn draw(text: &str) -> io::Result<()> {
 /// Prints one line to stderr. If that fails, no place is left to say so.
 pub fn note(line: impl Display) {
     let _ = writeln!(io::stderr(), "{}", escaped(&line.to_string()));
+}
+
+/// True if a person can read a question and answer it.
+#[doc(hidden)]
+pub fn is_interactive() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks on stderr. Every answer but yes, and the end of the input, mean no.
+#[doc(hidden)]
+pub fn ask(question: &str) -> io::Result<bool> {
+    write!(io::stderr(), "{} [y/N] ", escaped(question))?;
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
 }
 
 /// Writes the log, with one line for each event. Each write must be one whole event.

@@ -6,9 +6,9 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{DEFAULT_SOURCE, Resource, alter, check_name, describe, listed};
+use super::config::{DEFAULT_SOURCE, Resource, check_name, describe, listed};
 use super::table::{Cell, Table};
-use super::{CommandError, ServerArgs};
+use super::{CommandError, ServerArgs, expiry};
 use crate::io::terminal;
 use crate::metadata::config::unknown::may_be_secret;
 use crate::net::settings::{self, Given, Variables};
@@ -39,12 +39,15 @@ enum ConfigCommand {
         node: Option<i32>,
         #[arg(value_name = "NAME=VALUE", required = true)]
         settings: Vec<String>,
+        /// Do not ask before a change that deletes records. Only a terminal is asked.
+        #[arg(long)]
+        yes: bool,
     },
     /// Show which settings of a server.properties have an effect in Ringlog.
     Explain { file: PathBuf },
 }
 
-pub fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
+pub(super) fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
     let server = &args.server;
     match &args.command {
         ConfigCommand::Show { node, all } => {
@@ -55,11 +58,15 @@ pub fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
             settings.retain(|it| *all || it.source != DEFAULT_SOURCE);
             server.show(&listed(&settings))
         }
-        ConfigCommand::Set { node, settings } => {
+        ConfigCommand::Set {
+            node,
+            settings,
+            yes,
+        } => {
             settings.iter().try_for_each(|text| check_name(text))?;
             let mut cluster = server.connect()?;
             let resource = node.map_or(Resource::AllNodes, Resource::Node);
-            server.show(&alter(&mut cluster, resource, settings)?)
+            expiry::set(server, &mut cluster, resource, settings, *yes)
         }
         ConfigCommand::Explain { file } => server.show(&explain(file)?),
     }

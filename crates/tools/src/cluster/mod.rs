@@ -18,7 +18,8 @@ pub mod consume;
 mod context;
 mod defaults;
 mod dlq;
-mod expiry;
+#[doc(hidden)]
+pub mod expiry;
 pub mod fetch;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]

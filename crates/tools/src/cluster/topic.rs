@@ -5,13 +5,13 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{Resource, Setting, alter, describe_visible, overrides};
+use super::config::{Resource, Setting, describe_visible, overrides};
 use super::groups::{Group, lag, lags_by_topic};
 use super::nodes::{Cluster, EARLIEST, Place, Topic};
 use super::offsets::{Offsets, places, records, unknown_ends};
 use super::table::{Cell, Table};
 use super::values::{self, Position};
-use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command, tiers};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs, expiry, name_before_command, tiers};
 use crate::io::terminal;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::net::client::{ClientError, check_with};
@@ -59,6 +59,9 @@ enum TopicCommand {
         name: String,
         #[arg(value_name = "NAME=VALUE", required = true)]
         settings: Vec<String>,
+        /// Do not ask before a change that deletes records. Only a terminal is asked.
+        #[arg(long)]
+        yes: bool,
     },
     /// Add partitions, up to this number.
     Grow { name: String, partitions: i32 },
@@ -124,14 +127,12 @@ fn perform(
             }
             name
         }
-        TopicCommand::Set { name, settings } => {
-            // A user who may change a topic may lack the rights for this estimate.
-            let expired = super::expiry::expired(cluster, name, settings);
-            server.show(&alter(cluster, Resource::Topic(name), settings)?)?;
-            if let Ok(Some(sentence)) = expired {
-                terminal::note(sentence);
-            }
-            return Ok(ExitCode::SUCCESS);
+        TopicCommand::Set {
+            name,
+            settings,
+            yes,
+        } => {
+            return expiry::set(server, cluster, Resource::Topic(name), settings, *yes);
         }
         TopicCommand::Grow { name, partitions } => {
             grow(cluster, name, *partitions)?;
@@ -493,12 +494,18 @@ fn delete(
         .filter(reads)
         .map(|it| it.name.clone())
         .collect();
+    let uncounted = places(&topic).find(|it| !starts.contains_key(it) || !ends.contains_key(it));
+    if let Some((_, index)) = &uncounted {
+        terminal::note(format!(
+            "Warning: {name}-{index} has no leader that answers. Its records cannot be counted, but they are deleted, too."
+        ));
+    }
     let plan = Table {
         columns: &["topic", "partitions", "deleted_records", "read_by_groups"],
         rows: vec![vec![
             Cell::text(name),
             Cell::Count(topic.partitions.len() as i64),
-            Cell::Count(lag(&starts, &ends)),
+            uncounted.map_or(Cell::Count(lag(&starts, &ends)), |_| Cell::None),
             Cell::text(readers.join(", ")),
         ]],
     };

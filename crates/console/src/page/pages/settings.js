@@ -3,7 +3,7 @@
 import { send, session } from "../lib/api.js";
 import { useData, useForm } from "../lib/data.js";
 import { bytes, duration, NONE, visible } from "../lib/format.js";
-import { html } from "../lib/view.js";
+import { html, useState } from "../lib/view.js";
 import { Badge, Card, Facts, Heading } from "../parts/boxes.js";
 import { Dialog, Field, Opens } from "../parts/dialog.js";
 import { Empty, Loaded } from "../parts/states.js";
@@ -118,16 +118,26 @@ function Edit({ owner, setting }) {
   const canRestore = source === (owner.topic ? "topic" : form.scope);
   const restores = canRestore && form.restores;
   const options = setting.type === "list" ? null : (choices ?? (setting.type === "boolean" ? ["true", "false"] : null));
+  const target = owner.topic || form.scope === "node" ? owner : {};
+  const change = { ...target, settings: { [name]: restores ? null : form.value } };
+  // The change whose deletions the user has seen. Any other one is planned again.
+  const [planned, setPlanned] = useState(null);
+  const isPlanned = planned === JSON.stringify(change);
   async function save() {
-    const target = owner.topic || form.scope === "node" ? owner : {};
-    await send("settings", { ...target, settings: { [name]: restores ? null : form.value } });
+    const { losses } = isPlanned ? { losses: [] } : await send("settings", { ...change, plan: true });
+    if (losses.length > 0) {
+      setPlanned(JSON.stringify(change));
+      throw new Error(`${losses.join(" ")} Nothing was changed yet.`);
+    }
+    await send("settings", change);
     return restores ? `${name} has its default again.` : `Changed ${name}.`;
   }
   const facts = [
     ["Now", html`<${Value} setting=${setting} text=${setting.value} />`],
     ["Default", html`<${Value} setting=${setting} text=${setting.default} />`],
   ];
-  return html`<${Dialog} title=${name} action="Save" submit=${save}>
+  const action = isPlanned ? "Save and delete records" : "Save";
+  return html`<${Dialog} title=${name} action=${action} isDestructive=${isPlanned} submit=${save}>
     ${setting.meaning && html`<p class="muted">${setting.meaning}</p>`}
     <${Facts} items=${facts} />
     <${Field}
