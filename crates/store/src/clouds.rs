@@ -1,15 +1,20 @@
 //! The clients for S3, Google Cloud Storage and Azure. A setting counts before a variable. Building one asks no server.
 
+mod profile;
+mod region;
+
 use std::fs::File;
 use std::sync::Arc;
 
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, AwsCredential};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsCredential, Checksum};
 use object_store::azure::{
     AzureAccessKey, AzureConfigKey, AzureCredential, MicrosoftAzure, MicrosoftAzureBuilder,
     split_sas,
 };
 use object_store::gcp::{GcpCredential, GoogleCloudStorage, GoogleCloudStorageBuilder};
-use object_store::{CredentialProvider, Error, Result, RetryConfig, StaticCredentialProvider};
+use object_store::{
+    CredentialProvider, Error, ObjectStore, Result, RetryConfig, StaticCredentialProvider,
+};
 use serde_json::Value;
 use tokio::task::spawn_blocking;
 
@@ -17,6 +22,8 @@ use crate::base::text;
 use crate::http::Connector;
 use crate::limits::RETRY_TIME_MAX;
 use crate::settings::{Bucket, Container, GoogleBucket, GoogleKeys};
+use profile::{Profile, variable};
+use region::{RegionLookup, RegionalStore};
 
 /// A longer path of credentials is more likely their Base64.
 const PATH_BYTES_MAX: usize = 512;
@@ -40,7 +47,7 @@ fn unusable(store: &'static str, why: String) -> Error {
     }
 }
 
-pub(crate) fn s3(bucket: &Bucket, retries: usize) -> Result<AmazonS3> {
+pub(crate) fn s3(bucket: &Bucket, retries: usize) -> Result<Box<dyn ObjectStore>> {
     let mut builder = AmazonS3Builder::from_env()
         .with_bucket_name(&bucket.name)
         .with_http_connector(Connector)
@@ -48,20 +55,25 @@ pub(crate) fn s3(bucket: &Bucket, retries: usize) -> Result<AmazonS3> {
         // Some stores lack it, and others want checksums that differ by their age.
         .with_disable_bulk_delete(true)
         .with_retry(retry(retries));
-    if let Some(region) = &bucket.region {
-        builder = builder.with_region(region);
+    let of_environment = builder.clone();
+    let given = |key| {
+        of_environment
+            .get_config_value(&key)
+            .filter(|it| !it.is_empty())
+    };
+    // A bucket with Object Lock rejects an upload without a checksum. The signature needs this digest anyway.
+    let is_unwanted = variable("AWS_REQUEST_CHECKSUM_CALCULATION")
+        .is_some_and(|it| it.eq_ignore_ascii_case("when_required"));
+    if !is_unwanted && given(AmazonS3ConfigKey::Checksum).is_none() {
+        builder = builder.with_checksum_algorithm(Checksum::SHA256);
     }
     if let Some(is_path_style) = bucket.is_path_style {
         builder = builder.with_virtual_hosted_style_request(!is_path_style);
     }
-    let of_environment = [AmazonS3ConfigKey::S3Endpoint, AmazonS3ConfigKey::Endpoint]
-        .map(|it| builder.get_config_value(&it));
-    if let Some(endpoint) = bucket
-        .endpoint
-        .iter()
-        .chain(of_environment.iter().flatten())
-        .next()
-    {
+    let endpoint = (bucket.endpoint.clone())
+        .or_else(|| given(AmazonS3ConfigKey::S3Endpoint))
+        .or_else(|| given(AmazonS3ConfigKey::Endpoint));
+    if let Some(endpoint) = &endpoint {
         // The plugin puts the bucket before the host. The library expects it there.
         let endpoint = match bucket.is_path_style {
             Some(false) => endpoint.replacen("://", &format!("://{}.", bucket.name), 1),
@@ -72,6 +84,15 @@ pub(crate) fn s3(bucket: &Bucket, retries: usize) -> Result<AmazonS3> {
             endpoint.trim_end_matches('/'),
         );
     }
+    let metadata = given(AmazonS3ConfigKey::MetadataEndpoint)
+        .or_else(|| variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"));
+    let metadata = metadata.map(|it| it.trim_end_matches('/').to_owned());
+    if let Some(metadata) = &metadata {
+        builder = builder.with_metadata_endpoint(metadata);
+    }
+    let profile = Profile::of_environment();
+    let has_any = |keys: [AmazonS3ConfigKey; 2]| keys.into_iter().any(|it| given(it).is_some());
+    let mut has_host_keys = false;
     if let Some((key_id, secret)) = bucket.key_id.clone().zip(bucket.secret.clone()) {
         // A token in the environment belongs to other keys.
         let credential = AwsCredential {
@@ -80,8 +101,39 @@ pub(crate) fn s3(bucket: &Bucket, retries: usize) -> Result<AmazonS3> {
             token: bucket.token.clone(),
         };
         builder = builder.with_credentials(fixed(credential));
+    } else if !has_any([
+        AmazonS3ConfigKey::AccessKeyId,
+        AmazonS3ConfigKey::WebIdentityTokenFile,
+    ]) {
+        if profile.provides_keys() {
+            builder = builder.with_credentials(Arc::new(profile.clone()));
+        } else {
+            has_host_keys = !has_any([
+                AmazonS3ConfigKey::ContainerCredentialsRelativeUri,
+                AmazonS3ConfigKey::ContainerCredentialsFullUri,
+            ]);
+        }
     }
-    builder.build()
+    let region = (bucket.region.clone())
+        .or_else(|| given(AmazonS3ConfigKey::Region))
+        .or_else(|| profile.region());
+    if let Some(region) = region {
+        return Ok(Box::new(builder.with_region(region).build()?));
+    }
+    // This also checks the settings for a client that is built later.
+    let with_default_region = builder.clone().build()?;
+    // The region of the host means nothing to a compatible store with keys of its own.
+    if endpoint.is_some() && !has_host_keys && metadata.is_none() {
+        return Ok(Box::new(with_default_region));
+    }
+    let lookup = RegionLookup {
+        metadata,
+        has_host_keys,
+        bucket_url: endpoint
+            .is_none()
+            .then(|| RegionLookup::url_at_aws(&bucket.name)),
+    };
+    Ok(Box::new(RegionalStore::new(builder, lookup)))
 }
 
 pub(crate) fn azure(container: &Container, retries: usize) -> Result<MicrosoftAzure> {

@@ -22,6 +22,9 @@ pub(crate) const COPY_NICE: i32 = 10;
 
 pub(crate) const CONNECT_MAX: Duration = Duration::from_secs(5);
 
+/// The time to ask the instance metadata service for the region. It answers within milliseconds, but outside EC2 nothing answers.
+pub(crate) const INSTANCE_METADATA_MAX: Duration = Duration::from_secs(3);
+
 /// The time for a request and the head of its answer. It lets all parts in memory pass at 1 MB/s.
 pub(crate) const SEND_MAX: Duration = Duration::from_secs(90);
 
