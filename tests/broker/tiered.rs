@@ -1,5 +1,6 @@
 //! Tiered storage on one node, with a directory as its store.
 
+mod aborts;
 mod aws;
 mod clones;
 mod clouds;

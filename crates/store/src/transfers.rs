@@ -177,13 +177,24 @@ impl Transfers {
         describe(listed, &text).map_err(Failure::damaged(&key))
     }
 
-    /// Checks that this node can read the segment's manifest, and that the other objects are whole.
+    /// Checks that this node can read the segment's manifest, that the other objects are whole, and that the indexes match their
+    /// checksum.
     pub(crate) async fn verify(&self, segment: &RemoteSegment) -> Result<()> {
         let (_turn, keys) = (turn(&self.chores).await, self.keys(segment)?);
         let manifest = self.manifest(&keys).await?;
-        let indexes = self.check_size(&keys.indexes, manifest.indexes_bytes());
+        let indexes = self.check_indexes(&keys.indexes, &manifest);
         try_join(indexes, self.check_size(&keys.log, manifest.log_bytes())).await?;
         Ok(())
+    }
+
+    async fn check_indexes(&self, key: &str, manifest: &Manifest) -> Result<()> {
+        if manifest.indexes_checksum.is_none() {
+            return self.check_size(key, manifest.indexes_bytes()).await;
+        }
+        let _turn = turn(&self.index_loads).await;
+        let joined = self.objects.get(key, 0..INDEXES_BYTES_MAX).await?;
+        let checked = Indexes::split(manifest, &joined);
+        checked.map(drop).map_err(Failure::damaged(key))
     }
 
     async fn with_indexes<T>(

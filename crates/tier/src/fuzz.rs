@@ -31,7 +31,9 @@ pub const TIER: [Parser; 2] = [
         seeds: || {
             let seed = |compression| {
                 let it = packed(compression);
-                joined(&[it.manifest, it.indexes, it.log])
+                // With their checksums, nearly all changed objects would be rejected before they are parsed.
+                let manifest = String::from_utf8_lossy(&it.manifest).replace("Crc32c", "");
+                joined(&[manifest.into_bytes(), it.indexes, it.log])
             };
             [Compression::Never, Compression::Always].map(seed).into()
         },

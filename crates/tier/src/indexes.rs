@@ -8,6 +8,7 @@ use crate::base::defects::{Defect, has};
 use crate::log::files::parse_leader_epochs;
 use crate::log::{Inheritance, LeaderEpochs, Producers};
 use crate::manifest::Manifest;
+use crate::protocol::crc::crc32c;
 use crate::segment::RemoteSegment;
 
 #[derive(Clone, Copy)]
@@ -22,7 +23,16 @@ pub struct Indexes<'a> {
 }
 
 impl<'a> Indexes<'a> {
+    /// Fails if the object is not the one that the manifest describes.
     pub fn split(manifest: &Manifest, joined: &'a [u8]) -> Result<Indexes<'a>> {
+        // Without a checksum, only the size shows that a manifest has lost its entry for the aborted transactions.
+        let (size, expected) = (joined.len() as u64, manifest.indexes_bytes());
+        if size != expected {
+            return Err(format!("it has {size} bytes instead of {expected}"));
+        }
+        if (manifest.indexes_checksum).is_some_and(|it| it != crc32c(joined)) {
+            return Err("its checksum does not match its contents".to_owned());
+        }
         let part = |at: usize| {
             let Range { start, end } = manifest.indexes[at];
             let part = joined.get(start as usize..end as usize);
@@ -65,7 +75,7 @@ impl<'a> Indexes<'a> {
         };
         let history = parse_leader_epochs(&String::from_utf8_lossy(self.epochs));
         let mut history = history.map_err(|why| format!("its epochs cannot be read: {why}"))?;
-        // The record of the segment has a checksum, and the object has none.
+        // The record of the segment has a checksum, and the object may have none.
         history.retain(|it| it.start_offset <= segment.start);
         history.extend(segment.epochs.entries());
         let mut epochs = LeaderEpochs::from_entries(history);

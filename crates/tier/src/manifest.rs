@@ -1,4 +1,7 @@
 //! The object `.rsm-manifest`: where the chunks of a segment are in `.log`, and its indexes in `.indexes`.
+//!
+//! Ringlog adds two checksums, for the manifest and for `.indexes`. They are inside `remoteLogSegmentMetadata`, which the plugin
+//! skips when it reads. It would reject an unknown field anywhere else.
 
 use std::ops::Range;
 
@@ -7,9 +10,10 @@ use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 
 use crate::Result;
-use crate::base::{LeaderEpoch, Offset, TimestampMs};
+use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use crate::limits::CHUNKS_MAX;
 use crate::log::{EpochEntry, LeaderEpochs};
+use crate::protocol::crc::crc32c;
 use crate::segment::RemoteSegment;
 
 /// The indexes in their order. Only the last may be missing.
@@ -21,6 +25,13 @@ const INDEXES: [&str; 5] = [
     "transaction",
 ];
 
+const RECORD: &str = "remoteLogSegmentMetadata";
+const INDEXES_CHECKSUM: &str = "indexesCrc32c";
+const OWN_CHECKSUM: &str = "manifestCrc32c";
+
+/// The manifest's checksum is computed with this text in place of its own hexadecimal digits.
+const BLANK_CHECKSUM: &str = "00000000";
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Manifest {
     /// The size of the segment, and that of its chunks but the last.
@@ -29,10 +40,15 @@ pub struct Manifest {
     /// The end of each chunk in the object, if each is a zstd frame.
     pub frame_ends: Option<Vec<u64>>,
     pub indexes: [Range<u32>; INDEXES.len()],
+    /// The CRC-32C of the object `.indexes`. The plugin and earlier releases write none.
+    pub indexes_checksum: Option<u32>,
 }
 
 impl Manifest {
     pub fn parse(text: &[u8]) -> Result<Manifest> {
+        if with_own_checksum(text.to_vec()) != text {
+            return Err("its checksum does not match its contents".to_owned());
+        }
         let json: Value = serde_json::from_slice(text).map_err(|why| why.to_string())?;
         if json["version"] != "1" {
             return Err("its version is not 1".to_owned());
@@ -60,6 +76,8 @@ impl Manifest {
             chunk_bytes,
             frame_ends: frame_ends.transpose()?,
             indexes,
+            indexes_checksum: (json[RECORD][INDEXES_CHECKSUM].as_u64())
+                .and_then(|it| it.try_into().ok()),
         })
     }
 
@@ -94,7 +112,9 @@ impl Manifest {
             "chunkIndex": chunks,
             "segmentIndexes": Map::from_iter(INDEXES.into_iter().zip(&self.indexes).map(index)),
             "compression": self.frame_ends.is_some(),
-            "remoteLogSegmentMetadata": {
+            RECORD: {
+                INDEXES_CHECKSUM: self.indexes_checksum,
+                OWN_CHECKSUM: BLANK_CHECKSUM,
                 "remoteLogSegmentId": {
                     "topicIdPartition": {
                         "topicId": segment.partition.topic.to_string(),
@@ -110,7 +130,7 @@ impl Manifest {
                 "segmentLeaderEpochs": Map::from_iter(epochs),
             },
         });
-        Ok(json.to_string().into_bytes())
+        Ok(with_own_checksum(json.to_string().into_bytes()))
     }
 
     /// The size of the object `.log`.
@@ -126,11 +146,25 @@ impl Manifest {
     }
 }
 
+/// The text of a manifest with the correct digits in its checksum field, if it has that field.
+fn with_own_checksum(mut text: Vec<u8>) -> Vec<u8> {
+    let label = format!(r#""{OWN_CHECKSUM}":""#);
+    let mut fields = text.windows(label.len() + BLANK_CHECKSUM.len());
+    if let Some(at) = fields.position(|it| it.starts_with(label.as_bytes())) {
+        let digits = at + label.len()..at + label.len() + BLANK_CHECKSUM.len();
+        text[digits.clone()].copy_from_slice(BLANK_CHECKSUM.as_bytes());
+        let checksum = format!("{:08x}", crc32c(&text));
+        text[digits].copy_from_slice(checksum.as_bytes());
+    }
+    text
+}
+
 /// Completes a segment that is known only by its name, from the text of its manifest.
 pub fn describe(listed: &RemoteSegment, text: &[u8]) -> Result<RemoteSegment> {
-    let size_bytes = Manifest::parse(text)?.size_bytes;
+    let manifest = Manifest::parse(text)?;
+    let [.., aborted] = &manifest.indexes;
     let json: Value = serde_json::from_slice(text).map_err(|why| why.to_string())?;
-    let record = &json["remoteLogSegmentMetadata"];
+    let record = &json[RECORD];
     let described = || {
         let epoch = |(epoch, start): (&String, &Value)| {
             Some(EpochEntry {
@@ -146,7 +180,9 @@ pub fn describe(listed: &RemoteSegment, text: &[u8]) -> Result<RemoteSegment> {
             max_timestamp: TimestampMs(record["maxTimestampMs"].as_i64()?),
             begun: TimestampMs(record["eventTimestampMs"].as_i64()?),
             epochs: LeaderEpochs::from_entries(epochs),
-            size_bytes,
+            broker: NodeId(record["brokerId"].as_i64()?.try_into().ok()?),
+            size_bytes: manifest.size_bytes,
+            has_no_aborts: aborted.is_empty(),
             ..listed.clone()
         };
         let is_possible =

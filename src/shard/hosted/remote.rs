@@ -32,6 +32,8 @@ pub(crate) struct RemoteState {
     pub next_sweep: Cell<Option<(LeaderEpoch, MonoMs)>>,
     /// The incomplete uploads without a record that it has reported, and when each may be deleted.
     pub reported_strays: RefCell<BTreeMap<SegmentId, MonoMs>>,
+    /// True once its aborted transactions are known to include those that began in remote storage.
+    pub knows_aborts: Cell<bool>,
     /// True while it loads the state with which it follows its leader.
     pub is_joining: Cell<bool>,
 }

@@ -3,6 +3,7 @@
 //! No read waits here. It gets [`Miss::Pending`] and starts a load, whose end wakes the partition's readers. So the load outlives
 //! the fetch, and other partitions of that fetch do not wait.
 
+mod aborts;
 mod ahead;
 mod cache;
 pub(crate) mod errands;

@@ -122,8 +122,8 @@ impl Remote {
         {
             tracing::error!(
                 target: "ringlog::remote", partition = %hosted.name(), %offset,
-                "neither the disk nor __remote_log_metadata has this offset: if that topic has lost records, put its files back or use \
-                 `ringlog restore --as`. Otherwise trim the topic"
+                "neither the disk nor __remote_log_metadata has this offset: if that topic has lost records, rebuild them with \
+                 `ringlog cluster reindex`. It also shows the offsets that the bucket lacks"
             );
         }
         Miss::Failed(ErrorCode::CorruptMessage)
@@ -170,6 +170,9 @@ impl Remote {
                 return Ok(found);
             }
             at = place.end;
+        }
+        if at > offsets.start && !hosted.remote.knows_aborts.get() {
+            return Err(Miss::Failed(ErrorCode::KafkaStorageError));
         }
         let state = hosted.state.borrow();
         found.extend(state.transactions().aborted_between(at, offsets.end));

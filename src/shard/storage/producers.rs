@@ -8,22 +8,72 @@ use crate::base::Offset;
 use crate::io::segment_file::SegmentFile;
 use crate::log::files::{FileKind, FileName};
 use crate::log::locate::{Extent, LocateError, Scan};
-use crate::log::transactions::marker_bytes;
+use crate::log::transactions::{AbortedTxn, marker_bytes};
 use crate::log::{Producers, Segment};
 use crate::shard::storage::open_files::segment_path;
+
+/// The producers at an offset, from remote storage. They replace the snapshot at the start of the local log.
+#[derive(Clone)]
+pub(crate) struct RemoteSnapshot {
+    pub offset: Offset,
+    pub producers: Producers,
+}
+
+/// The snapshot file at an offset, if it is intact.
+pub(crate) fn stored_snapshot(directory: &Path, offset: Offset) -> Option<Vec<u8>> {
+    let stored = fs::read(segment_path(directory, offset, FileKind::Snapshot)).ok();
+    stored.filter(|it| Producers::decode_snapshot(it).is_ok())
+}
 
 /// The snapshot at the end of a closed segment. It is rebuilt if its file is missing or damaged.
 pub(crate) fn snapshot_after(
     directory: &Path,
     segment: &Segment,
     end: Offset,
+    remote: Option<RemoteSnapshot>,
 ) -> io::Result<Vec<u8>> {
-    let stored = fs::read(segment_path(directory, end, FileKind::Snapshot)).ok();
-    if let Some(stored) = stored.filter(|it| Producers::decode_snapshot(it).is_ok()) {
+    if let Some(stored) = stored_snapshot(directory, end) {
         return Ok(stored);
     }
-    let producers = producers_at(directory, &names(directory)?, segment, end);
+    let names = names(directory)?;
+    let producers = match remote {
+        None => producers_at(directory, &names, segment, end),
+        Some(it) if it.offset <= end => replay(directory, &names, segment, it.offset, it.producers),
+        Some(_) => {
+            let why = format!("no snapshot has the producers at offset {end}");
+            return Err(io::Error::other(why));
+        }
+    };
     Ok(producers.map_err(io::Error::other)?.encode_snapshot())
+}
+
+/// The aborts from the snapshot's offset on, until all transactions that are open in it have ended. `segments` have their base
+/// offsets and the sizes of their files.
+pub(crate) fn aborts_after(
+    directory: &Path,
+    segments: &[(Offset, u32)],
+    mut snapshot: RemoteSnapshot,
+) -> Result<Vec<AbortedTxn>, LocateError> {
+    let (from, producers) = (snapshot.offset, &mut snapshot.producers);
+    let is_open = |it: &Producers| it.first_open_transaction().is_some_and(|it| it < from);
+    let mut aborted = Vec::new();
+    for (base, size_bytes) in segments.iter().filter(|it| it.1 > 0) {
+        if !is_open(producers) {
+            break;
+        }
+        let file = SegmentFile::open(&segment_path(directory, *base, FileKind::Log))?;
+        let end = u64::from(*size_bytes);
+        let mut scan = Scan::new(&file, Extent { from: 0, end });
+        while is_open(producers)
+            && let Some(batch) = scan.next()?
+        {
+            if batch.header.base_offset >= from {
+                let marker = marker_bytes(&file, &batch)?;
+                aborted.extend(producers.replay_batch(&batch.header, &marker));
+            }
+        }
+    }
+    Ok(aborted)
 }
 
 /// The partition's files that belong to segments.
@@ -50,14 +100,26 @@ pub(super) fn producers_at(
     let start = of_kind(FileKind::Log).map(|name| name.offset).next();
     let known = start.unwrap_or(end)..=end;
     let snapshots = of_kind(FileKind::Snapshot).filter(|name| known.contains(&name.offset));
-    let (from, mut producers) = snapshots
+    let (from, producers) = snapshots
         .rev()
         .find_map(|name| {
             let bytes = fs::read(directory.join(name.to_string())).ok()?;
             Some((name.offset, Producers::decode_snapshot(&bytes).ok()?))
         })
         .unwrap_or_else(|| (Offset::ZERO, Producers::default()));
-    let bases = of_kind(FileKind::Log).map(|name| name.offset);
+    replay(directory, names, newest, from, producers)
+}
+
+/// Adds the batches from an offset up to the end of `newest`.
+fn replay(
+    directory: &Path,
+    names: &[FileName],
+    newest: &Segment,
+    from: Offset,
+    mut producers: Producers,
+) -> Result<Producers, LocateError> {
+    let logs = names.iter().filter(|name| name.kind == FileKind::Log);
+    let bases = logs.map(|name| name.offset);
     let bases: Vec<Offset> = bases.filter(|base| *base <= newest.base_offset).collect();
     let first = bases
         .partition_point(|base| *base <= from)

@@ -198,6 +198,7 @@ impl Tiering {
                 "the segment at offset {base} is damaged: repair it, or delete the records before offset {end}"
             )));
         }
+        let remote_snapshot = self.remote.correct_aborts(hosted).await?;
         let dating = hosted.state.borrow().log().dating_for_copy(&local, end);
         let max_timestamp = match dating {
             Some(dating) => Storage::dated(hosted, dating)
@@ -217,7 +218,10 @@ impl Tiering {
         let (changes, directory) = (hosted.changes(), hosted.directory().to_owned());
         let opened = blocking::read(move || {
             let file = DirectFile::open(&segment_path(&directory, base, FileKind::Log))?;
-            Ok((file, snapshot_after(&directory, &local, end)?))
+            Ok((
+                file,
+                snapshot_after(&directory, &local, end, remote_snapshot)?,
+            ))
         });
         let opened = opened.await;
         if hosted.changes() != changes

@@ -177,6 +177,8 @@ impl Tiering {
         hosted.progress.notify();
         let completed = self.complete_epochs(hosted).await;
         let started = completed.and(self.find_start(hosted).await);
+        let corrected = self.remote.correct_aborts_once(hosted).await;
+        let started = started.and(corrected.map_err(Trouble::Store));
         if !hosted.remote.is_known.replace(true) {
             self.remote.wake_readers(hosted);
         }

@@ -2,6 +2,7 @@
 
 use super::{Effect, Effects, Partition};
 use crate::base::Offset;
+use crate::log::transactions::AbortedTxn;
 use crate::log::{EpochEntry, Inheritance, Tier};
 
 #[doc(hidden)]
@@ -34,6 +35,15 @@ impl Partition {
     /// Removes all records of a follower. It continues at `end`, after a remote segment.
     pub fn begin_after_remote(&mut self, end: Offset, inheritance: Inheritance, out: &mut Effects) {
         self.remove(end, true, Some(Box::new(inheritance)), out);
+    }
+
+    /// Replaces or adds the aborted transactions with the same markers.
+    pub fn correct_aborts(&mut self, corrected: Vec<AbortedTxn>) {
+        let all = &mut self.transactions.aborted;
+        all.splice(..0, corrected);
+        // The sort is stable, so the corrected entry comes first and stays.
+        all.sort_by_key(|it| it.last_offset);
+        all.dedup_by_key(|it| it.last_offset);
     }
 
     /// The state that the truncation in progress must leave in the files.

@@ -16,6 +16,7 @@ fn the_sizes_of_chunks_survive_in_every_width() {
             chunk_bytes: 10,
             frame_ends: Some(ends.collect()),
             indexes: [0..8, 8..20, 20..30, 30..38, 0..0],
+            indexes_checksum: Some(u32::MAX),
         };
         let text = manifest.text(&segment(1, 0..9, &[(0, 0)])).unwrap();
         assert_eq!(Manifest::parse(&text), Ok(manifest));
@@ -30,6 +31,7 @@ fn a_manifest_describes_its_segment() {
         chunk_bytes: 10,
         frame_ends: None,
         indexes: [const { 0..0 }; 5],
+        indexes_checksum: None,
     };
     let text = manifest.text(&segment).unwrap();
     let named = |start| RemoteSegment {

@@ -102,6 +102,37 @@ fn a_flipped_bit_is_neither_copied_nor_served() {
 }
 
 #[test]
+fn no_flipped_bit_in_the_indexes_or_the_manifest_changes_what_is_aborted() {
+    let aborted = vec![AbortedTxn {
+        producer_id: ProducerId(7),
+        first_offset: Offset(102),
+        last_offset: Offset(106),
+        last_stable_offset: Offset(107),
+    }];
+    let mut packed = pack(&file(10), Compression::Never, aborted.clone()).unwrap();
+    let flip = |bytes: &mut [u8], bit: usize| bytes[bit / 8] ^= 1 << (bit % 8);
+    let aborts_of = |layout: Layout| {
+        let mut found = Vec::new();
+        layout.collect_aborted(Offset(100)..Offset(120), Offset(120), &mut found);
+        found
+    };
+    for bit in 0..8 * packed.indexes.len() {
+        flip(&mut packed.indexes, bit);
+        assert!(packed.layout().is_err(), "bit {bit}");
+        flip(&mut packed.indexes, bit);
+    }
+    for bit in 0..8 * packed.manifest.len() {
+        flip(&mut packed.manifest, bit);
+        let found = packed.layout().map(aborts_of).ok();
+        assert!(found.is_none_or(|it| it == aborted), "bit {bit}");
+        flip(&mut packed.manifest, bit);
+    }
+    let unchecked = String::from_utf8_lossy(&packed.manifest).replace("Crc32c", "");
+    packed.manifest = unchecked.into_bytes();
+    assert_eq!(packed.layout().map(aborts_of), Ok(aborted));
+}
+
+#[test]
 fn the_search_for_aborts_ends_where_all_transactions_have_ended() {
     let txn = |first, marker, stable| AbortedTxn {
         producer_id: ProducerId(first),
