@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::CommandError;
 use super::config::{Resource, Setting, describe_visible};
-use super::nodes::{Cluster, Place, Topic};
+use super::nodes::{Cluster, Partition, Place, Topic};
 use super::offsets::places;
 use super::values::some;
+use super::{CommandError, operate};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::net::client::ClientError;
 use crate::net::leaders::{COPIES_FAIL, COPY_LAG_BYTES, Isolation, REMOTE_BYTES, offsets};
@@ -56,8 +56,52 @@ fn figure(answer: i64) -> Option<u64> {
     (-2_i64).checked_sub(answer)?.try_into().ok()
 }
 
+/// The problems of tiered storage, as sentences.
+pub(super) fn trouble(cluster: &mut Cluster, topics: &[Topic]) -> Vec<String> {
+    let all = [
+        store_failures(cluster, topics),
+        index_shortage(cluster, topics),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+/// A sentence if `__remote_log_metadata` survives fewer failures than a topic whose records it describes.
+fn index_shortage(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
+    let index = topics.iter().find(|it| it.name == REMOTE_LOG_METADATA)?;
+    let fewest = index.partitions.iter().map(|it| it.replicas.len()).min()?;
+    let has_more = |topic: &&Topic| topic.partitions.iter().any(|it| it.replicas.len() > fewest);
+    let larger = Vec::from_iter(topics.iter().filter(|it| !it.is_internal).filter(has_more));
+    if larger.is_empty() {
+        return None;
+    }
+    let resources = Vec::from_iter(larger.iter().map(|it| Resource::Topic(&it.name)));
+    let settings = describe_visible(cluster, &resources, Some(&[ENABLE])).ok()?;
+    let tiered = larger.into_iter().zip(settings);
+    let tiered = tiered.filter(|it| it.1.as_deref().is_some_and(is_tiered));
+    // During a move, a partition has both its old and its new replicas.
+    let adding = operate::adding(cluster).unwrap_or_default();
+    let replicas = |topic: &Topic, partition: &Partition| {
+        let added = adding.get(&(topic.name.clone(), partition.index));
+        partition
+            .replicas
+            .len()
+            .saturating_sub(added.map_or(0, Vec::len))
+    };
+    let counts = tiered.flat_map(|(topic, _)| {
+        topic
+            .partitions
+            .iter()
+            .map(move |it| (replicas(topic, it), &topic.name))
+    });
+    let (most, name) = counts.max().filter(|it| it.0 > fewest)?;
+    Some(format!(
+        "{REMOTE_LOG_METADATA} has {}, but the tiered topic {name} has {most}: run `ringlog cluster replicas {REMOTE_LOG_METADATA} {most} --yes`",
+        some(fewest, "replica")
+    ))
+}
+
 /// A sentence if leaders cannot use their store. Each is asked once: the rest of the status says more about one that refuses.
-pub(super) fn trouble(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
+fn store_failures(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
     let has_list = topics.iter().any(|it| it.name == REMOTE_LOG_METADATA);
     if !has_list && !has_store(cluster).ok()? {
         return None;

@@ -7,17 +7,21 @@ impl BrokerConfig {
     /// The goals of automatic reassignments. `None` if they are off.
     #[doc(hidden)]
     pub fn reassign_wishes(&self) -> Option<Wishes> {
+        Some(self.reassign_goals()).filter(|it| it.drains || it.replicas_min > 1)
+    }
+
+    /// The same, also if they ask for no move.
+    pub(crate) fn reassign_goals(&self) -> Wishes {
         let mode = self.values.text("ringlog.reassign.mode");
         let count = |name| self.values.number(name).unsigned_abs() as usize;
-        let wishes = Wishes {
+        Wishes {
             drains: matches!(mode.as_deref(), Some("drain" | "balance")),
             balances: mode.as_deref() == Some("balance"),
             replicas_min: count("ringlog.reassign.min.replicas"),
             moves_max: count("ringlog.reassign.max.partitions"),
             // Such a round takes a second, and producers retry for much longer.
             pausing_bytes_max: self.reassign_bytes_per_second(),
-        };
-        (wishes.drains || wishes.replicas_min > 1).then_some(wishes)
+        }
     }
 
     #[doc(hidden)]

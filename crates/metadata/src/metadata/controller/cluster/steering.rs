@@ -83,13 +83,32 @@ impl Sizes {
     }
 }
 
-/// What the settings ask for, with the throttles of users. `None` while automatic moves are off.
+/// What the settings ask for, with the throttles of users. `None` while automatic moves are off, unless
+/// `__remote_log_metadata` lacks replicas.
 pub fn wishes(image: &ClusterImage) -> Option<Wishes> {
-    let wishes = image.settings().reassign_wishes()?;
+    let settings = image.settings();
+    let only_index = || index_replicas(image).map(|_| settings.reassign_goals());
+    let wishes = settings.reassign_wishes().or_else(only_index)?;
     Some(Wishes {
         pausing_bytes_max: lowest_rate(image).unwrap_or(wishes.pausing_bytes_max),
         ..wishes
     })
+}
+
+/// The replicas that `__remote_log_metadata` should have, if it has fewer. A single node creates it with one. It needs as many as the
+/// tiered topics, whose remote records are unreadable without it, up to its configured replication factor.
+fn index_replicas(image: &ClusterImage) -> Option<usize> {
+    let index = image.topic(REMOTE_LOG_METADATA)?;
+    let configured = usize::try_from(image.settings().remote_topic()?.replicas).ok()?;
+    let limit = configured.min(image.brokers().len());
+    let settled = |it: &PartitionInfo| it.replicas.len().saturating_sub(adding(it).len());
+    let fewest = index.partitions.iter().map(settled).min()?;
+    if fewest >= limit {
+        return None;
+    }
+    let tiered = image.topics().filter(|it| it.is_tiered());
+    let most = tiered.flat_map(|it| &it.partitions).map(settled).max()?;
+    (most > fewest).then_some(most.min(limit))
 }
 
 /// The next moves. This looks at all partitions.
@@ -114,7 +133,30 @@ pub fn plan(image: &ClusterImage, sizes: &Sizes, wishes: Wishes) -> Plan {
             partitions: partitions.collect(),
         }
     });
-    balance::plan(&brokers(image, sizes), &Vec::from_iter(topics), wishes)
+    let mut topics = Vec::from_iter(topics);
+    let brokers = brokers(image, sizes);
+    let plan = balance::plan(&brokers, &topics, wishes);
+    let is_idle = plan.moves.is_empty() && plan.rest.is_none();
+    let Some(replicas_min) = index_replicas(image).filter(|_| is_idle) else {
+        return plan;
+    };
+    topics.retain(|it| it.name == REMOTE_LOG_METADATA);
+    let only_replicas = Wishes {
+        drains: false,
+        balances: false,
+        replicas_min,
+        ..wishes
+    };
+    let of_index = balance::plan(&brokers, &topics, only_replicas);
+    Plan {
+        moves: of_index.moves,
+        obstacles: of_index
+            .obstacles
+            .into_iter()
+            .chain(plan.obstacles)
+            .collect(),
+        ..plan
+    }
 }
 
 /// The registered brokers, as the planner sees them.
