@@ -6,6 +6,7 @@ mod clones;
 mod clouds;
 mod damage;
 mod deletion_orders;
+mod reindex;
 mod restore;
 mod s3;
 mod store_faults;

@@ -9,7 +9,7 @@
 //! | the names and the contents of objects | [`keys`], [`manifest`], [`indexes`] |
 //! | how a segment becomes objects | [`packer`] |
 //! | how objects become verified batches | [`layout`], [`window`] |
-//! | how a log is found in the objects alone | [`salvage`] |
+//! | how a log is found in the objects alone | [`salvage`], [`reindex`] |
 #![forbid(unsafe_code)]
 
 pub mod catalog;
@@ -22,6 +22,7 @@ pub mod layout;
 pub mod limits;
 pub mod manifest;
 pub mod packer;
+pub mod reindex;
 pub mod remote_log;
 pub mod rules;
 pub mod salvage;

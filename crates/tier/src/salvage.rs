@@ -20,8 +20,10 @@ pub struct Stretch {
 }
 
 /// The segment whose history counts. Any with a lower epoch at its end is a part of that, or was abandoned.
-pub fn newest(segments: &[RemoteSegment]) -> Option<&RemoteSegment> {
-    (segments.iter()).max_by_key(|it| (it.last_epoch(), it.end, it.begun))
+pub fn newest<'a>(
+    segments: impl IntoIterator<Item = &'a RemoteSegment>,
+) -> Option<&'a RemoteSegment> {
+    (segments.into_iter()).max_by_key(|it| (it.last_epoch(), it.end, it.begun))
 }
 
 /// The records of a history up to `end`, each once. Where segments are lost, the next stretch begins after a gap.

@@ -5,6 +5,7 @@
 //! | when a round runs | [`rounds`] |
 //! | the topic `__remote_log_metadata` | [`ledger`] |
 //! | leader epochs that a replica lacks | [`epochs`] |
+//! | a leader that has lost its local log | [`resume`] |
 //! | the copy of a segment, and the check of another broker's | [`copy`] |
 //! | when a local segment is deleted | [`local_retention`] |
 //! | the retention of remote segments | [`expiry`] |
@@ -21,6 +22,7 @@ mod evidence;
 mod expiry;
 mod ledger;
 mod local_retention;
+mod resume;
 mod rounds;
 mod state;
 mod strays;

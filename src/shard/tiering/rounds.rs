@@ -176,6 +176,7 @@ impl Tiering {
         hosted.remote.readings.update(|it| it + 1);
         hosted.progress.notify();
         let completed = self.complete_epochs(hosted).await;
+        let completed = completed.and(self.resume_after_remote(hosted).await);
         let started = completed.and(self.find_start(hosted).await);
         let corrected = self.remote.correct_aborts_once(hosted).await;
         let started = started.and(corrected.map_err(Trouble::Store));

@@ -16,6 +16,7 @@ mod mishaps;
 mod oauth;
 mod old_certificates;
 mod quorum;
+mod remote_index;
 mod repairs;
 mod streams;
 mod tiered;

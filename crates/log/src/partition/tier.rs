@@ -1,7 +1,7 @@
 //! The part of a replica in tiered storage: which of its segments may go, and where a new follower begins.
 
 use super::{Effect, Effects, Partition};
-use crate::base::Offset;
+use crate::base::{LeaderEpoch, Now, Offset};
 use crate::log::transactions::AbortedTxn;
 use crate::log::{EpochEntry, Inheritance, Tier};
 
@@ -35,6 +35,23 @@ impl Partition {
     /// Removes all records of a follower. It continues at `end`, after a remote segment.
     pub fn begin_after_remote(&mut self, end: Offset, inheritance: Inheritance, out: &mut Effects) {
         self.remove(end, true, Some(Box::new(inheritance)), out);
+    }
+
+    /// Lets a leader without local records continue at `end`, after a remote segment. It leads again in the same epoch once its
+    /// files are changed.
+    pub fn resume_after_remote(
+        &mut self,
+        now: Now,
+        end: Offset,
+        inheritance: Inheritance,
+        out: &mut Effects,
+    ) {
+        let epoch = self.leader_epoch;
+        self.follow(epoch, out);
+        self.begin_after_remote(end, inheritance, out);
+        // From here on, it is a follower that is elected during a truncation.
+        self.leader_epoch = LeaderEpoch(epoch.get() - 1);
+        self.lead(now, epoch, out);
     }
 
     /// Replaces or adds the aborted transactions with the same markers.

@@ -33,7 +33,7 @@ pub(super) fn forked(
 }
 
 /// For an epoch of each of these partitions, the end of it or of the last one before it. Those that the leader cannot tell are missing.
-fn ends(
+pub(crate) fn ends(
     cluster: &mut Cluster,
     topic: &Topic,
     epochs: &BTreeMap<i32, i32>,

@@ -7,7 +7,7 @@
 mod bucket;
 mod directory;
 mod download;
-mod epochs;
+pub(super) mod epochs;
 mod files;
 mod gaps;
 mod load;

@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | the table of nodes, and the wait for them | [`overview`], [`versions`], [`wait`] |
 //! | where replicas should go, and how they get there | [`layout`], [`moves`], [`progress`], [`throttles`] |
+//! | the index of tiered storage | [`reindex`] |
 //! | elections, and changes of brokers and voters | [`elect`], [`members`] |
 
 mod elect;
@@ -12,6 +13,7 @@ mod members;
 mod moves;
 mod overview;
 mod progress;
+mod reindex;
 mod throttles;
 mod versions;
 mod wait;
@@ -88,6 +90,8 @@ enum Operation {
         #[arg(long)]
         yes: bool,
     },
+    /// Rebuild the lost records of __remote_log_metadata from the bucket of tiered storage. Records keep their offsets.
+    Reindex(reindex::ReindexArgs),
     /// Give partitions their preferred leaders.
     Elect(elect::ElectArgs),
     /// Change the controllers that vote.
@@ -129,6 +133,7 @@ pub(super) fn run(args: &OperateArgs) -> Result<ExitCode, CommandError> {
             server.on_cluster(|it| rearrange(it, Goal::Drain(*broker), pace))
         }
         Operation::Moves(asked) => server.on_cluster(|it| moves::run(server, it, asked)),
+        Operation::Reindex(asked) => server.on_cluster(|it| reindex::run(server, it, asked)),
         Operation::Remove { broker, yes } => {
             server.on_cluster(|it| members::remove_broker(server, it, *broker, *yes))
         }
