@@ -168,7 +168,7 @@ impl Tiering {
         }
         Err(Trouble::Local(format!(
             "{REMOTE_LOG_METADATA} has lost the segments before offset {offset}, but the store has them. Put that topic's files back, or \
-             copy the records with `ringlog restore --as`, or give them up with `ringlog topic trim --before {offset}`"
+             rebuild it with `ringlog cluster reindex`, or give them up with `ringlog topic trim --before {offset}`"
         )))
     }
 }

@@ -190,6 +190,16 @@ impl ObjectStore for RegionalStore {
         self.stream(move |client| client.list(prefix.as_ref()))
     }
 
+    fn list_with_offset(
+        &self,
+        prefix: Option<&Path>,
+        offset: &Path,
+    ) -> BoxStream<'static, Result<ObjectMeta>> {
+        let prefix = prefix.cloned();
+        let offset = offset.clone();
+        self.stream(move |client| client.list_with_offset(prefix.as_ref(), &offset))
+    }
+
     async fn list_with_delimiter(&self, prefix: Option<&Path>) -> Result<ListResult> {
         self.client().await?.list_with_delimiter(prefix).await
     }
