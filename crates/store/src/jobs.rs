@@ -67,7 +67,7 @@ impl Store {
         let identify = move || {
             DirectoryIdentity::of(&path).map(Some).map_err(|why| {
                 let path = path.display();
-                Failure::Unavailable(format!("cannot use the directory {path}: {why}: mount it"))
+                Failure::Unavailable(format!("cannot use the directory {path}: {why}: mount it, or create it if it is lost for good"))
             })
         };
         (self.copies).run(reply, |_| async move {

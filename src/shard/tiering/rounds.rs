@@ -102,6 +102,7 @@ impl Tiering {
     /// Records the store and a takeover, and reports a wrong store or a clone before any partition has work.
     async fn run_ownership_checks(self: Rc<Self>) {
         let mut has_reported_clone = false;
+        let mut has_reported_store = false;
         while !self.hub.draining.get() {
             let store = self.check_store().await;
             if let Err(trouble) = self.check_owner()
@@ -109,8 +110,12 @@ impl Tiering {
             {
                 tracing::warn!(target: "ringlog::remote", "{trouble}");
             }
-            if let Err(trouble) = store.and(self.save_ownership().await) {
-                self.warn("(all)", &trouble);
+            let checked = store.and(self.save_ownership().await);
+            // Once, so that the warnings of the partitions are not suppressed.
+            if !std::mem::replace(&mut has_reported_store, checked.is_err())
+                && let Err(trouble) = checked
+            {
+                tracing::warn!(target: "ringlog::remote", %trouble, "the check of remote storage has failed, and is repeated in each round");
             }
             sleep(Duration::from_millis(self.interval_ms())).await;
         }
