@@ -6,7 +6,6 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::image::ClusterImage;
 use crate::base::TopicId;
 use crate::limits::DELETED_TOPICS_MAX;
 
@@ -22,12 +21,8 @@ impl DeletedTopics {
         }
         ids.push_back(id);
     }
-}
 
-impl ClusterImage {
-    /// The latest topics that a record has deleted. Empty on a node without remote storage.
-    #[doc(hidden)]
-    pub fn deleted_topics(&self) -> impl Iterator<Item = TopicId> {
-        self.deleted_topics.0.iter().copied()
+    pub(super) fn iter(&self) -> impl Iterator<Item = TopicId> {
+        self.0.iter().copied()
     }
 }

@@ -275,6 +275,12 @@ impl ClusterImage {
         self.topics.by_id(id)
     }
 
+    /// The latest topics that a record has deleted. Empty on a node without remote storage.
+    #[doc(hidden)]
+    pub fn deleted_topics(&self) -> impl Iterator<Item = TopicId> {
+        self.deleted_topics.iter()
+    }
+
     /// A partition, by its topic's id.
     pub fn partition(&self, id: TopicId, index: PartitionIndex) -> Option<&PartitionInfo> {
         self.topic_by_id(id)?.partition(index)
