@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use super::state::{Step, Tiering, turn};
 use crate::base::Offset;
+use crate::base::defects::{Defect, has};
 use crate::io::clock;
 use crate::shard::hosted::Hosted;
 use crate::store::Failure;
@@ -28,6 +29,9 @@ impl Tiering {
 
     /// Checks the copies of the local records below `end`, and returns how far they reach. A lost copy is made again.
     async fn present_end(&self, hosted: &Rc<Hosted>, end: Offset) -> Step<Offset> {
+        if has(Defect::FailedCopiesCount) {
+            return Ok(end);
+        }
         let _turn = turn(&self.chores).await;
         let copy_at = |offset| {
             let state = hosted.state.borrow();
