@@ -92,7 +92,7 @@ impl Objects {
     }
 
     /// The inner error is an object that is missing or damaged. A store that is only unavailable says nothing about its objects.
-    pub(super) fn answer_or_damage<T>(
+    pub(crate) fn answer_or_damage<T>(
         &self,
         job: &Receiver<Result<T, Failure>>,
     ) -> Result<Result<T, Failure>, CommandError> {

@@ -275,7 +275,7 @@ fn await_served(
             if began.elapsed() >= within {
                 return Err(CommandError::Usage(format!(
                     "the index has the segments of {}-{}, but its leader does not serve offset {offset}: {why}. Check that the brokers use \
-                     this store, and read their logs",
+                     this store, and read their logs. A restart makes the leader read the whole index again",
                     plan.topic.name, plan.index
                 )));
             }

@@ -12,7 +12,7 @@ use crate::cluster::backup::objects::{Objects, ask};
 use crate::cluster::nodes::{Cluster, EARLIEST, Isolation, LATEST, Topic};
 use crate::cluster::offsets::places;
 use crate::cluster::reader::Reader;
-use crate::store::{Failure, explained};
+use crate::store::Failure;
 use crate::tier::catalog::Catalog;
 use crate::tier::event::{Page, State};
 use crate::tier::keys::{Listed, topic_folder};
@@ -186,36 +186,29 @@ impl PartitionPlan<'_> {
             .iter()
             .zip(Vec::from_iter(listed.iter().map(describe)))
         {
-            let described = job.recv().map_err(|why| objects.failed(why))?;
-            unchecked.extend(self.unless_damaged(objects, &it.segment, described)?);
+            let described = objects.answer_or_damage(&job)?;
+            unchecked.extend(self.unless_damaged(&it.segment, described));
         }
         let verify =
             |it: &RemoteSegment| ask(|reply| objects.store.verify(Arc::new(it.clone()), reply));
         let jobs = Vec::from_iter(unchecked.iter().map(verify));
         for (segment, job) in unchecked.into_iter().zip(jobs) {
-            let verified = job.recv().map_err(|why| objects.failed(why))?;
-            if self.unless_damaged(objects, &segment, verified)?.is_some() {
+            let verified = objects.answer_or_damage(&job)?;
+            if self.unless_damaged(&segment, verified).is_some() {
                 segments.push(segment);
             }
         }
         Ok(segments)
     }
 
-    /// Leaves out a segment whose objects are damaged. A store that does not answer fails the command instead.
+    /// Leaves out a segment whose objects are missing or damaged.
     fn unless_damaged<T>(
         &mut self,
-        objects: &Objects,
         segment: &RemoteSegment,
         outcome: Result<T, Failure>,
-    ) -> Result<Option<T>, CommandError> {
-        match outcome {
-            Ok(value) => Ok(Some(value)),
-            Err(why @ (Failure::Missing(_) | Failure::Damaged { .. })) => {
-                self.left_out.push((segment.start, why.to_string()));
-                Ok(None)
-            }
-            Err(why) => Err(objects.failed(explained(&why))),
-        }
+    ) -> Option<T> {
+        let leave_out = |why: Failure| self.left_out.push((segment.start, why.to_string()));
+        outcome.map_err(leave_out).ok()
     }
 
     /// The ends of the segments' epochs in the log. A leader without local records takes over the history of the newest segment, if
