@@ -8,7 +8,7 @@
 //! | what a leader copies and deletes | [`rules`] |
 //! | the names and the contents of objects | [`keys`], [`manifest`], [`indexes`] |
 //! | how a segment becomes objects | [`packer`] |
-//! | how objects become verified batches | [`layout`], [`window`] |
+//! | how objects become verified batches | [`layout`], [`window`], [`markers`] |
 //! | how a log is found in the objects alone | [`salvage`], [`reindex`] |
 #![forbid(unsafe_code)]
 
@@ -21,6 +21,7 @@ pub mod keys;
 pub mod layout;
 pub mod limits;
 pub mod manifest;
+pub mod markers;
 pub mod packer;
 pub mod reindex;
 pub mod remote_log;

@@ -1,21 +1,21 @@
 //! Turns the file of a segment into its three objects. It verifies each batch, and builds the indexes from what it has read.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 
 use crate::Result;
-use crate::base::{Offset, ProducerId, ReadAt};
+use crate::base::{Offset, ReadAt};
 use crate::indexes::Indexes;
 use crate::limits::{CHUNK_BYTES_MAX, CHUNK_BYTES_MIN, INDEXES_BYTES_MAX, LOAD_BYTES_MAX};
 use crate::log::files::format_leader_epochs;
 use crate::log::index::index_files;
-use crate::log::transactions::{AbortedTxn, encode_aborted, end_of_transaction};
+use crate::log::transactions::{AbortedTxn, encode_aborted};
 use crate::log::{ActiveSegment, BatchInfo, LeaderEpochs, LogConfig};
 use crate::manifest::Manifest;
+use crate::markers::OpenTransactions;
 use crate::protocol::crc::crc32c;
-use crate::protocol::records::{BatchHeader, BatchView, Codec, HEADER_BYTES};
+use crate::protocol::records::{BatchHeader, Codec, HEADER_BYTES};
 use crate::segment::RemoteSegment;
 use crate::settings::{Compression, RemoteSettings};
 use crate::window::next_batch;
@@ -139,7 +139,11 @@ impl<R: ReadAt> Packer<R> {
                 let start = self.sources.segment.start;
                 let end = (self.sources.segment.end).min(start.plus(1 << 31));
                 let batch = next_batch(&self.pending[self.verified..], self.next_offset..end)?;
-                self.open.check(&batch, &self.sources.aborted)?;
+                if let Some(abort) = self.open.note(&batch)
+                    && !abort.is_in(&self.sources.aborted)
+                {
+                    return Err(missing_abort(abort.marker));
+                }
                 let (info, header) = (BatchInfo::from(&batch), batch.header());
                 let now = self.sources.segment.begun;
                 self.indexed.push(&config, now, &info, header.last_offset());
@@ -206,38 +210,12 @@ impl<R: ReadAt> Packer<R> {
     }
 }
 
-/// The first batch of each transaction that has records in the segment, until its marker.
-#[derive(Default)]
-struct OpenTransactions(BTreeMap<ProducerId, Offset>);
-
-impl OpenTransactions {
-    /// Takes the next batch. Fails for an abort marker whose records `aborted` does not cover: a `.txnindex` file has no checksum,
-    /// and the copy would make its damage permanent.
-    fn check(&mut self, batch: &BatchView<'_>, aborted: &[AbortedTxn]) -> Result<()> {
-        let header = batch.header();
-        let (producer, offset) = (header.producer_id, header.base_offset);
-        if !header.attributes.is_control() {
-            if header.attributes.is_transactional() && header.record_count > 0 {
-                self.0.entry(producer).or_insert(offset);
-            }
-            return Ok(());
-        }
-        let marker = end_of_transaction(&BatchInfo::from(header), batch.bytes());
-        let first = self.0.remove(&producer);
-        let Some(first) = first.filter(|_| marker.is_some_and(|it| !it.committed)) else {
-            return Ok(());
-        };
-        let entry = aborted.binary_search_by_key(&offset, |it| it.last_offset);
-        if entry.is_ok_and(|at| {
-            aborted[at].producer_id == producer && aborted[at].first_offset <= first
-        }) {
-            return Ok(());
-        }
-        Err(format!(
-            "its .txnindex file lacks the transaction that was aborted at offset {offset}. Stop the broker, remove this partition's \
-             .txnindex and .snapshot files, and start the broker to rebuild them"
-        ))
-    }
+/// A `.txnindex` file has no checksum, and a copy would make its damage permanent.
+fn missing_abort(marker: Offset) -> String {
+    format!(
+        "its .txnindex file lacks the transaction that was aborted at offset {marker}. Stop the broker, remove this partition's \
+         .txnindex and .snapshot files, and start the broker to rebuild them"
+    )
 }
 
 #[cfg(test)]

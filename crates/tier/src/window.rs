@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use crate::Result;
 use crate::base::Offset;
+use crate::markers::{OpenTransactions, SeenAbort};
 use crate::protocol::records::{BatchView, HEADER_BYTES};
 
 /// The place of a window in the object `.log`, and the offsets that it may have.
@@ -42,6 +43,7 @@ pub struct Window {
     /// The offset and the position after each batch.
     ends: Vec<(Offset, u32)>,
     has_transactions: bool,
+    aborts: Vec<SeenAbort>,
 }
 
 impl Window {
@@ -62,7 +64,9 @@ impl Window {
             start: extent.first_offset_min,
             ends: Vec::new(),
             has_transactions: false,
+            aborts: Vec::new(),
         };
+        let mut open = OpenTransactions::default();
         let (mut next, mut position) = (extent.first_offset_min, 0);
         while position < window.bytes.len() {
             let batch = next_batch(&window.bytes[position..], next..extent.end_max)?;
@@ -71,6 +75,7 @@ impl Window {
                 window.start = header.base_offset;
             }
             window.has_transactions |= header.attributes.is_transactional();
+            window.aborts.extend(open.note(&batch));
             (next, position) = (header.next_offset(), position + header.size_bytes());
             window.ends.push((next, position as u32));
         }
@@ -85,7 +90,9 @@ impl Window {
     }
 
     pub fn memory_bytes(&self) -> usize {
-        self.held_bytes + self.ends.capacity() * size_of::<(Offset, u32)>()
+        self.held_bytes
+            + self.ends.capacity() * size_of::<(Offset, u32)>()
+            + size_of_val(&*self.aborts)
     }
 
     pub fn offsets(&self) -> Range<Offset> {
@@ -94,6 +101,11 @@ impl Window {
 
     pub fn has_transactions(&self) -> bool {
         self.has_transactions
+    }
+
+    /// The aborts that have both records and their marker in this window.
+    pub fn aborts(&self) -> &[SeenAbort] {
+        &self.aborts
     }
 
     /// Whole batches within these offsets, and their end. They begin with the first one that has records: librdkafka takes an answer

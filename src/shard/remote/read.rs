@@ -17,6 +17,7 @@ use crate::log::transactions::AbortedTxn;
 use crate::log::{ScanFrom, TimeSearch};
 use crate::protocol::ErrorCode;
 use crate::shard::hosted::Hosted;
+use crate::tier::markers::SeenAbort;
 use crate::tier::remote_log::{Place, RemoteLog};
 use crate::tier::segment::Lineage;
 use crate::tier::window::Window;
@@ -77,7 +78,14 @@ impl Remote {
                 continue;
             };
             let aborted = if read.needs_aborts && window.has_transactions() {
-                self.aborted(hosted, from..end)?
+                let aborted = self.aborted(hosted, from..end)?;
+                let mut seen = window.aborts().iter();
+                let is_read =
+                    |it: &SeenAbort| it.first < end && (from..place.end).contains(&it.marker);
+                if let Some(abort) = seen.find(|it| is_read(it) && !it.is_in(&aborted)) {
+                    return Err(self.unlisted_abort(hosted, &place, abort.marker));
+                }
+                aborted
             } else {
                 Vec::new()
             };
@@ -89,6 +97,24 @@ impl Remote {
             });
         }
         Ok(Found::Gap(offsets.end))
+    }
+
+    /// Indexes of Kafka's plugin and of earlier releases have no checksum, so only the markers show their damage.
+    fn unlisted_abort(&self, hosted: &Hosted, place: &Place, marker: Offset) -> Miss {
+        self.metrics.remote.failed_loads.increment();
+        if self
+            .read_errors
+            .borrow_mut()
+            .admit(clock::now().mono)
+            .is_some()
+        {
+            tracing::error!(
+                target: "ringlog::remote", partition = %hosted.name(), segment = %place.segment.start, %marker,
+                "the .indexes object of a remote segment lacks an aborted transaction, so its records are not served with \
+                 read_committed: put an intact object back and restart the broker, or move the consumers past the marker"
+            );
+        }
+        Miss::Failed(ErrorCode::CorruptMessage)
     }
 
     fn place(&self, hosted: &Hosted, offset: Offset) -> Result<Place, Miss> {

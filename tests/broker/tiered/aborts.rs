@@ -68,6 +68,21 @@ fn a_flipped_bit_in_the_indexes_is_an_error() {
 }
 
 #[test]
+fn indexes_without_a_checksum_are_checked_against_the_markers() {
+    let broker = with_long_abort(Options::default(), &[]);
+    let mut connection = broker.connect();
+    connection.await_remote(41);
+    let manifest = flip_producer(&broker).with_extension("rsm-manifest");
+    let text = fs::read_to_string(&manifest).expect("an object");
+    fs::write(manifest, text.replace("Crc32c", "")).expect("writable");
+    assert_eq!(connection.read_numbers(30, false).len(), 17);
+    assert_eq!(
+        connection.fetch_tiered(34, true).error_code,
+        CORRUPT_MESSAGE
+    );
+}
+
+#[test]
 fn a_copy_with_damaged_indexes_is_replaced_while_the_segment_is_local() {
     let mut broker = with_long_abort(Options::default(), &[("local.retention.bytes", "-2")]);
     let mut connection = broker.connect();
