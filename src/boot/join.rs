@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::data_dir::read_meta;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::groups::note_placed;
-use super::recover::places;
+use super::recover::{places, suspects};
 use super::{
     BootError, Loaded, check_settings, load_partitions, quorum, replay_journals, warn_of_indirect,
     warn_of_lost,
@@ -122,9 +122,11 @@ impl Joining {
         let paths = self.log_dirs.iter().map(|it| (it.id, &*it.path));
         let mut places = places::find(paths, image)?;
         let is_emptied = warn_of_lost(&self.log_dirs, image, &places);
+        let was_clean = self.data_dirs.was_clean();
+        let clean_epoch = self.data_dirs.broker_epoch().filter(|_| was_clean);
+        suspects::note_rolled_back(&self.log_dirs, image, clean_epoch);
         places::note_incomplete(&self.log_dirs, image, &mut places);
         self.data_dirs.begin()?;
-        let is_complete = self.data_dirs.was_clean() && !is_emptied;
         let registration = Registration {
             broker: self.broker.clone(),
             incarnation: match image.settings().beats_quickly() {
@@ -132,8 +134,9 @@ impl Joining {
                 false => own_incarnation(fresh_id()),
             },
             log_dirs: self.log_dirs.clone(),
-            previous_epoch: is_complete.then(|| self.data_dirs.broker_epoch()).flatten(),
+            previous_epoch: clean_epoch.filter(|_| !is_emptied),
         };
+        suspects::note_start(&self.log_dirs, image, registration.incarnation)?;
         Ok((places, registration))
     }
 

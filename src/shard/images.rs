@@ -45,6 +45,7 @@ impl Shard {
             removed.extend(self.carry_out(step, has_new_settings));
         }
         self.replication.report_tiered(&steps);
+        self.replication.note_leaderless(&steps);
         self.partitions.tell_remote();
         if update.changes.brokers {
             self.partitions.renew_replicas();

@@ -14,6 +14,7 @@ mod compaction;
 mod deletion;
 mod disk;
 mod durability;
+mod elections;
 mod fetch_sessions;
 mod host;
 mod host_limits;

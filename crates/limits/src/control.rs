@@ -74,3 +74,11 @@ pub const CHANGE_LOG_LINES_MAX: u32 = 200;
 /// How long a node that is a controller, too, tries to hand over its partitions without a quorum. An election takes half of it.
 #[doc(hidden)]
 pub const LEAVE_WITHOUT_QUORUM_MS_MAX: u64 = 3_000;
+
+/// A broker repeats the report about its leaderless replicas this often, because a new active controller has none. An election
+/// waits five times as long for it.
+pub const LOG_END_REPEAT_MS: i64 = 2_000;
+
+/// The starts that a data directory remembers. Only a registration that arrives after this many further starts is mistaken for a
+/// rollback of the directory.
+pub const STARTS_REMEMBERED_MAX: usize = 32;

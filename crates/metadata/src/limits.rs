@@ -248,6 +248,19 @@ pub(crate) const REGISTERED_ITEMS_MAX: usize = 1_000;
 /// The deleted topics that an image remembers, in 1 MiB. A broker needs an id only until it has marked the topic's remote segments.
 pub(crate) const DELETED_TOPICS_MAX: usize = 1 << 16;
 
+/// How long an election that compares logs waits for a replica whose broker is down or still starting. That is enough for nodes
+/// that start together, and adds little to an outage if one stays away.
+pub(crate) const ABSENT_REPLICA_WAIT_MS: i64 = 5_000;
+
+/// The same for a starting broker with the only other complete replica. It is known to come, but may have much to recover.
+pub(crate) const STARTING_REPLICA_WAIT_MS: i64 = 30_000;
+
+/// How long it waits for the report of an active broker, which normally precedes the next heartbeat. Earlier releases send none.
+pub(crate) const LOG_END_WAIT_MS: i64 = 10_000;
+
+/// The time between two checks for such elections, unless a broker or a report arrives. Each looks at all partitions.
+pub(crate) const ELECTION_CHECK_MS: i64 = 250;
+
 /// The share of a disk that automatic moves may fill. The rest is for the growth of its partitions.
 pub(crate) const DISK_SHARE_MAX: f64 = 0.9;
 

@@ -30,6 +30,21 @@ pub const COPY_LAG_BYTES: i64 = -1001;
 /// The same, with 1 in place of the bytes if the leader's last round of copies and deletions has failed.
 #[doc(hidden)]
 pub const COPIES_FAIL: i64 = -1002;
+/// The same, with the end offset of any replica's log. The answer has the epoch of its last record, and the flags below as its time.
+#[doc(hidden)]
+pub const LOG_END: i64 = -1003;
+/// The replica lacks records that it once had, so it leads only if an operator accepts the loss.
+#[doc(hidden)]
+pub const LOG_IS_INCOMPLETE: i64 = 1;
+#[doc(hidden)]
+pub const LOG_IS_DAMAGED: i64 = 2;
+/// The broker reports the end of the log to a controller that elects the most complete replica.
+#[doc(hidden)]
+pub const LOG_IS_COMPARED: i64 = 4;
+
+/// Ringlog's own path in AlterReplicaLogDirs. It lets an incomplete replica of a partition without a leader be elected.
+#[doc(hidden)]
+pub const ACCEPT_LOSS: &str = "ringlog:accept-loss";
 
 /// The records that a reader sees.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

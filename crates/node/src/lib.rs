@@ -3,7 +3,8 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | what crosses between threads | [`calls`], [`mailbox`] |
-//! | the data directories | [`log_dirs`], [`checkpoints`], [`journal_folder`], [`turns`] |
+//! | the data directories | [`log_dirs`], [`checkpoints`], [`journal_folder`], [`start_history`], [`turns`] |
+//! | the replicas that wait for an election | [`leaderless`] |
 //! | the counters of the shards | [`metrics`] |
 //! | answers of shards and of controllers | [`answers`] |
 //! | the audit log | [`audit`] |
@@ -15,10 +16,12 @@ pub mod calls;
 pub mod checkpoints;
 pub mod ids;
 pub mod journal_folder;
+pub mod leaderless;
 pub mod log_dirs;
 pub mod mailbox;
 pub mod metrics;
 pub mod services;
+pub mod start_history;
 pub mod turns;
 
 use ringlog_auth::access;

@@ -8,6 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::journal_folder::{self, JournalFolder};
+use super::leaderless::LeaderlessReplicas;
+use super::start_history::StartHistory;
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::io::files::{is_shortage, remove_file};
@@ -30,6 +32,9 @@ pub struct LogDir {
     has_failed: AtomicBool,
     is_gone: AtomicBool,
     is_left_open: AtomicBool,
+    is_rolled_back: AtomicBool,
+    /// The history that the next checkpoints write.
+    unwritten_history: Mutex<Option<StartHistory>>,
 }
 
 impl LogDir {
@@ -55,6 +60,8 @@ impl LogDir {
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),
+            is_rolled_back: AtomicBool::new(false),
+            unwritten_history: Mutex::default(),
         }
     }
 
@@ -79,6 +86,33 @@ impl LogDir {
         self.leftovers
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Remembers that the directory is older than the broker's last start.
+    #[doc(hidden)]
+    pub fn note_rolled_back(&self) {
+        self.is_rolled_back.store(true, Ordering::Relaxed);
+    }
+
+    #[doc(hidden)]
+    pub fn is_rolled_back(&self) -> bool {
+        self.is_rolled_back.load(Ordering::Relaxed)
+    }
+
+    /// Writes the history of starts. This blocks. The old history is the only proof of a rollback until the controller knows of
+    /// the loss, so such a directory gets the new one with its next checkpoints.
+    #[doc(hidden)]
+    pub fn write_history(&self, history: StartHistory) -> io::Result<()> {
+        if !self.is_rolled_back() {
+            return history.write(&self.path);
+        }
+        *self.unwritten_history() = Some(history);
+        Ok(())
+    }
+
+    fn unwritten_history(&self) -> MutexGuard<'_, Option<StartHistory>> {
+        let history = self.unwritten_history.lock();
+        history.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Its path for clients.
@@ -125,7 +159,9 @@ impl LogDir {
     #[doc(hidden)]
     pub fn write_checkpoints(&self) -> io::Result<()> {
         let is_ours = std::fs::metadata(self.path.join(META_PROPERTIES));
-        is_ours.and_then(|_| self.checkpoints.write_reported()).inspect_err(|error| {
+        let history = self.unwritten_history().take();
+        let written = is_ours.and_then(|_| history.map_or(Ok(()), |it| it.write(&self.path)));
+        written.and_then(|()| self.checkpoints.write_reported()).inspect_err(|error| {
             if error.kind() == io::ErrorKind::NotFound {
                 self.is_gone.store(true, Ordering::Relaxed);
             }
@@ -174,6 +210,8 @@ pub struct LogDirs {
     /// The cores that wait to compact a log.
     pub compactions: Turns,
     pub inflows: Inflows,
+    #[doc(hidden)]
+    pub leaderless: LeaderlessReplicas,
     incomplete: Mutex<BTreeSet<TopicPartition>>,
     withheld: Mutex<BTreeSet<TopicPartition>>,
     restored: Mutex<BTreeSet<TopicPartition>>,
@@ -188,6 +226,7 @@ impl LogDirs {
             all: directories.into_iter().map(Arc::new).collect(),
             compactions: Turns::default(),
             inflows: Inflows::default(),
+            leaderless: LeaderlessReplicas::default(),
             incomplete: Mutex::default(),
             withheld: Mutex::default(),
             restored: Mutex::default(),
@@ -247,7 +286,8 @@ impl LogDirs {
         };
         let is_aside = |directory| matches!(directory, LOST | INCOMPLETE);
         let mut marks = incomplete.iter().filter_map(reported);
-        marks.all(|directory| directory == INCOMPLETE)
+        // No broker has the directory of an incomplete replica, and the controller does not elect in a missing one either.
+        marks.all(|directory| self.lacks(directory))
             && self.withheld().iter().filter_map(reported).all(is_aside)
     }
 
@@ -371,7 +411,7 @@ mod tests {
             topic: TopicId([7; 16]),
             partition: PartitionIndex(0),
         };
-        for (reported, is_kept) in [(IDS[0], true), (INCOMPLETE, false)] {
+        for (reported, is_kept) in [(IDS[0], true), (INCOMPLETE, false), (IDS[2], false)] {
             let root = tempfile::tempdir().unwrap();
             let (file, points) = (root.path().join(RECOVERY_POINTS), "0\n1\nt 0 9\n");
             std::fs::write(&file, points).unwrap();
@@ -384,7 +424,7 @@ mod tests {
             };
             let records = [testing::topic(id.topic, "t"), partition.into()];
             let image = testing::member_image(&IDS[..1]).apply(&records).unwrap();
-            let log_dirs = LogDirs::one(root.path(), true);
+            let log_dirs = LogDirs::new(vec![LogDir::read(IDS[0], root.path(), true)]);
             log_dirs.incomplete().insert(id);
             log_dirs.close(&image).unwrap();
             assert_eq!(std::fs::read_to_string(file).unwrap() == points, is_kept);

@@ -35,6 +35,7 @@ pub mod places;
 mod refusal;
 mod segment;
 mod stray;
+pub(crate) mod suspects;
 #[cfg(test)]
 mod tests;
 mod unreplayed;
@@ -414,8 +415,12 @@ impl Recovery<'_> {
                 });
             }
             Ok(Found::Nothing) => {
-                if job.recovery_point > Offset::ZERO {
-                    self.note_incomplete(job); // Only the directory is left.
+                let needs_election = job.has_others || !self.image.is_alone();
+                if job.recovery_point > Offset::ZERO
+                    && needs_election
+                    && self.image.names_directories()
+                {
+                    self.log_dirs.incomplete().insert(job.id); // Only the directory is left.
                 }
                 return None;
             }

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-use super::old_format;
+use super::{old_format, suspects};
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::boot::parallel;
 use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{MOVED, parse_partition_directory, partition_directory};
-use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
+use crate::metadata::{ClusterImage, PartitionInfo, Places, Topic, is_named};
 use crate::node::log_dirs::LogDirs;
 use crate::shard::storage::files::{has_records, owner};
 
@@ -91,25 +91,13 @@ pub(crate) fn moved_after_crash(
     names.collect()
 }
 
-/// Finds the replicas in a cluster that have lost their files, or have not finished to copy them again. A partition without other
-/// replicas waits for its missing data directory instead, unless that was replaced.
+/// Finds the replicas in a cluster that have lost their files, have old ones, or have not finished to copy them again.
 pub fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: &mut Places) {
-    let is_replaced = image.has_new_log_dir();
-    for (topic, id, info) in replicas(image).filter(|_| image.names_directories()) {
-        let reported = info.reported_directory(image.settings().node_id);
-        let missing = reported.filter(|it| log_dirs.lacks(*it));
-        let is_lost =
-            !places.contains_key(&id) && (missing.is_some() || had_records(log_dirs, topic, id));
-        if reported == Some(INCOMPLETE) || is_lost && info.replicas.len() > 1 {
-            log_dirs.incomplete().insert(id);
-        } else if is_lost && !is_replaced {
-            places.extend(missing.map(|directory| (id, directory)));
-        }
-    }
+    suspects::note_incomplete(log_dirs, image, places);
 }
 
 /// The replicas of this node.
-fn replicas(
+pub(super) fn replicas(
     image: &ClusterImage,
 ) -> impl Iterator<Item = (&Topic, TopicPartition, &PartitionInfo)> {
     let all = image.topics().flat_map(|topic| {
@@ -124,7 +112,7 @@ fn replicas(
     all.filter(|(_, _, info)| image.is_here(info))
 }
 
-fn had_records(log_dirs: &LogDirs, topic: &Topic, id: TopicPartition) -> bool {
+pub(super) fn had_records(log_dirs: &LogDirs, topic: &Topic, id: TopicPartition) -> bool {
     let mut points = log_dirs
         .iter()
         .map(|it| it.checkpoints.recovery_point(topic, id.partition));

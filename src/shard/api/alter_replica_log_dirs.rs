@@ -5,6 +5,8 @@
 //! - A move to the directory with the replica ends the move to another one.
 //! - An unknown directory is LOG_DIR_NOT_FOUND, and one with a failed disk KAFKA_STORAGE_ERROR.
 //! - A cordoned directory is INVALID_REPLICA_ASSIGNMENT (KIP-1066).
+//! - `ringlog cluster elect --unclean` names the path [`ACCEPT_LOSS`], so that Kafka's controllers can elect a replica that
+//!   has lost its files. For a partition with a leader, that is ELECTION_NOT_NEEDED.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -12,6 +14,7 @@ use std::rc::Rc;
 use crate::access::Operation;
 use crate::base::{PartitionIndex, ShardId, TopicPartition};
 use crate::log::files::has_future_directory;
+use crate::net::leaders::ACCEPT_LOSS;
 use crate::node::calls::shard::MoveReplica;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::alter_replica_log_dirs::{
@@ -69,6 +72,12 @@ fn check(
     partition: PartitionIndex,
     path: &str,
 ) -> Result<(ShardId, MoveReplica), ErrorCode> {
+    if path == ACCEPT_LOSS {
+        // No shard has to answer, so the result takes the place of a refusal.
+        return Err(accept_loss(shard, topic, partition)
+            .err()
+            .unwrap_or(ErrorCode::None));
+    }
     if !has_future_directory(topic, partition) {
         return Err(ErrorCode::InvalidTopicException);
     }
@@ -84,4 +93,13 @@ fn check(
     let partition = TopicPartition { topic, partition };
     let to = log_dir.id;
     Ok((owner, MoveReplica { partition, to }))
+}
+
+fn accept_loss(shard: &Shard, topic: &str, partition: PartitionIndex) -> Result<(), ErrorCode> {
+    let (_, topic) = shard.image().replica(topic, partition)?;
+    let leaderless = &shard.partitions.log_dirs.leaderless;
+    let is_accepted = leaderless.accept_loss(TopicPartition { topic, partition });
+    is_accepted
+        .then_some(())
+        .ok_or(ErrorCode::ElectionNotNeeded)
 }

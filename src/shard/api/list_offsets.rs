@@ -4,6 +4,7 @@
 //!   the record with the largest timestamp (KIP-734). Version 8 adds -4, the earliest offset on local disk (KIP-405).
 //!   -5 (version 9) is the last offset in remote storage, and -6 (version 11) the one after it.
 //! - Ringlog's commands ask with [`REMOTE_BYTES`], [`COPY_LAG_BYTES`] and [`COPIES_FAIL`] for figures that no request of Kafka has.
+//!   With [`LOG_END`], they ask any replica for the end of its log.
 //! - Any other negative timestamp, or one newer than the version, is UNSUPPORTED_VERSION.
 //! - A duplicate partition is INVALID_REQUEST, once. A duplicate topic is answered once, and a topic without partitions
 //!   is omitted.
@@ -12,9 +13,9 @@ use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
 use crate::access::Operation;
-use crate::base::PartitionIndex;
+use crate::base::{PartitionIndex, TopicPartition};
 use crate::metadata::Route;
-use crate::net::leaders::{COPIES_FAIL, COPY_LAG_BYTES, REMOTE_BYTES};
+use crate::net::leaders::{COPIES_FAIL, COPY_LAG_BYTES, LOG_END, REMOTE_BYTES};
 use crate::node::calls::shard::{
     EARLIEST_LOCAL_TIMESTAMP, EARLIEST_PENDING_UPLOAD_TIMESTAMP, EARLIEST_TIMESTAMP,
     LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, OffsetAnswer, OffsetQuery,
@@ -119,15 +120,22 @@ fn find(
     if !is_supported(version, partition.timestamp) {
         return Err(ErrorCode::UnsupportedVersion);
     }
-    shard
-        .partitions
-        .route(topic, PartitionIndex(partition.partition_index))
+    let index = PartitionIndex(partition.partition_index);
+    if partition.timestamp != LOG_END {
+        return shard.partitions.route(topic, index);
+    }
+    let (owner, topic) = shard.image().replica(topic, index)?;
+    let partition = TopicPartition {
+        topic,
+        partition: index,
+    };
+    Ok(Route { owner, partition })
 }
 
 fn is_supported(version: i16, timestamp: i64) -> bool {
     match timestamp {
         0.. | LATEST_TIMESTAMP | EARLIEST_TIMESTAMP => true,
-        REMOTE_BYTES | COPY_LAG_BYTES | COPIES_FAIL => true,
+        REMOTE_BYTES | COPY_LAG_BYTES | COPIES_FAIL | LOG_END => true,
         MAX_TIMESTAMP => version >= 7,
         EARLIEST_LOCAL_TIMESTAMP => version >= 8,
         LATEST_TIERED_TIMESTAMP => version >= 9,

@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset};
+use crate::metadata::LogEnd;
 use crate::shard::hosted::Hosted;
 
 /// The health of one replica.
@@ -88,6 +89,18 @@ impl Hosted {
             return state.log().first_base();
         }
         state.log().local_start()
+    }
+
+    /// The end of the log, for an election. `None` if the replica is offline.
+    pub(crate) fn log_end(&self) -> Option<LogEnd> {
+        let state = self.state.borrow();
+        let (end, epochs) = (state.log().log_end_offset(), state.log().epochs());
+        // Once all records are deleted, only the newest epoch is left.
+        let epoch = epochs.epoch_for(end.plus(-1)).or_else(|| epochs.latest());
+        state.unavailable().is_none().then(|| LogEnd {
+            epoch: epoch.filter(|_| end > Offset::ZERO).map(LeaderEpoch::get),
+            offset: end.get(),
+        })
     }
 
     pub fn is_outdated(&self) -> bool {

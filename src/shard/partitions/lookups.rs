@@ -17,7 +17,11 @@ use crate::log::files::FileKind;
 use crate::log::index::{OffsetIndexFile, TimeIndexFile};
 use crate::log::locate::{RecordAt, find_record_at};
 use crate::log::{ScanFrom, TimeSearch};
-use crate::net::leaders::{COPIES_FAIL, COPY_LAG_BYTES, REMOTE_BYTES};
+use crate::metadata::compares_logs;
+use crate::net::leaders::{
+    COPIES_FAIL, COPY_LAG_BYTES, LOG_END, LOG_IS_COMPARED, LOG_IS_DAMAGED, LOG_IS_INCOMPLETE,
+    REMOTE_BYTES,
+};
 use crate::node::calls::shard::{
     EARLIEST_LOCAL_TIMESTAMP, EARLIEST_PENDING_UPLOAD_TIMESTAMP, EARLIEST_TIMESTAMP, EpochAnswer,
     EpochQuery, LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, OffsetAnswer,
@@ -82,7 +86,10 @@ fn is_about_end(query: &OffsetQuery) -> bool {
     !is_follower
         && !matches!(
             query.timestamp,
-            EARLIEST_TIMESTAMP | EARLIEST_LOCAL_TIMESTAMP | EARLIEST_PENDING_UPLOAD_TIMESTAMP
+            EARLIEST_TIMESTAMP
+                | EARLIEST_LOCAL_TIMESTAMP
+                | EARLIEST_PENDING_UPLOAD_TIMESTAMP
+                | LOG_END
         )
 }
 
@@ -176,6 +183,9 @@ async fn offset(
     partitions: &Rc<Partitions>,
     query: &OffsetQuery,
 ) -> Result<OffsetAnswer, ErrorCode> {
+    if query.timestamp == LOG_END {
+        return log_end(partitions, query.partition);
+    }
     let hosted = open(partitions, query.partition, query.current_leader_epoch)?;
     let (offsets, end) = {
         let state = hosted.state.borrow();
@@ -230,6 +240,25 @@ async fn offset(
         MAX_TIMESTAMP => by_time(partitions, &hosted, end, None).await,
         timestamp => by_time(partitions, &hosted, end, Some(TimestampMs(timestamp))).await,
     }
+}
+
+/// The answer to [`LOG_END`], which a replica gives whether or not it leads.
+fn log_end(partitions: &Partitions, id: TopicPartition) -> Result<OffsetAnswer, ErrorCode> {
+    let hosted = partitions
+        .get(id)
+        .ok_or_else(|| partitions.not_hosted(id))?;
+    let end = hosted.log_end().ok_or(ErrorCode::KafkaStorageError)?;
+    let is_incomplete = partitions.log_dirs.incomplete().contains(&id);
+    let is_compared = compares_logs(partitions.image().controller_versions());
+    let flags = [
+        (is_incomplete, LOG_IS_INCOMPLETE),
+        (hosted.redo().is_some(), LOG_IS_DAMAGED),
+        (is_compared, LOG_IS_COMPARED),
+    ];
+    Ok(OffsetAnswer {
+        timestamp: flags.iter().filter(|it| it.0).map(|it| it.1).sum(),
+        ..place(Offset(-2 - end.offset), end.epoch.map(LeaderEpoch))
+    })
 }
 
 fn place(offset: Offset, epoch: Option<LeaderEpoch>) -> OffsetAnswer {

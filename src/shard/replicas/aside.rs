@@ -8,6 +8,9 @@
 //! A replica that lacks records is incomplete: it has lost its files, or has removed damaged ones. It reports another directory
 //! that does not exist, which the cluster remembers across a restart. It returns when its copies have brought it into the ISR.
 //! Only a leader can end that state, so a damaged replica enters it as late as possible: just before it removes records.
+//!
+//! If the replica's data directory is missing, the metadata keeps naming that directory while no other broker leads. So the replica
+//! is complete again when its disk returns. Without a leader and without the disk, only an operator ends the wait.
 
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
@@ -68,6 +71,10 @@ struct Watched {
     is_unreplayed: bool,
     /// It has removed damaged records, and has not reached the high watermark of a leader since.
     is_refilling: bool,
+    /// The metadata has it in a data directory that this broker lacks.
+    is_directory_missing: bool,
+    /// An operator wants it to lead, although it lacks records.
+    is_loss_accepted: bool,
 }
 
 /// Decides what a replica does next. It never steps aside without another replica in sync, because it still serves readers.
@@ -77,6 +84,16 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
     }
     let is_marked = |node: &NodeId| info.reported_directory(*node) == Some(INCOMPLETE);
     let (follows, is_in_sync) = (info.is_led_by_another(me), info.isr.contains(&me));
+    if watched.is_incomplete && !follows {
+        // Ringlog's controller gives the replica its directory back with the election.
+        let is_elected = info.leader == me && !is_marked(&me);
+        if is_elected || watched.is_loss_accepted {
+            return Step::Return;
+        }
+        if watched.is_directory_missing {
+            return Step::Wait;
+        }
+    }
     let may_repair = watched.is_damaged && watched.is_aside && follows && !is_in_sync;
     if watched.is_incomplete || may_repair {
         match (watched.is_damaged, watched.is_resting) {
@@ -91,20 +108,18 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
         let has_joined = follows || watched.has_files && !watched.is_damaged;
         // A fetch from before the repair may arrive late, and bring the replica into the ISR too early.
         let has_copied = is_in_sync && has_joined && !watched.is_refilling;
-        // If no replica has more, nobody is left to copy from.
-        let is_alone = info.replicas.iter().all(is_marked);
         // If nobody has led since this one, its records are not an incomplete copy.
         let is_restored = info.has_led_last(me)
             && watched.has_files
             && watched.is_restored
             && !watched.is_damaged;
-        let may_return = has_copied || is_alone || is_restored;
+        let may_return = has_copied || is_restored;
         return match (is_marked(&me), may_repair, may_return) {
             (false, ..) if watched.is_incomplete || watched.is_proved => Step::Mark,
             _ if watched.is_unreplayed && !follows => Step::Wait,
             (_, true, _) => Step::Repair,
             (_, false, true) => Step::Return,
-            (_, false, false) if !is_in_sync && !watched.has_files => Step::Found,
+            (_, false, false) if follows && !is_in_sync && !watched.has_files => Step::Found,
             (_, false, false) => Step::Wait,
         };
     }
@@ -141,6 +156,8 @@ impl Replication {
             let me = image.settings().node_id;
             let is_incomplete = self.partitions.log_dirs.incomplete().contains(&hosted.id);
             let is_withheld = self.partitions.log_dirs.withheld().contains(&hosted.id);
+            let reported = info.and_then(|it| it.reported_directory(me));
+            let is_missing = |it| it != INCOMPLETE && self.partitions.log_dirs.lacks(it);
             let watched = Watched {
                 is_resting: hosted.health.is_resting.get(),
                 is_aside: hosted.health.is_aside.get(),
@@ -154,6 +171,8 @@ impl Replication {
                 is_restored: self.partitions.log_dirs.restored().contains(&hosted.id),
                 is_unreplayed: self.partitions.storage.is_unreplayed(hosted.id),
                 is_refilling: hosted.health.is_refilling.get(),
+                is_directory_missing: reported.is_some_and(is_missing),
+                is_loss_accepted: (self.partitions.log_dirs.leaderless).is_loss_accepted(hosted.id),
             };
             let is_here = self
                 .partitions
@@ -258,7 +277,7 @@ impl Replication {
                 partitions,
                 first,
                 "these replicas lack records, and do not lead before they have copied them: if a partition stays without a \
-                 leader, elect another replica with `ringlog cluster elect --unclean`"
+                 leader, restore its files or accept the loss with `ringlog cluster elect --unclean`"
             ),
             _ => {
                 tracing::info!(partitions, first, "these replicas may be elected again");
@@ -346,6 +365,8 @@ mod tests {
                 is_restored: false,
                 is_unreplayed: false,
                 is_refilling: false,
+                is_directory_missing: false,
+                is_loss_accepted: false,
             };
             let step = next_step(&info, NodeId(1), watched);
             assert_eq!(step, expected, "{leader} {isr:?} {watched:?}");
@@ -367,6 +388,8 @@ mod tests {
             is_restored: false,
             is_unreplayed: false,
             is_refilling: false,
+            is_directory_missing: false,
+            is_loss_accepted: false,
         };
         // The leader, and the reported directories. Without a leader, the first two replicas are eligible.
         for (leader, directories, expected) in [
@@ -408,6 +431,8 @@ mod tests {
             is_restored,
             is_unreplayed,
             is_refilling: false,
+            is_directory_missing: false,
+            is_loss_accepted: false,
         };
         // The leader, and the last one.
         for (leader, last, watched, expected) in [
@@ -449,6 +474,8 @@ mod tests {
             is_restored: false,
             is_unreplayed: false,
             is_refilling: false,
+            is_directory_missing: false,
+            is_loss_accepted: false,
         };
         let copying = Watched {
             has_files: true,
@@ -457,6 +484,14 @@ mod tests {
         let started = Watched {
             is_resting: true,
             ..empty
+        };
+        let unmounted = Watched {
+            is_directory_missing: true,
+            ..started
+        };
+        let accepted = Watched {
+            is_loss_accepted: true,
+            ..unmounted
         };
         let early = Watched {
             is_refilling: true,
@@ -507,9 +542,13 @@ mod tests {
             (-1, &[1], [true, false], copying, Step::Return),
             (2, &[2], [false, false], started, Step::Mark),
             (2, &[2], [true, false], started, Step::Found),
-            (-1, &[2], [true, false], started, Step::Found),
+            (-1, &[2], [true, false], started, Step::Wait),
             (-1, &[1], [true, false], started, Step::Wait),
-            (-1, &[], [true, true], empty, Step::Return),
+            (-1, &[], [true, true], empty, Step::Wait),
+            (-1, &[], [true, true], accepted, Step::Return),
+            (-1, &[], [false, false], unmounted, Step::Wait),
+            (2, &[2], [false, false], unmounted, Step::Mark),
+            (1, &[1], [false, false], started, Step::Return),
         ] {
             let standing = Standing {
                 eligible: Vec::new(),

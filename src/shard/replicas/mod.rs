@@ -9,6 +9,7 @@
 //! | where the logs of a leader begin and end | [`offsets`] |
 //! | what a follower need not repeat in its fetches | [`session`] |
 //! | what a replica does while its disk is full | [`aside`] |
+//! | what it reports while its partition has no leader | [`leaderless`] |
 //! | where it begins if its leader has old records only in remote storage | [`remote`] |
 //! | how it replaces damaged or outdated records | [`repair`] |
 //!
@@ -19,6 +20,7 @@ pub(super) mod copy;
 mod fetcher;
 mod isr;
 mod late;
+mod leaderless;
 mod offsets;
 mod remote;
 mod repair;

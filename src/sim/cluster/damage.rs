@@ -61,9 +61,7 @@ impl Cluster {
             last.map(|(offset, epoch, _)| (epoch, offset))
         };
         let others = (1..=BROKERS).filter(|it| is_stuck && it != host);
-        let newest = others
-            .max_by_key(end)
-            .filter(|it| witness.may_lead(partition, *it));
+        let newest = others.max_by_key(end).filter(|it| witness.is_active(*it));
         Some((table.name, newest?))
     }
 

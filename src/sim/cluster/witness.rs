@@ -198,9 +198,12 @@ impl Witness {
         let stranded = self.misled.iter().filter_map(|&(id, last)| {
             let topic = self.image.topics().find(|it| it.id == id)?;
             let partition = &topic.partitions[0];
-            let is_stranded = partition.reported_directory(node(last)) == Some(INCOMPLETE)
-                && partition.leader.get() < 0
-                && trusted(partition).eq([last]);
+            let has_lost_disk = |host| {
+                let directory = partition.reported_directory(node(host));
+                self.misled.iter().any(|it| *it == (id, host))
+                    && directory.is_some_and(|it| is_named(it) && !self.is_online(host, it))
+            };
+            let is_stranded = partition.leader.get() < 0 && trusted(partition).all(has_lost_disk);
             is_stranded.then(|| (topic.name.to_string(), last % BROKERS + 1))
         });
         stranded.collect()

@@ -8,6 +8,7 @@ mod commands;
 mod console;
 mod controllers;
 mod disks;
+mod elections;
 mod followers;
 mod health;
 mod kerberos;

@@ -535,7 +535,7 @@ impl Control {
             replicas.retain(|id| !self.log_dirs.must_not_lead(id));
             member.assign(directory, replicas.clone());
             // The controller decides on a leader with the directories from before a report.
-            replicas.retain(|id| image.is_aside(*id));
+            replicas.retain(|id| image.is_reported_offline(*id));
             member.assign(directory, replicas);
         }
     }

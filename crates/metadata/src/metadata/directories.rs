@@ -93,11 +93,12 @@ impl ClusterImage {
         self.metadata_version() >= NAMED_SINCE
     }
 
-    /// True if the replica of this node has reported that it must not be elected.
+    /// True if the metadata has this node's replica in a directory that the node lacks, so that it is not elected.
     #[doc(hidden)]
-    pub fn is_aside(&self, id: TopicPartition) -> bool {
+    pub fn is_reported_offline(&self, id: TopicPartition) -> bool {
         let info = self.partition(id.topic, id.partition);
-        info.is_some_and(|info| info.is_aside(self.settings().node_id))
+        let reported = info.and_then(|it| it.reported_directory(self.settings().node_id));
+        reported.is_some_and(|it| it == LOST || is_named(it) && !self.log_dirs.contains(&it))
     }
 
     /// The partitions without files whose data directory does not belong to this node.
@@ -136,7 +137,7 @@ impl PartitionInfo {
     #[doc(hidden)]
     pub fn has_led_last(&self, me: NodeId) -> bool {
         let standing = self.standing.as_ref().filter(|_| self.leader.get() < 0);
-        standing.is_some_and(|it| it.last_known_eligible == [me.get()])
+        standing.is_some_and(|it| it.last_known_eligible.first() == Some(&me.get()))
     }
 }
 

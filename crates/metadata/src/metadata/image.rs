@@ -323,7 +323,8 @@ impl ClusterImage {
     }
 
     /// True if partitions have eligible leaders besides the replicas in sync (KIP-966).
-    pub(super) fn has_eligible_leaders(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_eligible_leaders(&self) -> bool {
         self.level(ELIGIBLE_LEADERS) > 0
     }
 

@@ -11,8 +11,8 @@ use super::topic::{PartitionInfo, Topic};
 use crate::base::{NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::Record;
 use crate::protocol::Message;
-use crate::protocol::messages::RinglogQuorumRequest;
 use crate::protocol::messages::metadata_records::{RegisterBrokerRecord, RegisterControllerRecord};
+use crate::protocol::messages::{RinglogLogEndsRequest, RinglogQuorumRequest};
 
 /// The start of each incarnation id of Ringlog. Kafka's are UUIDs of version 4, whose seventh byte is never a `g`.
 const OWN_INCARNATIONS: &[u8] = b"ringlog";
@@ -48,6 +48,11 @@ pub fn is_quick(incarnation: TopicId) -> bool {
 /// True if a controller with these versions of APIs is Ringlog.
 pub fn is_ringlog(versions: &BTreeMap<i16, (i16, i16)>) -> bool {
     RinglogQuorumRequest::API_KEY.is_some_and(|key| versions.contains_key(&key))
+}
+
+/// True if a controller with these versions of APIs elects the replica with the most complete log.
+pub fn compares_logs(versions: &BTreeMap<i16, (i16, i16)>) -> bool {
+    RinglogLogEndsRequest::API_KEY.is_some_and(|key| versions.contains_key(&key))
 }
 
 impl ClusterImage {

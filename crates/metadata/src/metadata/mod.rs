@@ -16,6 +16,7 @@ mod directories;
 #[doc(hidden)]
 pub mod fuzz;
 mod image;
+mod log_end;
 mod membership;
 mod nodes;
 mod partition_record;
@@ -43,9 +44,11 @@ pub use apply::ApplyError;
 pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
 pub use directories::{INCOMPLETE, LOST, Places, is_named, relocate, relocated};
 pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
+#[doc(hidden)]
+pub use log_end::{LogEnd, most_complete};
 pub use membership::own_incarnation;
 #[doc(hidden)]
-pub use membership::{is_own_incarnation, is_quick, is_ringlog, quick_incarnation};
+pub use membership::{compares_logs, is_own_incarnation, is_quick, is_ringlog, quick_incarnation};
 pub use nodes::{Node, Place};
 pub use reconcile::{Change, Step, plan};
 pub use route::{Elsewhere, Route};

@@ -34,7 +34,7 @@ pub struct PartitionInfo {
 pub struct Standing {
     /// The replicas outside of the ISR that have all committed records (KIP-966).
     pub eligible: Vec<i32>,
-    /// Those that had them before a crash.
+    /// The last leader of a partition that has none, followed by the replicas of Ringlog that had them before a crash.
     pub last_known_eligible: Vec<i32>,
     /// The data directory of each replica.
     pub directories: Vec<TopicId>,

@@ -82,6 +82,7 @@ pub mod remote_log_records;
 pub mod remove_raft_voter;
 pub mod renew_delegation_token;
 pub mod ringlog_hello;
+pub mod ringlog_log_ends;
 pub mod ringlog_quorum;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
@@ -231,6 +232,7 @@ pub use remote_log_records::{RemoteSegmentUpdateValue, RemoteSegmentValue};
 pub use remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 pub use renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 pub use ringlog_hello::{RinglogHelloRequest, RinglogHelloResponse};
+pub use ringlog_log_ends::{RinglogLogEndsRequest, RinglogLogEndsResponse};
 pub use ringlog_quorum::{RinglogQuorumRequest, RinglogQuorumResponse};
 pub use sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 pub use sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
@@ -343,6 +345,7 @@ macro_rules! every_message {
         RemoveRaftVoterRequest,
         RenewDelegationTokenRequest,
         RinglogHelloRequest,
+        RinglogLogEndsRequest,
         RinglogQuorumRequest,
         SaslAuthenticateRequest,
         SaslHandshakeRequest,
@@ -438,6 +441,7 @@ macro_rules! every_message {
         RemoveRaftVoterResponse,
         RenewDelegationTokenResponse,
         RinglogHelloResponse,
+        RinglogLogEndsResponse,
         RinglogQuorumResponse,
         SaslAuthenticateResponse,
         SaslHandshakeResponse,

@@ -24,6 +24,8 @@ pub struct Health {
     disks: Vec<Disk>,
     /// The replicas that reassignments add. It is read only if a partition lacks one.
     adding: BTreeMap<Place, Vec<i32>>,
+    /// True if the controllers have left a partition without a leader. That never happens on a single node.
+    awaits_election: bool,
 }
 
 /// The states of a partition, the worst one first.
@@ -51,6 +53,8 @@ impl Health {
         cluster.patiently(|it| it.describe(Some(&[])))?;
         cluster.at_each_node(|_, client| leaders::ask(client, Some(&[])).map(drop))?;
         let mut topics = cluster.topics()?;
+        let mut partitions = topics.iter().flat_map(|it| &it.partitions);
+        let awaits_election = partitions.any(|it| it.leader < 0);
         // In a cluster, the controller takes the leader from an offline partition.
         if cluster.is_one_host() {
             cluster.ends(&mut topics)?;
@@ -77,6 +81,7 @@ impl Health {
         Ok(Health {
             disks,
             adding,
+            awaits_election,
             topics,
             brokers,
             down,
@@ -137,8 +142,13 @@ impl Health {
             }
             _ => {}
         }
+        let offline = if self.awaits_election {
+            "are offline: bring back their brokers and disks, or see what `ringlog cluster elect --unclean` would lose"
+        } else {
+            "are offline"
+        };
         let states = [
-            (State::Offline, "are offline"),
+            (State::Offline, offline),
             (State::Unreachable, "have a leader that does not answer"),
             (State::RefusesWrites, "refuse acks=all for lack of replicas"),
         ];

@@ -5,12 +5,14 @@
 //! | --- | --- |
 //! | how the metadata log arrives | [`follow`] |
 //! | registration, heartbeats, shutdown | [`presence`] |
+//! | what the controller needs to elect the most complete replica | [`log_ends`] |
 //! | requests that the controller decides | [`requests`], [`stand_in`] |
 //! | connections to controllers | [`link`], [`connection`] |
 
 pub(super) mod connection;
 mod follow;
 pub mod link;
+mod log_ends;
 mod presence;
 mod requests;
 mod stand_in;

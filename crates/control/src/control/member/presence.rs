@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::link::{Cluster, Link};
+use super::log_ends::LogEndReporter;
 use super::{MemberError, News};
 use crate::base::TopicId;
 use crate::io::clock;
@@ -183,6 +184,7 @@ async fn beat(
     // After a failure, or while the broker is fenced, the next heartbeat comes soon: the session may be about to end.
     let (mut is_settled, mut is_broken) = (false, false);
     let mut answered = clock::now().mono;
+    let mut reporter = LogEndReporter::default();
     loop {
         let pause = match is_settled && *wish != Wish::Leave {
             true => cluster.heartbeat_interval(),
@@ -207,7 +209,7 @@ async fn beat(
         if all_failed && !std::mem::replace(&mut is_broken, true) {
             cluster.tell(News::Failed(MemberError::Disks));
         }
-        let response = match heartbeat(cluster, log_dirs, link, *wish).await {
+        let response = match heartbeat(cluster, log_dirs, link, &mut reporter, *wish).await {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(target: "ringlog::control::member::presence", %error, "a heartbeat has failed");
@@ -242,8 +244,12 @@ async fn heartbeat(
     cluster: &Cluster,
     log_dirs: &LogDirs,
     link: &mut Link,
+    reporter: &mut LogEndReporter,
     wish: Wish,
 ) -> io::Result<BrokerHeartbeatResponse> {
+    // The report comes first, so that the heartbeat that unfences the broker can elect it.
+    let report = reporter.report_if_due(cluster, &log_dirs.leaderless, link);
+    report.await?;
     let request = BrokerHeartbeatRequest {
         broker_id: cluster.node.get(),
         broker_epoch: cluster.broker_epoch(),

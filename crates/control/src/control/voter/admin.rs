@@ -71,10 +71,11 @@ pub(super) fn elect_leaders(office: &mut Office, asked: &Asked) -> Frame {
     for (topic, partitions) in selected(&image, named) {
         let mut elect = |index| {
             once(&mut seen, topic, index)?;
-            office
-                .decider()
-                .elect(topic, index, election)
-                .map(|it| records.push(it))
+            let decided = match election {
+                Election::Preferred => office.decider().elect(topic, index, election),
+                Election::Unclean => office.force_election(topic, index),
+            };
+            decided.map(|it| records.push(it))
         };
         let is_told = |it: &(i32, Result<(), ApiError>)| {
             !is_for_all

@@ -114,6 +114,7 @@ apis! {
     UpdateVoter(UpdateRaftVoterRequest, UpdateRaftVoterResponse): ClusterAction,
     UnregisterController(UnregisterControllerRequest, UnregisterControllerResponse): Alter,
     Hello(RinglogHelloRequest, RinglogHelloResponse): ClusterAction,
+    LogEnds(RinglogLogEndsRequest, RinglogLogEndsResponse): ClusterAction,
     Quorum(RinglogQuorumRequest, RinglogQuorumResponse): ClusterAction,
 }
 

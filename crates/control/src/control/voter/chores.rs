@@ -73,11 +73,15 @@ impl Chores {
             }
         }
         let has_doubt_ended = self.doubt < office.doubt_ends && office.doubt_ends <= now.mono;
-        if has_doubt_ended || now.mono >= self.sweep {
+        let is_sweep_due = has_doubt_ended || now.mono >= self.sweep;
+        if is_sweep_due {
             self.sweep = now.mono.plus_ms(SWEEP_MS);
             self.doubt = office.doubt_ends.min(now.mono);
             office.change(office.decider().elect_missing())?;
             office.change(remove_expired_tokens(&office.head, now.wall).records)?;
+        }
+        if is_sweep_due || office.elections.is_due(&office.head, now.mono) {
+            office.hold_elections(|node| sessions.has(node))?;
         }
         // Kafka's brokers measure their lag by the time of the last record.
         let idle_ms = settings

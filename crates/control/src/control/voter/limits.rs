@@ -36,6 +36,10 @@ pub(super) const ELECTION_WAIT_MS_MAX: i64 = 250;
 pub(super) const PROBE_PAUSE_MS: u64 = 10;
 pub(super) const PROBES_MAX: usize = 100;
 
+/// How long the fencing of a dead broker waits for the probes of others that have disconnected at the same time. The ports of
+/// processes that are killed together close within a few probes.
+pub(super) const JOINT_FENCE_MS_MAX: i64 = 200;
+
 /// How much longer a session may last because the controller itself was late. Together, that is Kafka's session.
 pub(super) const SESSION_GRACE_MS_MAX: i64 = 7_000;
 

@@ -8,11 +8,12 @@ use std::sync::Arc;
 use super::limits::{BATCH_BYTES_MAX, BATCH_RECORDS_MAX, UNCHECKED_BATCH_BYTES_MAX};
 use super::shared::{Call, Frame};
 use crate::base::defects::{Defect, has};
-use crate::base::{LeaderEpoch, MonoMs, Now, Offset};
+use crate::base::{LeaderEpoch, MonoMs, NodeId, Now, Offset};
 use crate::control::draft::Draft;
 use crate::kraft::{Batch, Quorum, Record, Stamp};
-use crate::metadata::ClusterImage;
-use crate::metadata::controller::cluster::Decider;
+use crate::metadata::controller::ApiError;
+use crate::metadata::controller::cluster::{Decider, Elections};
+use crate::metadata::{ClusterImage, is_quick};
 use crate::quorum::log::Stored;
 use crate::quota::Buckets;
 
@@ -34,6 +35,7 @@ pub(super) struct Office {
     pub buckets: Buckets,
     /// The unclean elections since the caller has last taken this number.
     pub unclean_elections: u64,
+    pub elections: Elections,
     unproposed: Vec<Stored>,
     /// The states at the ends of the proposals.
     proposed: VecDeque<Arc<ClusterImage>>,
@@ -42,15 +44,20 @@ pub(super) struct Office {
 
 impl Office {
     pub(super) fn new(epoch: LeaderEpoch, head: Arc<ClusterImage>, now: Now) -> Office {
+        // The previous controller may have fenced these brokers on suspicion, just before it lost its office.
+        let fenced = head.registrations().filter(|it| it.fenced);
+        let sessions_ms = fenced.map(|it| head.settings().session_ms(is_quick(it.incarnation_id)));
+        let doubt_ends = now.mono.plus_ms(sessions_ms.max().unwrap_or(0));
         Office {
             epoch,
             head,
             now,
-            doubt_ends: now.mono,
+            doubt_ends,
             voters_end: Offset::ZERO,
             changed: now.mono,
             buckets: Buckets::default(),
             unclean_elections: 0,
+            elections: Elections::default(),
             unproposed: Vec::new(),
             proposed: VecDeque::new(),
             waiting: VecDeque::new(),
@@ -66,6 +73,25 @@ impl Office {
             image: &self.head,
             may_be_unclean: self.now.mono >= self.doubt_ends,
         }
+    }
+
+    /// Holds the elections that compare logs, as far as they need no operator and no more time.
+    pub(super) fn hold_elections(
+        &mut self,
+        has_session: impl Fn(NodeId) -> bool,
+    ) -> Result<(), String> {
+        let mut elections = std::mem::take(&mut self.elections);
+        let records = elections.hold(self.decider(), self.now.mono, has_session);
+        self.elections = elections;
+        self.change(records)
+    }
+
+    /// Decides the unclean election that an operator has requested.
+    pub(super) fn force_election(&mut self, topic: &str, index: i32) -> Result<Record, ApiError> {
+        let mut elections = std::mem::take(&mut self.elections);
+        let decided = elections.force(self.decider(), self.now.mono, topic, index);
+        self.elections = elections;
+        decided
     }
 
     /// Makes a decision on a draft. After an error, nothing has changed.

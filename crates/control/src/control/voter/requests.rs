@@ -151,6 +151,9 @@ impl Machine {
             (Api::Heartbeat, Some(connection)) => {
                 asked.frame(&sessions.heartbeat(office, &asked.decode()?, connection)?)
             }
+            (Api::LogEnds, Some(_)) => {
+                asked.frame(&sessions.take_log_ends(office, asked.decode()?)?)
+            }
             (Api::AlterPartition, _) => match office.decider().alter_partitions(&asked.decode()?) {
                 Ok(outcome) => {
                     chores.return_leaders_soon(self.now.mono);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::limits::SESSION_GRACE_MS_MAX;
+use super::limits::{JOINT_FENCE_MS_MAX, SESSION_GRACE_MS_MAX};
 use super::office::Office;
 use crate::base::{MonoMs, NodeId, Offset};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
@@ -13,7 +13,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 use crate::protocol::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest,
-    BrokerRegistrationResponse,
+    BrokerRegistrationResponse, RinglogLogEndsRequest, RinglogLogEndsResponse,
 };
 
 #[derive(Clone, Copy, Debug)]
@@ -32,6 +32,12 @@ struct Session {
     is_reachable: bool,
     /// True once the broker, or a new process of it, has called this controller.
     has_called: bool,
+    /// True if a new process has taken over the broker's directory and address, and waits to be registered.
+    is_replaced: bool,
+    /// True from the end of its connection until its next heartbeat.
+    has_disconnected: bool,
+    /// The time at which its port has refused a connection, until it is fenced.
+    refused: Option<MonoMs>,
 }
 
 impl Session {
@@ -45,6 +51,9 @@ impl Session {
             relieved: None,
             is_reachable: false,
             has_called: false,
+            is_replaced: false,
+            has_disconnected: false,
+            refused: None,
         }
     }
 
@@ -99,7 +108,7 @@ impl Sessions {
                 ..Default::default()
             })
         };
-        let (broker_epoch, records) = match office.decider().register(asked) {
+        let mut decided = match office.decider().register(asked) {
             Ok(decided) => decided,
             Err(error) => {
                 tracing::warn!(target: "ringlog::control::voter", broker = node.get(), why = error.message, "refused a broker");
@@ -114,8 +123,14 @@ impl Sessions {
             if !self.make_way(office, old, asked) {
                 return refusal(ErrorCode::DuplicateBrokerRegistration);
             }
+            if self.replaced().len() > 1 {
+                self.fence(office, &[], "a new process has replaced it")?;
+                let again = office.decider().register(asked);
+                decided = again.map_err(|it| format!("internal error: {it:?}"))?;
+            }
             self.all.remove(&node);
         }
+        let (broker_epoch, records) = decided;
         office.change(records)?;
         Ok(BrokerRegistrationResponse {
             broker_epoch,
@@ -143,6 +158,7 @@ impl Sessions {
             return false;
         }
         session.renew(office.now.mono);
+        session.is_replaced = true;
         // After all nodes have crashed, those that return leave the ISRs. One that stays away must have left before them, or the
         // partitions would wait for it. But it may have more than brokers that do not sync.
         let has_crashed = old.broker_epoch != asked.previous_broker_epoch;
@@ -176,6 +192,9 @@ impl Sessions {
                 .remove(&node)
                 .unwrap_or(Session::new(&image, broker, office.now.mono));
         session.renew(office.now.mono);
+        session.is_replaced = false;
+        session.has_disconnected = false;
+        session.refused = None;
         (session.connection, session.offset) = (Some(connection), asked.current_metadata_offset);
         let is_caught_up = session.offset >= broker.broker_epoch;
         let leads = || {
@@ -220,12 +239,29 @@ impl Sessions {
         if let Some(cordoned) = &asked.cordoned_log_dirs {
             office.change(cordon(&image, broker, cordoned))?;
         }
+        if broker.fenced != is_fenced {
+            office.hold_elections(|node| self.has(node))?;
+        }
         Ok(BrokerHeartbeatResponse {
             is_caught_up,
             is_fenced,
             should_shut_down,
             ..Default::default()
         })
+    }
+
+    /// Takes a broker's report about its replicas of partitions without a leader.
+    pub(super) fn take_log_ends(
+        &self,
+        office: &mut Office,
+        report: RinglogLogEndsRequest,
+    ) -> Result<RinglogLogEndsResponse, String> {
+        if let Err(code) = office.elections.take_report(&office.head, report) {
+            let error_code = code.code();
+            return Ok(RinglogLogEndsResponse { error_code });
+        }
+        office.hold_elections(|node| self.has(node))?;
+        Ok(RinglogLogEndsResponse::default())
     }
 
     /// Notes the end of a connection. Returns the broker whose heartbeats came over it.
@@ -235,6 +271,7 @@ impl Sessions {
             .iter_mut()
             .find(|it| it.1.connection == Some(connection))?;
         session.connection = None;
+        session.has_disconnected = true;
         Some(*node)
     }
 
@@ -255,13 +292,30 @@ impl Sessions {
     ) -> Result<(), String> {
         let Some(session) = self
             .all
-            .get(&node)
+            .get_mut(&node)
             .filter(|it| it.connection.is_none() && it.heard <= probed)
         else {
             return Ok(());
         };
         office.doubt_ends = office.doubt_ends.max(session.end());
-        self.fence(office, node, "its port refuses connections")
+        session.refused.get_or_insert(office.now.mono);
+        self.fence_refusing(office)
+    }
+
+    /// Fences the brokers whose ports have refused. If others have disconnected, too, this waits briefly to fence all together.
+    fn fence_refusing(&mut self, office: &mut Office) -> Result<(), String> {
+        let Some(first) = self.all.values().filter_map(|it| it.refused).min() else {
+            return Ok(());
+        };
+        let is_undecided = |it: &Session| it.has_disconnected && it.refused.is_none();
+        if self.all.values().any(is_undecided)
+            && office.now.mono < first.plus_ms(JOINT_FENCE_MS_MAX)
+        {
+            return Ok(());
+        }
+        let refusing = self.all.iter().filter(|it| it.1.refused.is_some());
+        let refusing = Vec::from_iter(refusing.map(|it| *it.0));
+        self.fence(office, &refusing, "its port refuses connections")
     }
 
     /// Fences the brokers whose sessions have ended. `lost_ms` is a time in which the controller has kept them waiting.
@@ -269,20 +323,46 @@ impl Sessions {
         for session in self.all.values_mut() {
             session.grace_ms = (session.grace_ms + lost_ms).min(SESSION_GRACE_MS_MAX);
         }
+        self.fence_refusing(office)?;
         let expired = self.all.iter().filter(|it| it.1.end() < office.now.mono);
-        for node in Vec::from_iter(expired.map(|it| *it.0)) {
-            self.fence(office, node, "its heartbeats have stopped")?;
+        let expired = Vec::from_iter(expired.map(|it| *it.0));
+        if expired.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        self.fence(office, &expired, "its heartbeats have stopped")
     }
 
-    fn fence(&mut self, office: &mut Office, node: NodeId, why: &str) -> Result<(), String> {
-        self.all.remove(&node);
-        let Some(broker) = office.head.registration(node).filter(|it| !it.fenced) else {
-            return Ok(());
+    /// The brokers whose processes were replaced. None while a broker has not called, because it must be fenced no later than they.
+    fn replaced(&self) -> Vec<NodeId> {
+        if self.all.values().any(|it| !it.has_called) {
+            return Vec::new();
+        }
+        let replaced = self.all.iter().filter(|it| it.1.is_replaced);
+        replaced.map(|it| *it.0).collect()
+    }
+
+    /// Fences these brokers. Ringlog's are fenced in one step, together with those whose processes were replaced.
+    fn fence(&mut self, office: &mut Office, nodes: &[NodeId], why: &str) -> Result<(), String> {
+        let image = office.head.clone();
+        let unfenced = |node: &NodeId| image.registration(*node).filter(|it| !it.fenced);
+        let may_join = |broker: &&RegisterBrokerRecord| {
+            image.has_eligible_leaders() && is_own_incarnation(broker.incarnation_id)
         };
-        tracing::warn!(target: "ringlog::control::voter", broker = node.get(), why, "fenced a broker: others take over its partitions");
-        office.change(office.decider().fence(broker))
+        self.all.retain(|node, _| !nodes.contains(node));
+        let mut together = Vec::new();
+        for broker in nodes.iter().filter_map(unfenced) {
+            tracing::warn!(target: "ringlog::control::voter", broker = broker.broker_id, why, "fenced a broker: others take over its partitions");
+            if may_join(&broker) {
+                together.push(broker);
+            } else {
+                office.change(office.decider().fence(broker))?;
+            }
+        }
+        together.extend(self.replaced().iter().filter_map(unfenced).filter(may_join));
+        if !together.is_empty() {
+            office.change(office.decider().fence_together(&together))?;
+        }
+        office.hold_elections(|node| self.has(node))
     }
 
     /// True while a broker sends heartbeats, even if it is fenced.
@@ -296,182 +376,4 @@ impl Sessions {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::base::{LeaderEpoch, Now, TimestampMs, TopicId};
-    use crate::kraft::{Record, new_cluster, supported_features};
-    use crate::metadata::{own_incarnation, quick_incarnation, testing};
-    use crate::protocol::messages::broker_registration::SupportedFeature;
-
-    const BROKER: NodeId = NodeId(1);
-
-    struct Controller(Office, Sessions);
-
-    impl Controller {
-        /// Brokers 1 and 2 run. The first one leads a partition, and its heartbeats come over connection 1.
-        fn new() -> Controller {
-            let image = testing::member_image(&[TopicId::ZERO])
-                .emptied()
-                .apply(&new_cluster())
-                .unwrap();
-            let now = Now {
-                mono: MonoMs(0),
-                wall: TimestampMs(0),
-            };
-            let mut it = Controller(
-                Office::new(LeaderEpoch(1), image.into(), now),
-                Sessions::default(),
-            );
-            for broker in [1, 2] {
-                assert_eq!(it.register(broker, 0, broker as u8), ErrorCode::None);
-                assert!(
-                    it.beat(broker, |it| it.current_metadata_offset = 0)
-                        .is_fenced
-                );
-                assert!(!it.beat(broker, |_| {}).is_fenced);
-            }
-            let topic = TopicId([7; 16]);
-            let records: Vec<Record> =
-                vec![testing::topic(topic, "t"), testing::partition(topic, 0, -1)];
-            it.0.change(records).unwrap();
-            it
-        }
-
-        fn register(&mut self, broker_id: i32, process: u8, directory: u8) -> ErrorCode {
-            let features = supported_features().map(|(name, levels)| SupportedFeature {
-                name,
-                min_supported_version: *levels.start(),
-                max_supported_version: *levels.end(),
-            });
-            let asked = BrokerRegistrationRequest {
-                broker_id,
-                cluster_id: "cluster",
-                // Later processes have their own interval between heartbeats.
-                incarnation_id: match process {
-                    0 => quick_incarnation(TopicId([process; 16])),
-                    _ => own_incarnation(TopicId([process; 16])),
-                },
-                features: features.collect(),
-                log_dirs: vec![TopicId([directory; 16])],
-                ..Default::default()
-            };
-            ErrorCode::from_code(self.1.register(&mut self.0, &asked).unwrap().error_code).unwrap()
-        }
-
-        fn beat(
-            &mut self,
-            broker_id: i32,
-            wish: fn(&mut BrokerHeartbeatRequest),
-        ) -> BrokerHeartbeatResponse {
-            let mut asked = BrokerHeartbeatRequest {
-                broker_id,
-                broker_epoch: self
-                    .0
-                    .head
-                    .registration(NodeId(broker_id))
-                    .unwrap()
-                    .broker_epoch,
-                current_metadata_offset: self.0.end().get() - 1,
-                ..Default::default()
-            };
-            wish(&mut asked);
-            self.1
-                .heartbeat(&mut self.0, &asked, broker_id as u64)
-                .unwrap()
-        }
-
-        fn is_fenced(&self) -> bool {
-            self.0.head.registration(BROKER).unwrap().fenced
-        }
-    }
-
-    #[test]
-    fn a_session_ends_late_if_the_controller_was_late() {
-        let mut it = Controller::new();
-        for (now, lost_ms, expected) in [(2000, 0, false), (2900, 900, false), (2901, 0, true)] {
-            it.0.now.mono = MonoMs(now);
-            it.1.expire(&mut it.0, lost_ms).unwrap();
-            assert_eq!(it.is_fenced(), expected, "{now}");
-        }
-    }
-
-    #[test]
-    fn a_refused_port_fences_only_after_the_heartbeats_have_ended() {
-        let mut it = Controller::new();
-        it.1.convict(&mut it.0, BROKER, MonoMs(0)).unwrap();
-        assert!(!it.is_fenced() && it.0.decider().may_be_unclean);
-        assert_eq!(it.1.close(1), Some(BROKER));
-        it.1.convict(&mut it.0, BROKER, MonoMs(0)).unwrap();
-        assert!(it.is_fenced() && !it.0.decider().may_be_unclean);
-        assert!(
-            !it.beat(1, |_| {}).is_fenced,
-            "a wrong suspicion ends with the next heartbeat"
-        );
-    }
-
-    #[test]
-    fn a_new_process_registers_at_once_only_with_the_old_directory() {
-        let mut it = Controller::new();
-        assert_eq!(it.register(1, 9, 1), ErrorCode::DuplicateBrokerRegistration);
-        it.1.close(1);
-        assert_eq!(it.register(1, 9, 5), ErrorCode::DuplicateBrokerRegistration);
-        assert_eq!(it.register(1, 9, 1), ErrorCode::None);
-        assert!(it.is_fenced());
-    }
-
-    #[test]
-    fn a_copy_of_the_directory_does_not_replace_a_broker() {
-        let mut it = Controller::new();
-        let mut elsewhere = it.0.head.registration(BROKER).unwrap().clone();
-        elsewhere.end_points.push(Default::default());
-        it.0.change(vec![elsewhere.into()]).unwrap();
-        it.1.close(1);
-        assert_eq!(it.register(1, 9, 1), ErrorCode::DuplicateBrokerRegistration);
-    }
-
-    #[test]
-    fn after_a_crash_of_all_the_broker_that_stays_away_is_fenced_first() {
-        let mut it = Controller::new();
-        it.1 = Sessions::begin(&it.0.head, |_| MonoMs(0), |_| true);
-        it.0.now.mono = MonoMs(1000);
-        assert_eq!(it.register(1, 9, 1), ErrorCode::DuplicateBrokerRegistration);
-        it.0.now.mono = MonoMs(2001);
-        it.1.expire(&mut it.0, 0).unwrap();
-        assert!(!it.is_fenced() && !it.1.has(NodeId(2)));
-        assert_eq!(it.register(1, 9, 1), ErrorCode::None);
-    }
-
-    #[test]
-    fn a_broker_that_returns_is_not_elected_in_a_failed_directory() {
-        const FAILED: TopicId = TopicId([1; 16]);
-        let (mut it, topic) = (Controller::new(), TopicId([7; 16]));
-        let mut broker = it.0.head.registration(BROKER).unwrap().clone();
-        broker.log_dirs.push(TopicId([9; 16]));
-        let mut partition = testing::partition(topic, 1, -1);
-        if let Record::Partition(it) = &mut partition {
-            it.directories = vec![FAILED];
-        }
-        it.0.change(vec![broker.into(), partition]).unwrap();
-        it.beat(1, |it| it.want_fence = true);
-        let state = |it: &Controller| {
-            let info = &it.0.head.topic("t").unwrap().partitions[1];
-            (info.leader, info.leader_epoch)
-        };
-        let before = state(&it);
-        assert!(
-            !it.beat(1, |it| it.offline_log_dirs = vec![FAILED])
-                .is_fenced
-        );
-        assert_eq!(state(&it), before);
-    }
-
-    #[test]
-    fn a_leader_may_stop_once_the_others_know() {
-        let mut it = Controller::new();
-        let may_stop =
-            |it: &mut Controller| it.beat(1, |it| it.want_shut_down = true).should_shut_down;
-        assert!(!may_stop(&mut it) && !may_stop(&mut it) && !it.is_fenced());
-        it.beat(2, |_| {});
-        assert!(may_stop(&mut it) && it.is_fenced());
-    }
-}
+mod tests;

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::unclean;
 use crate::cluster::nodes::{Cluster, Partition, Place};
 use crate::cluster::routes::by_topic;
 use crate::cluster::table::{Cell, Table};
@@ -31,7 +32,7 @@ pub(super) struct ElectArgs {
         requires = "topic"
     )]
     partition: Vec<i32>,
-    /// Instead, give partitions without a leader any replica that runs. The records that it lacks are lost.
+    /// Instead, give partitions without a leader the most complete replica that runs. The records that it lacks are lost.
     #[arg(long)]
     unclean: bool,
     /// Make the change. Without this, the command only shows its plan.
@@ -56,26 +57,17 @@ pub(super) fn run(
         Some(name) => vec![narrow(cluster.topic(name)?, &asked.partition)?],
         None => cluster.topics()?,
     };
+    if asked.unclean {
+        return unclean::run(server, cluster, &topics, asked.yes);
+    }
     let (mut places, mut rows) = (Vec::new(), Vec::new());
     for topic in &topics {
-        for it in &topic.partitions {
-            let running = it.replicas.iter().find(|id| cluster.is_up(**id));
-            let next = match asked.unclean {
-                true => running.filter(|_| it.leader < 0),
-                false => {
-                    running.filter(|id| has_other_leader(it) && it.replicas.first() == Some(id))
-                }
-            };
-            if let Some(next) = next {
-                let leader = if it.leader < 0 {
-                    Cell::None
-                } else {
-                    Cell::Id(it.leader.into())
-                };
+        for it in topic.partitions.iter().filter(|it| has_other_leader(it)) {
+            if let Some(next) = it.replicas.first().filter(|id| cluster.is_up(**id)) {
                 rows.push(vec![
                     Cell::text(&topic.name),
                     Cell::Count(it.index.into()),
-                    leader,
+                    Cell::Id(it.leader.into()),
                     Cell::Id((*next).into()),
                 ]);
                 places.push((topic.name.clone(), it.index));
@@ -90,15 +82,10 @@ pub(super) fn run(
         terminal::note("No partition needs an election that could succeed.");
         return Ok(ExitCode::SUCCESS);
     }
-    if asked.unclean {
-        terminal::note(
-            "The new leaders may lack acknowledged records, which are then lost. If the last leaders can return, wait for them.",
-        );
-    }
     if !server.confirms(asked.yes) {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    elect(cluster, &places, asked.unclean)?;
+    elect(cluster, &places, false)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -5,16 +5,18 @@
 //! | the table of nodes, and the wait for them | [`overview`], [`versions`], [`wait`] |
 //! | where replicas should go, and how they get there | [`layout`], [`moves`], [`progress`], [`throttles`] |
 //! | the index of tiered storage | [`reindex`] |
-//! | elections, and changes of brokers and voters | [`elect`], [`members`] |
+//! | elections, and changes of brokers and voters | [`elect`], [`unclean`], [`log_ends`], [`members`] |
 
 mod elect;
 mod layout;
+mod log_ends;
 mod members;
 mod moves;
 mod overview;
 mod progress;
 mod reindex;
 mod throttles;
+mod unclean;
 mod versions;
 mod wait;
 

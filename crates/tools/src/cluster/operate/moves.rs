@@ -396,7 +396,7 @@ fn check_result(
 }
 
 /// Begins moves, or cancels those without replicas.
-fn reassign(
+pub(super) fn reassign(
     cluster: &mut Cluster,
     moves: &[(&Place, Option<&Vec<i32>>)],
 ) -> Result<(), ClientError> {

@@ -86,7 +86,8 @@ impl Decider<'_> {
             .collect()
     }
 
-    /// Also takes it out of the eligible leaders, because it may have lost records.
+    /// Also takes it out of the eligible leaders, because it may have lost records. If it had synced them, it stays a candidate
+    /// for an [election that compares logs](super::elections).
     fn after_crash(self, broker: i32) -> Vec<Record> {
         let is_complete = |info: &PartitionInfo| {
             let mut standing = info.standing.iter();
@@ -94,7 +95,7 @@ impl Decider<'_> {
         };
         let changes = self.change_all(is_complete, |it| {
             it.drop_broker(broker);
-            it.crashed = Some(broker);
+            it.unproven.push(broker);
         });
         changes.collect()
     }
@@ -103,6 +104,17 @@ impl Decider<'_> {
         let mut records = self.without_broker(broker.broker_id);
         records.push(amended(broker, |it| it.fenced = YES));
         records
+    }
+
+    /// Fences Ringlog brokers that have failed together. One after the other, the last one would seem to have led alone, and so
+    /// to be the only one with all committed records. This needs eligible leaders.
+    #[doc(hidden)]
+    pub fn fence_together(self, brokers: &[&RegisterBrokerRecord]) -> Vec<Record> {
+        let ids = Vec::from_iter(brokers.iter().map(|it| it.broker_id));
+        let is_in_sync = |info: &PartitionInfo| info.isr.iter().any(|it| ids.contains(&it.get()));
+        let changes = self.change_all(is_in_sync, |it| it.drop_brokers(&ids));
+        let fences = brokers.iter().map(|it| amended(it, |it| it.fenced = YES));
+        changes.chain(fences).collect()
     }
 
     pub fn unfence(self, broker: &RegisterBrokerRecord) -> Vec<Record> {

@@ -4,8 +4,10 @@ use super::Decider;
 use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, TopicId};
 use crate::kraft::Record;
+use crate::log::Durability;
 use crate::metadata::directories::{LOST, UNASSIGNED, is_named};
 use crate::metadata::image::ClusterImage;
+use crate::metadata::membership::is_own_incarnation;
 use crate::metadata::partition_record::{NO_LEADER, SAME_LEADER, ids};
 use crate::metadata::topic::{PartitionInfo, Standing, Topic};
 use crate::protocol::messages::metadata_records::PartitionChangeRecord;
@@ -24,6 +26,14 @@ pub(super) enum Choice {
     Unclean,
 }
 
+/// The result of an [election that compares logs](super::elections).
+#[derive(Clone, Copy)]
+pub(super) struct Elected {
+    pub broker: i32,
+    /// True if the leader may lack committed records.
+    pub is_unclean: bool,
+}
+
 /// The wanted state of a partition. It begins as the present one.
 pub(super) struct Change<'a> {
     image: &'a ClusterImage,
@@ -37,12 +47,13 @@ pub(super) struct Change<'a> {
     pub removing: Vec<i32>,
     pub is_recovering: bool,
     pub choice: Choice,
-    /// A broker that must not lead, although the image has it as active.
-    pub leaving: Option<i32>,
+    /// The brokers that must not lead, although the image has them as active.
+    leaving: Vec<i32>,
     /// A broker that may lead, although the image has it as fenced.
     pub returning: Option<i32>,
-    /// A broker that may have lost records.
-    pub crashed: Option<i32>,
+    /// The brokers that are not eligible any more, unless their logs prove it.
+    pub unproven: Vec<i32>,
+    pub elected: Option<Elected>,
     /// The new data directory of one replica.
     pub moved: Option<(i32, TopicId)>,
 }
@@ -64,9 +75,10 @@ impl<'a> Decider<'a> {
             removing: standing.removing.clone(),
             is_recovering: standing.is_recovering,
             choice: Choice::Clean,
-            leaving: None,
+            leaving: Vec::new(),
             returning: None,
-            crashed: None,
+            unproven: Vec::new(),
+            elected: None,
             moved: None,
         })
     }
@@ -102,7 +114,22 @@ impl Change<'_> {
     /// Takes a broker out of the ISR, and of the candidates.
     pub(super) fn drop_broker(&mut self, broker: i32) {
         self.isr.retain(|it| *it != broker);
-        self.leaving = Some(broker);
+        self.leaving.push(broker);
+    }
+
+    /// Takes several brokers out of the ISR in one step. If none is left, all of them have the committed records.
+    pub(super) fn drop_brokers(&mut self, brokers: &[i32]) {
+        brokers.iter().for_each(|it| self.drop_broker(*it));
+        // Eligible leaders outlast an election, but a single leader that may commit alone makes them outdated at once.
+        if self.min_in_sync() <= 1 {
+            self.unproven = without(brokers, &[self.info.leader.get()]);
+        }
+    }
+
+    /// True if the partition has several replicas, and Ringlog's brokers report their logs for its next election.
+    pub(super) fn awaits_reports(&self) -> bool {
+        let reports = |it: &i32| self.may_lead(*it) && is_ringlog_broker(self.image, *it);
+        self.replicas.len() > 1 && self.replicas.iter().any(reports)
     }
 
     /// The record of the change. `None` if nothing changes.
@@ -110,11 +137,14 @@ impl Change<'_> {
         self.finish_reassignment();
         let (old_leader, old_isr) = (self.info.leader.get(), ids(&self.info.isr));
         let has_eligible = self.image.has_eligible_leaders();
-        let mut eligible = self.eligible(&old_isr);
+        let (mut unproven, mut eligible): (Vec<_>, Vec<_>) =
+            (self.eligible(&old_isr).into_iter()).partition(|it| self.unproven.contains(it));
         let (leader, is_unclean) = self.elect(&eligible);
-        if leader != old_leader && (is_unclean || eligible.contains(&leader)) {
+        if leader != old_leader && leader >= 0 && (is_unclean || !self.isr.contains(&leader)) {
             self.isr = vec![leader];
-            eligible.retain(|it| !is_unclean && *it != leader);
+            let was_eligible = !is_unclean && eligible.contains(&leader);
+            eligible.retain(|it| was_eligible && *it != leader);
+            unproven.retain(|_| was_eligible);
             self.is_recovering |= is_unclean;
         }
         if self.isr.is_empty() && !has_eligible {
@@ -126,13 +156,7 @@ impl Change<'_> {
         let begins_epoch = leader != old_leader
             || !has_all(&self.replicas, &old_replicas)
             || !shrinks_in_epoch && !has_all(&self.isr, &old_isr);
-        let mut last_known = self.standing.last_known_eligible.clone();
-        last_known.retain(|it| self.keeps_copy(*it));
-        if has_eligible && begins_epoch && leader >= 0 {
-            last_known.clear();
-        } else if has_eligible && leader == NO_LEADER && last_known.is_empty() {
-            last_known.extend(Some(old_leader).filter(|it| self.keeps_copy(*it)));
-        }
+        let last_known = self.last_known(leader, begins_epoch, &unproven);
         let same = PartitionChangeRecord {
             partition_id: self.index,
             topic_id: self.topic.id,
@@ -174,11 +198,15 @@ impl Change<'_> {
         }
     }
 
+    /// The leader counts the replicas of this partition, with those that a reassignment adds or removes.
+    fn min_in_sync(&self) -> usize {
+        let factor = self.replicas.len();
+        factor.min(self.topic.config.min_insync_replicas as usize)
+    }
+
     /// Below `min.insync.replicas`, the high watermark rests. So whoever leaves the ISR then has all committed records.
     fn eligible(&self, old_isr: &[i32]) -> Vec<i32> {
-        // The leader counts the replicas of this partition, with those that a reassignment adds or removes.
-        let factor = self.replicas.len();
-        let enough = factor.min(self.topic.config.min_insync_replicas as usize);
+        let enough = self.min_in_sync();
         let mut eligible = match self.image.has_eligible_leaders() {
             true if self.isr.len() < enough || has(Defect::EveryLeaverIsEligible) => {
                 without(&[&self.standing.eligible, old_isr].concat(), &self.isr)
@@ -187,10 +215,47 @@ impl Change<'_> {
             false if old_isr.is_empty() => self.standing.eligible.clone(),
             _ => Vec::new(),
         };
-        eligible.retain(|it| Some(*it) != self.crashed && self.keeps_copy(*it));
+        eligible.retain(|it| self.keeps_copy(*it));
         eligible.sort_unstable();
         eligible.dedup();
         eligible
+    }
+
+    /// The last leader, if there is none now, and the replicas that were eligible until a crash and had synced their records.
+    fn last_known(&self, leader: i32, begins_epoch: bool, unproven: &[i32]) -> Vec<i32> {
+        let has_eligible = self.image.has_eligible_leaders();
+        let old_leader = self.info.leader.get();
+        // Among Kafka's brokers, the list has only the last leader.
+        let has_ringlog = (self.replicas.iter()).any(|it| is_ringlog_broker(self.image, *it));
+        let mut last_known = self.standing.last_known_eligible.clone();
+        last_known.retain(|it| self.keeps_copy(*it));
+        if has_eligible && begins_epoch && leader >= 0 {
+            last_known.clear();
+        }
+        let could_commit =
+            old_leader >= 0 && (!has_eligible || self.info.isr.len() >= self.min_in_sync());
+        let can_commit = leader >= 0 && self.isr.len() >= self.min_in_sync();
+        let is_outdated = |it: &i32| could_commit || can_commit || self.isr.contains(it);
+        if has_ringlog && old_leader >= 0 {
+            last_known.retain(|it| !is_outdated(it));
+        }
+        if !has_eligible {
+            return last_known;
+        }
+        let takes_leader = has_ringlog || last_known.is_empty();
+        if leader == NO_LEADER && takes_leader && self.keeps_copy(old_leader) {
+            last_known.retain(|it| *it != old_leader);
+            last_known.insert(0, old_leader);
+        }
+        let synced = unproven.iter().filter(|it| !can_commit && self.syncs(**it));
+        let synced = Vec::from_iter(synced.copied());
+        let added = without(&synced, &last_known);
+        [last_known, added].concat()
+    }
+
+    /// True if a broker's acknowledgements outlast a crash, as far as the controller knows its settings.
+    fn syncs(&self, broker: i32) -> bool {
+        self.topic.config.durability == Durability::Fsync && is_ringlog_broker(self.image, broker)
     }
 
     /// True if a broker has a replica before and after this change. A removed replica is deleted, and an added one begins empty.
@@ -200,6 +265,9 @@ impl Change<'_> {
 
     /// The next leader, and whether it may lack committed records.
     fn elect(&self, eligible: &[i32]) -> (i32, bool) {
+        if let Some(elected) = self.elected {
+            return (elected.broker, elected.is_unclean);
+        }
         let complete = match self.isr.is_empty() {
             true => eligible,
             false => &self.isr,
@@ -211,13 +279,16 @@ impl Change<'_> {
         if let Some(clean) = in_order.find(|it| complete.contains(it) && self.may_lead(*it)) {
             return (clean, false);
         }
+        if self.awaits_reports() && !has(Defect::AnyReplicaIsElected) {
+            return (NO_LEADER, false);
+        }
         if let [last] = self.standing.last_known_eligible[..]
             && self.image.has_eligible_leaders()
             && complete.is_empty()
             && self.keeps_copy(last)
             && self.may_lead(last)
         {
-            return (last, true);
+            return (last, !self.syncs(last));
         }
         let any = self.replicas.iter().find(|it| self.may_lead(**it));
         match any.filter(|_| self.choice == Choice::Unclean || has(Defect::AnyReplicaIsElected)) {
@@ -226,11 +297,11 @@ impl Change<'_> {
         }
     }
 
-    fn may_lead(&self, broker: i32) -> bool {
+    pub(super) fn may_lead(&self, broker: i32) -> bool {
         let node = NodeId(broker);
         let runs = Some(broker) == self.returning || self.image.active_epoch(node).is_some();
         let directory = self.info.reported_directory(node).unwrap_or(UNASSIGNED);
-        runs && Some(broker) != self.leaving && is_online(self.image, node, directory)
+        runs && !self.leaving.contains(&broker) && is_online(self.image, node, directory)
     }
 
     /// The directories of the replicas, if they change.
@@ -252,6 +323,12 @@ impl Change<'_> {
         let before = Vec::from_iter(old_replicas.iter().map(old));
         if_new(self.replicas.iter().map(new).collect(), &before)
     }
+}
+
+/// True if the registered process of a broker is Ringlog.
+pub(super) fn is_ringlog_broker(image: &ClusterImage, broker: i32) -> bool {
+    let registration = image.registration(NodeId(broker));
+    registration.is_some_and(|it| is_own_incarnation(it.incarnation_id))
 }
 
 /// True unless a broker's directory has failed, or is none of its own.

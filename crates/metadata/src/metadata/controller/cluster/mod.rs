@@ -6,11 +6,13 @@
 //! | registration, fencing, shutdown, failed directories | [`brokers`] |
 //! | what leaders and brokers report of their replicas | [`reports`] |
 //! | elections and reassignments | [`moves`] |
+//! | elections that compare the logs of replicas | [`elections`] |
 //! | the replicas of new partitions | [`stripes`] |
 //! | the reassignments that the controller makes by itself, and their throttles | [`steering`], [`throttles`] |
 
 mod brokers;
 mod change;
+mod elections;
 mod moves;
 mod reports;
 pub mod steering;
@@ -21,6 +23,8 @@ pub mod throttles;
 mod tests;
 
 pub use brokers::{check_heartbeat, cordon, register_controller, unregister_controller};
+#[doc(hidden)]
+pub use elections::Elections;
 pub use moves::{Election, Reassignment, ongoing_reassignment};
 pub use reports::allocate_block;
 

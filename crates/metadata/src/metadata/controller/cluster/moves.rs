@@ -96,7 +96,7 @@ impl Decider<'_> {
             }
             None => {
                 change.choice = self.choice(known);
-                cancel(&mut change, asked)?;
+                cancel(&mut change, asked, self.image.has_eligible_leaders())?;
             }
         }
         Ok(change.record().map(Record::PartitionChange))
@@ -130,14 +130,20 @@ fn aim(change: &mut Change<'_>, target: &[i32], may_change_factor: bool) -> Resu
     Ok(())
 }
 
-fn cancel(change: &mut Change<'_>, asked: Reassignment<'_>) -> Result<(), ApiError> {
+fn cancel(
+    change: &mut Change<'_>,
+    asked: Reassignment<'_>,
+    has_eligible: bool,
+) -> Result<(), ApiError> {
     if change.adding.is_empty() && change.removing.is_empty() {
         let why = "No partition reassignment is in progress.";
         return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, why));
     }
     change.replicas = without(&change.replicas, &change.adding);
     change.isr = without(&change.isr, &change.adding);
-    if change.isr.is_empty() {
+    // An election that compares the logs follows.
+    let elects_later = has_eligible && change.choice == Choice::Unclean && change.awaits_reports();
+    if change.isr.is_empty() && !elects_later {
         let first = change
             .replicas
             .first()

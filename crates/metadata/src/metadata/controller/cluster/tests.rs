@@ -1,3 +1,4 @@
+mod elections;
 mod eligible;
 mod settings;
 

@@ -1,0 +1,318 @@
+//! Elections that compare the logs of replicas. Ringlog's brokers report where their replicas of leaderless partitions end.
+//!
+//! **After a crash**, a replica that had all committed records still has them if they were synced. The metadata lists such
+//! replicas as last known eligible leaders. One of them is proof enough for a clean election, but a disk may have been rolled back
+//! unnoticed. So the election waits briefly for a second one, and takes the most complete log.
+//!
+//! **An unclean election** takes the most complete log, too. Only an operator's request elects a replica that has lost its files.
+
+use std::collections::BTreeMap;
+
+use super::change::{Choice, Elected, is_online, is_ringlog_broker};
+use super::{Decider, Election, registered};
+use crate::base::{LeaderEpoch, MonoMs, NodeId, PartitionIndex, TopicPartition};
+use crate::kraft::Record;
+use crate::limits::{
+    ABSENT_REPLICA_WAIT_MS, ELECTION_CHECK_MS, LOG_END_WAIT_MS, STARTING_REPLICA_WAIT_MS,
+};
+use crate::log::Durability;
+use crate::metadata::controller::ApiError;
+use crate::metadata::directories::LOST;
+use crate::metadata::image::ClusterImage;
+use crate::metadata::log_end::{LogEnd, most_complete};
+use crate::metadata::topic::{PartitionInfo, Topic};
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::RinglogLogEndsRequest;
+use crate::protocol::messages::ringlog_log_ends::ReplicaLogEnd;
+
+/// What the active controller knows for these elections. Brokers repeat their reports, so none of it is stored.
+#[derive(Default)]
+pub struct Elections {
+    reports: BTreeMap<NodeId, BrokerReport>,
+    /// The elections that wait for replicas or reports, and since when.
+    waiting: BTreeMap<(TopicPartition, LeaderEpoch), MonoMs>,
+    /// The same for the elections that an operator has requested.
+    requested: BTreeMap<(TopicPartition, LeaderEpoch), MonoMs>,
+    /// The time of the last check, and the version of the image then.
+    checked: (MonoMs, i64),
+}
+
+struct BrokerReport {
+    broker_epoch: i64,
+    replicas: BTreeMap<TopicPartition, ReplicaLogEnd>,
+}
+
+/// A replica on an active broker.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    broker: i32,
+    /// `None` for Kafka's brokers, and until the report arrives.
+    report: Option<&'a ReplicaLogEnd>,
+    /// Its data directory is missing, or it lacks records that it once had.
+    is_incomplete: bool,
+}
+
+/// A partition without a leader, with a replica on a Ringlog broker.
+struct Leaderless<'a> {
+    decider: Decider<'a>,
+    topic: &'a Topic,
+    info: &'a PartitionInfo,
+    id: TopicPartition,
+    /// In the order of the replicas.
+    candidates: Vec<Candidate<'a>>,
+}
+
+impl Elections {
+    /// Replaces the report of a broker.
+    pub fn take_report(
+        &mut self,
+        image: &ClusterImage,
+        request: RinglogLogEndsRequest,
+    ) -> Result<(), ErrorCode> {
+        registered(image, request.broker_id, request.broker_epoch)?;
+        let replicas = request.replicas.into_iter().map(|it| {
+            let (topic, partition) = (it.topic_id, PartitionIndex(it.partition));
+            (TopicPartition { topic, partition }, it)
+        });
+        let report = BrokerReport {
+            broker_epoch: request.broker_epoch,
+            replicas: replicas.collect(),
+        };
+        self.reports.insert(NodeId(request.broker_id), report);
+        Ok(())
+    }
+
+    /// True if time or a change of the metadata may have made an election possible.
+    pub fn is_due(&self, image: &ClusterImage, now: MonoMs) -> bool {
+        let (time, version) = self.checked;
+        let has_news = !self.reports.is_empty() && version != image.version();
+        (has_news || !self.waiting.is_empty()) && now >= time.plus_ms(ELECTION_CHECK_MS)
+    }
+
+    /// Holds the elections that need no operator. This looks at all partitions. `has_session` is true for a broker that sends
+    /// heartbeats, even if it is still fenced.
+    pub fn hold(
+        &mut self,
+        decider: Decider<'_>,
+        now: MonoMs,
+        has_session: impl Fn(NodeId) -> bool,
+    ) -> Vec<Record> {
+        let image = decider.image;
+        self.forget_outdated(image);
+        let (mut records, mut waiting) = (Vec::new(), BTreeMap::new());
+        for topic in image.topics() {
+            for (id, info) in topic.partitions_with_ids() {
+                let Some(partition) = self.leaderless(decider, topic, id, info) else {
+                    continue;
+                };
+                let Some((elected, wait_ms)) = partition.automatic_choice(&has_session) else {
+                    continue;
+                };
+                let key = (id, info.leader_epoch);
+                let since = self.waiting.get(&key).copied().unwrap_or(now);
+                if now < since.plus_ms(wait_ms) {
+                    waiting.insert(key, since);
+                } else {
+                    records.extend(partition.record(elected));
+                }
+            }
+        }
+        self.waiting = waiting;
+        self.checked = (now, image.version());
+        records
+    }
+
+    /// Holds the unclean election that an operator has requested.
+    pub fn force(
+        &mut self,
+        decider: Decider<'_>,
+        now: MonoMs,
+        name: &str,
+        index: i32,
+    ) -> Result<Record, ApiError> {
+        let found = decider.image.topic(name).and_then(|topic| {
+            let partition = PartitionIndex(index);
+            let id = TopicPartition {
+                topic: topic.id,
+                partition,
+            };
+            self.leaderless(decider, topic, id, topic.partition(partition)?)
+        });
+        let Some(partition) = found else {
+            return decider.elect(name, index, Election::Unclean);
+        };
+        let key = (partition.id, partition.info.leader_epoch);
+        let unreported = partition.unreported();
+        let chosen = best_candidate(&partition.candidates);
+        let record = chosen.and_then(|it| partition.record(it.elected(true)));
+        let unavailable = |why| ApiError::new(ErrorCode::EligibleLeadersNotAvailable, why);
+        if let Some(broker) = unreported {
+            let since = *self.requested.entry(key).or_insert(now);
+            if now < since.plus_ms(LOG_END_WAIT_MS) {
+                return Err(unavailable(format!(
+                    "Broker {broker} has not reported the end of its log yet. Try again in {} seconds.",
+                    LOG_END_WAIT_MS / 1000
+                )));
+            }
+        }
+        record.ok_or_else(|| {
+            unavailable("Eligible topic partition leaders are not available.".to_owned())
+        })
+    }
+
+    fn forget_outdated(&mut self, image: &ClusterImage) {
+        let is_current = |id: &TopicPartition, epoch: LeaderEpoch| {
+            let info = image.partition(id.topic, id.partition);
+            info.is_some_and(|it| it.leader.get() < 0 && it.leader_epoch == epoch)
+        };
+        self.requested
+            .retain(|(id, epoch), _| is_current(id, *epoch));
+        self.reports.retain(|node, report| {
+            let replicas = &mut report.replicas;
+            replicas.retain(|id, it| is_current(id, LeaderEpoch(it.leader_epoch)));
+            !replicas.is_empty() && registered(image, node.get(), report.broker_epoch).is_ok()
+        });
+    }
+
+    /// `None` if the partition has a leader, or only replicas on Kafka's brokers.
+    fn leaderless<'a>(
+        &'a self,
+        decider: Decider<'a>,
+        topic: &'a Topic,
+        id: TopicPartition,
+        info: &'a PartitionInfo,
+    ) -> Option<Leaderless<'a>> {
+        let image = decider.image;
+        let is_ringlog = |node: &NodeId| is_ringlog_broker(image, node.get());
+        if info.leader.get() >= 0 || !info.replicas.iter().any(is_ringlog) {
+            return None;
+        }
+        let change = decider.change(topic, id.partition.get())?;
+        let candidates = info.replicas.iter().filter_map(|node| {
+            let broker_epoch = image.active_epoch(*node)?;
+            let report = self.reports.get(node);
+            let report = report.filter(|it| it.broker_epoch == broker_epoch);
+            let report = report.and_then(|it| it.replicas.get(&id));
+            let report = report.filter(|it| it.leader_epoch == info.leader_epoch.get());
+            let is_incomplete = !change.may_lead(node.get());
+            // A replica that reports a lost directory returns by itself if it can.
+            let has_left = info.reported_directory(*node) == Some(LOST);
+            let is_usable = report.map_or(is_ringlog(node) || !is_incomplete, |it| {
+                it.end_offset >= 0 && is_online(image, *node, it.directory)
+            });
+            (is_usable && !has_left).then_some(Candidate {
+                broker: node.get(),
+                report,
+                is_incomplete,
+            })
+        });
+        Some(Leaderless {
+            decider,
+            topic,
+            info,
+            id,
+            candidates: candidates.collect(),
+        })
+    }
+}
+
+impl Leaderless<'_> {
+    /// The next leader, and how long the election waits for better knowledge.
+    fn automatic_choice(&self, has_session: impl Fn(NodeId) -> bool) -> Option<(Elected, i64)> {
+        let image = self.decider.image;
+        let standing = self.info.standing.as_deref()?;
+        let online = self.candidates.iter().filter(|it| !it.is_incomplete);
+        let online = Vec::from_iter(online.copied());
+        let last_known = if image.has_eligible_leaders() && self.info.isr.is_empty() {
+            &standing.last_known_eligible[..]
+        } else {
+            &[]
+        };
+        let is_proven = |it: &&Candidate<'_>| {
+            self.topic.config.durability == Durability::Fsync
+                && last_known.contains(&it.broker)
+                && it.report.is_some_and(|it| it.is_synced && !it.is_damaged)
+        };
+        let proven = online.iter().filter(is_proven).count();
+        // As in Kafka, the last leader returns once no replica is known to be better.
+        let last_leader = last_known.first().filter(|_| standing.eligible.is_empty());
+        let last_leader = online.iter().find(|it| Some(&it.broker) == last_leader);
+        let elected = match last_leader {
+            _ if proven > 0 => best_reported(&online)?.elected(false),
+            Some(last) if last.report.is_none() => last.elected(true),
+            Some(_) => best_reported(&online)?.elected(true),
+            None if self.decider.choice(self.topic) == Choice::Unclean => {
+                best_candidate(&online)?.elected(true)
+            }
+            None => return None,
+        };
+        let is_starting = |node: &NodeId| {
+            has_session(*node) && image.registration(*node).is_some_and(|it| it.fenced)
+        };
+        let wants_second_log = proven < 2 && (proven > 0 || last_leader.is_some());
+        let complete = last_known
+            .iter()
+            .chain(&standing.eligible)
+            .copied()
+            .map(NodeId);
+        let awaited = complete.filter(|it| wants_second_log && image.active_epoch(*it).is_none());
+        let awaited = Vec::from_iter(awaited);
+        let wait_ms = if awaited.iter().any(is_starting) {
+            STARTING_REPLICA_WAIT_MS
+        } else if self.unreported().is_some() {
+            LOG_END_WAIT_MS
+        } else if !awaited.is_empty() || self.info.replicas.iter().any(is_starting) {
+            ABSENT_REPLICA_WAIT_MS
+        } else {
+            0
+        };
+        Some((elected, wait_ms))
+    }
+
+    /// A Ringlog broker whose report is missing. Earlier releases send none.
+    fn unreported(&self) -> Option<i32> {
+        let missing = self.candidates.iter().filter(|it| it.report.is_none());
+        let mut brokers = missing.map(|it| it.broker);
+        brokers.find(|it| is_ringlog_broker(self.decider.image, *it))
+    }
+
+    fn record(&self, elected: Elected) -> Option<Record> {
+        let mut change = self.decider.change(self.topic, self.id.partition.get())?;
+        let mut candidates = self.candidates.iter();
+        let leader = candidates.find(|it| it.broker == elected.broker)?;
+        if leader.is_incomplete {
+            change.moved = Some((leader.broker, leader.report?.directory));
+        }
+        change.elected = Some(elected);
+        change.record().map(Record::PartitionChange)
+    }
+}
+
+impl Candidate<'_> {
+    fn elected(&self, is_unclean: bool) -> Elected {
+        let broker = self.broker;
+        Elected { broker, is_unclean }
+    }
+}
+
+/// The candidate with the most complete log among those that have reported.
+fn best_reported<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let reported = candidates.iter().filter_map(|it| Some((*it, it.report?)));
+    let best = most_complete(reported, |(candidate, report)| {
+        let end = LogEnd::new(report.last_epoch, report.end_offset);
+        (end, !candidate.is_incomplete && !report.is_damaged)
+    });
+    best.map(|it| it.0)
+}
+
+/// The same among all candidates. An unknown log beats an empty one. Otherwise the order of the replicas decides between it and
+/// the best known log, so that `ringlog cluster elect` can choose.
+fn best_candidate<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let best = best_reported(candidates);
+    let with_records = best.filter(|it| it.report.is_some_and(|it| it.end_offset > 0));
+    let may_be_best = |it: &&Candidate<'a>| {
+        let is_unknown = it.report.is_none() && !it.is_incomplete;
+        is_unknown || with_records.is_some_and(|best| best.broker == it.broker)
+    };
+    candidates.iter().find(may_be_best).copied().or(best)
+}

@@ -1,0 +1,170 @@
+//! Elections that compare the logs of Ringlog's brokers.
+
+use super::*;
+use crate::base::MonoMs;
+use crate::limits::{ABSENT_REPLICA_WAIT_MS, LOG_END_WAIT_MS};
+use crate::metadata::own_incarnation;
+use crate::protocol::messages::RinglogLogEndsRequest;
+use crate::protocol::messages::ringlog_log_ends::ReplicaLogEnd;
+
+const NEW_DISK: TopicId = TopicId([0xee; 16]);
+
+/// A partition on the Ringlog brokers 1 to 3, led by the first.
+struct Scene {
+    cluster: Cluster,
+    elections: Elections,
+    now: MonoMs,
+}
+
+impl Scene {
+    fn new(configs: &[(&str, &str)]) -> Scene {
+        let mut scene = Scene {
+            cluster: Cluster::of(&[]),
+            elections: Elections::default(),
+            now: MonoMs(0),
+        };
+        (1..=3).for_each(|broker| scene.register(broker, directory(broker)));
+        (1..=3).for_each(|broker| scene.cluster.unfence(broker));
+        let assignment = ReplicaAssignment {
+            partition: 0,
+            brokers: [1, 2, 3].map(NodeId).into(),
+        };
+        let created = scene.cluster.create(-1, -1, vec![assignment], configs);
+        created.unwrap();
+        scene
+    }
+
+    fn register(&mut self, broker: i32, disk: TopicId) {
+        let mut asked = registration(broker, self.cluster.image.version(), None);
+        asked.incarnation_id = own_incarnation(asked.incarnation_id);
+        asked.log_dirs = vec![disk];
+        self.cluster.decide(|it| it.register(&asked).unwrap().1);
+    }
+
+    fn fence_all(&mut self) {
+        let brokers = [1, 2, 3].map(|it| self.cluster.broker(it));
+        (self.cluster).decide(|it| it.fence_together(&brokers.each_ref()));
+    }
+
+    /// Starts a broker after a crash, with a log that ends at this offset.
+    fn restart(&mut self, broker: i32, end_offset: i64) {
+        self.restart_with(broker, directory(broker), |it| it.end_offset = end_offset);
+    }
+
+    fn restart_with(&mut self, broker: i32, disk: TopicId, change: impl Fn(&mut ReplicaLogEnd)) {
+        self.register(broker, disk);
+        let mut replica = ReplicaLogEnd {
+            topic_id: TOPIC,
+            leader_epoch: self.cluster.info().leader_epoch.get(),
+            directory: disk,
+            is_synced: true,
+            ..ReplicaLogEnd::default()
+        };
+        change(&mut replica);
+        let report = RinglogLogEndsRequest {
+            broker_id: broker,
+            broker_epoch: self.cluster.broker(broker).broker_epoch,
+            replicas: vec![replica],
+        };
+        let image = &self.cluster.image;
+        self.elections.take_report(image, report).unwrap();
+        self.cluster.unfence(broker);
+    }
+
+    /// The leader after the automatic elections, now and after this time.
+    fn leader_after(&mut self, ms: i64) -> i32 {
+        for now in [self.now, self.now.plus_ms(ms)] {
+            self.now = now;
+            (self.cluster).decide(|it| self.elections.hold(it, now, |_| false));
+        }
+        self.cluster.state().0
+    }
+
+    fn force(&mut self) -> Option<i32> {
+        let decider = self.cluster.decider();
+        let record = self.elections.force(decider, self.now, "t", 0).ok()?;
+        self.cluster.decide(|_| vec![record]);
+        Some(self.cluster.state().0)
+    }
+}
+
+#[test]
+fn after_a_crash_of_all_the_most_complete_replica_is_elected_cleanly() {
+    for min_in_sync in ["1", "2"] {
+        let mut scene = Scene::new(&[("min.insync.replicas", min_in_sync)]);
+        scene.fence_all();
+        // The disk of the last leader was rolled back.
+        scene.restart(1, 10);
+        assert_eq!(scene.leader_after(ABSENT_REPLICA_WAIT_MS - 1), -1);
+        scene.restart(3, 100);
+        assert_eq!(scene.leader_after(0), 3);
+        assert_eq!(scene.cluster.state(), (3, vec![3], vec![]));
+        assert!(!scene.cluster.is_recovering());
+    }
+}
+
+#[test]
+fn one_synced_replica_is_enough_after_a_wait() {
+    let mut scene = Scene::new(&[TWO_IN_SYNC]);
+    scene.cluster.fence(&[1, 2, 3]);
+    scene.restart(1, 10);
+    assert_eq!(scene.leader_after(LOG_END_WAIT_MS), -1, "it had left early");
+    scene.restart(2, 100);
+    assert_eq!(scene.leader_after(0), -1);
+    assert_eq!(scene.leader_after(ABSENT_REPLICA_WAIT_MS), 2);
+}
+
+#[test]
+fn a_crashed_replica_needs_synced_and_intact_records_on_its_own_disk() {
+    type Case = (&'static str, TopicId, fn(&mut ReplicaLogEnd));
+    let cases: [Case; 5] = [
+        ("write", directory(2), |_| {}),
+        ("fsync", directory(2), |it| it.is_synced = false),
+        ("fsync", directory(2), |it| it.is_damaged = true),
+        ("fsync", directory(2), |it| it.end_offset = -1),
+        ("fsync", NEW_DISK, |_| {}),
+    ];
+    for (number, (durability, disk, change)) in cases.into_iter().enumerate() {
+        let mut scene = Scene::new(&[TWO_IN_SYNC, ("ringlog.durability", durability)]);
+        scene.cluster.fence(&[1, 2, 3]);
+        scene.restart_with(2, disk, change);
+        assert_eq!(scene.leader_after(LOG_END_WAIT_MS), -1, "{number}");
+        scene.restart(3, 100);
+        assert_eq!(scene.leader_after(LOG_END_WAIT_MS), 3, "{number}");
+    }
+}
+
+#[test]
+fn a_crashed_replica_is_outdated_once_the_others_can_commit() {
+    for (isr, expected) in [(&[1][..], 2), (&[1, 3], -1)] {
+        let mut scene = Scene::new(&[TWO_IN_SYNC]);
+        scene.cluster.alter(&[1, 2], |_| {});
+        scene.register(2, directory(2));
+        scene.cluster.alter(isr, |_| {});
+        scene.cluster.fence(&[3, 1]);
+        scene.restart(2, 100);
+        assert_eq!(scene.leader_after(LOG_END_WAIT_MS), expected, "{isr:?}");
+    }
+}
+
+#[test]
+fn only_an_operator_elects_a_replica_whose_disk_is_missing() {
+    let mut scene = Scene::new(&[("unclean.leader.election.enable", "true")]);
+    scene.fence_all();
+    scene.restart_with(1, NEW_DISK, |_| {});
+    assert_eq!(scene.leader_after(LOG_END_WAIT_MS), -1);
+    assert_eq!(scene.force(), Some(1));
+    let directory = scene.cluster.info().reported_directory(NodeId(1));
+    assert_eq!(directory, Some(NEW_DISK));
+}
+
+#[test]
+fn an_unclean_election_waits_for_the_reports_but_not_for_ever() {
+    let mut scene = Scene::new(&[]);
+    scene.cluster.fence(&[1, 2, 3]);
+    scene.cluster.unfence(1);
+    scene.restart(2, 100);
+    assert_eq!(scene.force(), None);
+    scene.now = scene.now.plus_ms(LOG_END_WAIT_MS);
+    assert_eq!(scene.force(), Some(1));
+}

@@ -1,0 +1,224 @@
+//! Who leads a partition after crashes, and after disks were missing, lost or rolled back.
+
+mod cluster;
+
+use std::fs;
+
+use serde_json::Value;
+
+use self::cluster::{Cluster, LIMIT};
+use crate::common::codes::TOPIC_RESOURCE;
+use crate::common::files::copy_dir;
+use crate::common::wait_until;
+
+const ACCEPT_LOSS: &str = "ringlog cluster elect --unclean";
+
+#[test]
+fn a_partition_waits_for_the_disk_of_its_last_complete_replica() {
+    let mut cluster = Cluster::with_controller(2);
+    cluster.create("alone", [1], "1");
+    cluster.create("last", [1, 2], "1");
+    cluster.write(1, "last", 10);
+    cluster.stop(2);
+    cluster.write(1, "last", 10);
+    cluster.write(1, "alone", 20);
+    cluster.kill(&[1]);
+    cluster.swap(1, "data", "disk");
+    cluster.start(&[1, 2]);
+    cluster.await_log(1, ACCEPT_LOSS);
+    // At the second start, the mount point no longer looks new.
+    cluster.stop(1);
+    cluster.start(&[1]);
+    cluster.assert_offline(1, "alone");
+    cluster.assert_offline(1, "last");
+    let (code, status) = cluster.run(1, "status");
+    assert!(code == 1 && status.contains(ACCEPT_LOSS), "{status}");
+
+    cluster.stop(1);
+    cluster.swap(1, "data", "disk");
+    cluster.start(&[1]);
+    assert_eq!(cluster.state(1, "alone").0, 1);
+    for topic in ["alone", "last"] {
+        assert_eq!(cluster.write(1, topic, 1), 20, "{topic}");
+        cluster.await_records(1, topic, 21);
+    }
+}
+
+#[test]
+fn records_on_the_mount_point_are_not_replaced_by_the_returning_disk() {
+    let mut cluster = Cluster::with_controller(1);
+    cluster.create("t", [1], "1");
+    cluster.write(1, "t", 20);
+    cluster.stop(1);
+    cluster.swap(1, "data", "disk");
+    cluster.start(&[1]);
+    let (code, plan) = cluster.run(1, "cluster elect --unclean");
+    assert!(
+        code == 2 && plan.contains("unknown: any records from offset 0"),
+        "{plan}"
+    );
+    cluster.assert_offline(1, "t");
+    let (code, said) = cluster.run(1, "cluster elect --unclean --yes");
+    assert_eq!(code, 0, "{said}");
+    assert_eq!(cluster.write(1, "t", 5), 0);
+
+    cluster.stop(1);
+    cluster.swap(1, "data", "disk");
+    cluster.start(&[1]);
+    cluster.assert_offline(1, "t");
+    cluster.stop(1);
+    cluster.swap(1, "data", "disk");
+    cluster.start(&[1]);
+    cluster.await_records(1, "t", 5);
+
+    // Files that were moved to another data directory by hand are still the newest.
+    cluster.stop(1);
+    cluster.swap(1, "data", "moved");
+    cluster.swap(1, "data/t-0", "moved/t-0");
+    let meta = fs::read_to_string(cluster.path(1, "moved/meta.properties")).expect("the file");
+    let lines = meta.lines().filter(|it| !it.starts_with("directory.id"));
+    let meta = Vec::from_iter(lines).join("\n");
+    fs::write(cluster.path(1, "data/meta.properties"), meta).expect("writable");
+    cluster.start(&[1]);
+    cluster.await_records(1, "t", 5);
+}
+
+#[test]
+fn a_partition_waits_for_one_of_several_disks_on_all_nodes() {
+    let mut cluster = Cluster::combined("log.dirs=first,second");
+    let is_on_second =
+        |cluster: &Cluster, topic: &str| (cluster.path(1, &format!("second/{topic}-0"))).exists();
+    let mut names = (0..).map(|number| format!("t{number}"));
+    // A partition's directory follows from its random topic id, in the same way on each node.
+    let topic = names.find(|topic| {
+        cluster.create(topic, [1, 2, 3], "2");
+        cluster.write(1, topic, 20);
+        is_on_second(&cluster, topic)
+    });
+    let topic = topic.expect("a topic on the second disk");
+    cluster.kill(&[1, 2, 3]);
+    (1..=3).for_each(|id| cluster.swap(id, "second", "disk"));
+    cluster.start(&[1, 2, 3]);
+    cluster.assert_offline(1, &topic);
+    cluster.kill(&[1, 2, 3]);
+    (1..=3).for_each(|id| cluster.swap(id, "second", "disk"));
+    cluster.start(&[1, 2, 3]);
+    assert_eq!(cluster.write(1, &topic, 1), 20);
+}
+
+#[test]
+fn after_a_crash_of_all_nodes_the_last_one_may_have_lost_its_disk() {
+    let mut cluster = Cluster::combined("log.dirs=data\nmetadata.log.dir=metadata");
+    // Any node may register last, so each one loses other topics.
+    let topics = (1..=3).flat_map(|id| ["1", "2"].map(|min| (format!("t{id}-{min}"), id, min)));
+    let topics = Vec::from_iter(topics);
+    for (topic, _, min_in_sync) in &topics {
+        cluster.create(topic, [1, 2, 3], min_in_sync);
+        cluster.write(1, topic, 100);
+    }
+    for (topic, id, _) in &topics {
+        let file = cluster.path(*id, "data/replication-offset-checkpoint");
+        wait_until("a checkpoint", LIMIT, || {
+            fs::read_to_string(&file).is_ok_and(|it| it.contains(&format!("{topic} 0 100")))
+        });
+    }
+    cluster.kill(&[1, 2, 3]);
+    // The data directories keep their ids, so that no node waits until its session has expired.
+    for (topic, id, _) in &topics {
+        fs::remove_dir_all(cluster.path(*id, &format!("data/{topic}-0"))).expect("our files");
+    }
+    cluster.start(&[1, 2, 3]);
+    for (topic, ..) in &topics {
+        cluster.await_isr(1, topic, 3);
+        cluster.await_records(1, topic, 100);
+    }
+}
+
+#[test]
+fn a_crashed_replica_leads_although_the_last_leader_has_lost_its_disk() {
+    let mut cluster = Cluster::with_controller(3);
+    cluster.create("t", [3, 1, 2], "2");
+    cluster.write(3, "t", 10);
+    cluster.kill(&[1]);
+    cluster.await_isr(3, "t", 2);
+    cluster.write(3, "t", 90);
+    cluster.kill(&[2]);
+    cluster.await_isr(3, "t", 1);
+    cluster.kill(&[3]);
+    cluster.swap(3, "data", "lost");
+    cluster.start(&[1, 2, 3]);
+    cluster.await_isr(1, "t", 3);
+    cluster.await_records(1, "t", 100);
+}
+
+#[test]
+fn an_unclean_election_takes_the_most_complete_log() {
+    let mut cluster = Cluster::with_controller(3);
+    let topics = ["command", "setting"];
+    for topic in topics {
+        cluster.create(topic, [1, 2, 3], "1");
+    }
+    for (records, broker) in [(10, 1), (90, 2), (5, 3)] {
+        for topic in topics {
+            cluster.write(3, topic, records);
+        }
+        cluster.stop(broker);
+    }
+    cluster.start(&[1, 2]);
+    let mut plan = Value::Null;
+    wait_until("a plan with both brokers", LIMIT, || {
+        let (_, said) = cluster.run(2, "cluster elect command --unclean --json");
+        let mut values = serde_json::Deserializer::from_str(&said).into_iter::<Value>();
+        plan = values.next().expect("a plan").expect("JSON")[0].take();
+        !plan["candidates"].to_string().contains("1: down")
+    });
+    assert_eq!(
+        (&plan["new_leader"], &plan["end_offset"]),
+        (&2.into(), &100.into())
+    );
+    let candidates = plan["candidates"].as_str().expect("text");
+    let parts = ["1: ends at 10 in", "2: ends at 100 in", "3: down"];
+    assert!(parts.iter().all(|it| candidates.contains(it)), "{plan}");
+    assert_eq!(
+        plan["lost"],
+        "unknown: any records from offset 100 on that broker 3 had"
+    );
+    let (code, said) = cluster.run(2, "cluster elect command --unclean --yes");
+    assert_eq!(code, 0, "{said}");
+    let name = "unclean.leader.election.enable";
+    (cluster.connect(2)).configure(TOPIC_RESOURCE, "setting", name, Some("true"));
+    for topic in topics {
+        cluster.await_isr(2, topic, 2);
+        cluster.await_records(2, topic, 100);
+    }
+}
+
+#[test]
+fn a_disk_that_was_rolled_back_does_not_lead() {
+    let mut cluster = Cluster::with_controller(2);
+    cluster.create("alone", [1], "1");
+    cluster.create("both", [1, 2], "2");
+    let write = |cluster: &Cluster| ["alone", "both"].map(|it| cluster.write(1, it, 10));
+    write(&cluster);
+    cluster.stop(1);
+    copy_dir(&cluster.path(1, "data"), &cluster.path(1, "snapshot"));
+    cluster.start(&[1]);
+    cluster.await_isr(1, "both", 2);
+    assert_eq!(write(&cluster), [10, 10]);
+    cluster.kill(&[2]);
+    cluster.await_isr(1, "both", 1);
+    cluster.kill(&[1]);
+    cluster.swap(1, "data", "snapshot");
+    cluster.start(&[1]);
+    cluster.await_log(1, "older than this broker's last start");
+    cluster.assert_offline(1, "alone");
+    cluster.assert_offline(1, "both");
+    cluster.start(&[2]);
+    cluster.await_isr(1, "both", 2);
+    cluster.await_records(1, "both", 20);
+
+    cluster.stop(1);
+    cluster.swap(1, "data", "snapshot");
+    cluster.start(&[1]);
+    cluster.await_records(1, "alone", 20);
+}
