@@ -1,5 +1,7 @@
 //! A broker with several data directories.
 
+mod cancelled_moves;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -38,7 +38,7 @@ use crate::shard::calls::condition::Condition;
 use crate::shard::hosted::damages::{Damages, Suspects};
 use crate::shard::hosted::health::Health;
 use crate::shard::hosted::load::Load;
-use crate::shard::hosted::moving::Move;
+use crate::shard::hosted::moving::{CopyLock, Move};
 use crate::shard::hosted::remote::RemoteState;
 use crate::shard::hosted::subscribers::Subscribers;
 use crate::shard::hosted::tails::Tail;
@@ -54,6 +54,7 @@ pub struct Hosted {
     place: RefCell<Place>,
     /// The data directory that it moves to.
     pub(crate) moving: RefCell<Option<Rc<Move>>>,
+    pub(crate) copies: CopyLock,
     residence: Cell<Residence>,
     /// Notified when storage has carried out its effects, and when a job ends. Other changes of `state` need a job.
     pub progress: Condition,
@@ -209,6 +210,7 @@ impl Hosted {
             place: RefCell::new(Place::new(log_dir, &topic, id.partition)),
             name_hash: NameHash::of(&topic.name),
             moving: RefCell::default(),
+            copies: CopyLock::default(),
             residence: Cell::default(),
             progress: Condition::default(),
             topic: RefCell::new(topic),

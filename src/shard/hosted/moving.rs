@@ -1,8 +1,10 @@
 //! The state of a partition that moves to another data directory.
 
 use std::cell::Cell;
+use std::rc::Rc;
 use std::sync::Arc;
 
+use crate::base::TopicId;
 use crate::log::Segment;
 use crate::node::calls::shard::SizeAnswer;
 use crate::node::log_dirs::LogDir;
@@ -15,6 +17,16 @@ pub(crate) struct Move {
     pub bytes: Cell<u64>,
     /// False while it waits for others.
     pub has_begun: Cell<bool>,
+}
+
+/// Held while a directory for a copy of the partition is created or removed. Two blocking threads would otherwise do both at
+/// the same time.
+pub(crate) type CopyLock = tokio::sync::Mutex<CopyState>;
+
+#[derive(Default)]
+pub(crate) struct CopyState {
+    /// The data directory in which a running move writes its copy. The move may be cancelled already.
+    pub in_use: Option<TopicId>,
 }
 
 impl Move {
@@ -43,6 +55,12 @@ impl Hosted {
     /// True while its files are copied to another data directory, or wait for that.
     pub(crate) fn is_moving(&self) -> bool {
         self.moving.borrow().is_some()
+    }
+
+    /// True unless this move was cancelled or replaced.
+    pub(crate) fn has_move(&self, this: &Rc<Move>) -> bool {
+        let moving = self.moving.borrow();
+        moving.as_ref().is_some_and(|it| Rc::ptr_eq(it, this))
     }
 
     /// True if it moves to this data directory.

@@ -24,7 +24,7 @@ use crate::node::log_dirs::LogDir;
 use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::hosted::moving::Move;
+use crate::shard::hosted::moving::{CopyState, Move};
 use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
 use crate::shard::storage::files::{hold_ruin, move_aside, owner};
@@ -159,12 +159,11 @@ impl Storage {
     /// Forgets the waiting move of a deleted partition. Its directory would move the next partition with that name at the
     /// next start.
     async fn forget_move(&self, hosted: &Hosted) {
+        let copies = hosted.copies.lock().await;
         let waits = |it: &mut Rc<Move>| !it.has_begun.get();
         let forgotten = hosted.moving.borrow_mut().take_if(waits);
         if let Some(forgotten) = forgotten {
-            let topic = hosted.topic.borrow().name.clone();
-            let copy = forgotten.to.future_directory(&topic, hosted.id);
-            remove_copy(move || files::remove_directory(&copy)).await;
+            remove_unused_copy(hosted, &copies, &forgotten.to).await;
         }
     }
 
@@ -301,6 +300,14 @@ fn free_space(directory: &Path, deleted: TopicId) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Removes the copy of a partition in a data directory, unless a running move uses it. That move removes it when it ends.
+pub(crate) async fn remove_unused_copy(hosted: &Hosted, copies: &CopyState, log_dir: &LogDir) {
+    if copies.in_use != Some(log_dir.id) {
+        let copy = log_dir.future_directory(&hosted.topic.borrow().name, hosted.id);
+        remove_copy(move || files::remove_directory(&copy)).await;
+    }
 }
 
 /// Removes the incomplete copy of a partition.

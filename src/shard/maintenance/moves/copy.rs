@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::base::{Offset, TimestampMs};
 use crate::io::files::{
-    copy_part, create_directory, remove_file, rename, replace, sync_file_system,
+    copy_part, create_directory, remove_directory, remove_file, rename, replace, sync_file_system,
 };
 use crate::io::fs::{self, WriteFile};
 use crate::limits::MOVE_STEP_BYTES;
@@ -34,12 +34,9 @@ pub(crate) struct Copy {
 }
 
 impl Copy {
-    /// Begins an empty copy. The directory of an earlier one never goes: after a crash, it makes the start continue the move.
+    /// Begins an empty copy.
     pub(crate) fn begin(from: &Path, to: &Path) -> io::Result<Copy> {
-        create_directory(to)?;
-        for entry in std::fs::read_dir(to)? {
-            remove_file(&entry?.path())?;
-        }
+        create_empty(to)?;
         Ok(Copy {
             from: from.to_owned(),
             to: to.to_owned(),
@@ -190,6 +187,29 @@ impl Copy {
     fn file(&self, directory: &Path, base: Offset, kind: FileKind) -> PathBuf {
         directory.join(FileName::new(base, kind).to_string())
     }
+}
+
+/// Creates the directory of a copy, unless it exists. Anything else with that name is a leftover, and is removed.
+pub(super) fn create(directory: &Path) -> io::Result<()> {
+    if directory.symlink_metadata().is_ok() && !directory.is_dir() {
+        remove_file(directory)?;
+    }
+    create_directory(directory)
+}
+
+/// The same, and removes the contents of an earlier copy. The directory itself stays, because after a crash it makes the next
+/// start continue the move.
+pub(super) fn create_empty(directory: &Path) -> io::Result<()> {
+    create(directory)?;
+    for entry in std::fs::read_dir(directory)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            remove_directory(&entry.path())?;
+        } else {
+            fs::remove_file(entry.path())?;
+        }
+    }
+    fs::sync(directory)
 }
 
 fn is_log(name: &str) -> bool {

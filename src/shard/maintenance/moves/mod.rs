@@ -9,7 +9,8 @@
 //! for others.
 //!
 //! All moves of a partition to the same data directory use the same name for their copy, and remove it when they are given up.
-//! So a move begins only after the one before it has ended, and no request changes it during its last part.
+//! So a move begins only after the one before it has ended, and no request changes it during its last part. A cancelled move
+//! still writes to its copy until its current step ends, so only that move removes the copy (see [`CopyLock`](crate::shard::hosted::moving::CopyLock)).
 
 pub(crate) mod copy;
 
@@ -35,7 +36,7 @@ use crate::quota::Copies;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::moving::Move;
 use crate::shard::maintenance::Maintenance;
-use crate::shard::storage::removal::remove_copy;
+use crate::shard::storage::removal::{remove_copy, remove_unused_copy};
 use copy::{Copy, Written};
 
 /// Operators set levels by this released name.
@@ -134,11 +135,12 @@ impl Maintenance {
         let Some(_job) = hosted.job().await else {
             return self.hub.partitions.not_hosted(asked.partition);
         };
+        let copies = hosted.copies.lock().await;
         let to = self.hub.partitions.log_dirs.get(asked.to);
         let (topic, id) = (hosted.topic.borrow().name.clone(), hosted.id);
         if !hosted.is_moving_to(to) && !Arc::ptr_eq(&hosted.log_dir(), to) {
             let copy = to.future_directory(&topic, id);
-            let created = blocking::run(move || files::create_directory(&copy)).await;
+            let created = blocking::run(move || copy::create(&copy)).await;
             if let Err(error) = created {
                 tracing::error!(
                     target: LOGGER, partition = %hosted.name(), to = %to.path.display(), %error,
@@ -148,15 +150,13 @@ impl Maintenance {
             }
             if hosted.is_closed() {
                 // Its topic was deleted meanwhile.
-                let copy = to.future_directory(&topic, id);
-                remove_copy(move || files::remove_directory(&copy)).await;
+                remove_unused_copy(&hosted, &copies, to).await;
                 return self.hub.partitions.not_hosted(id);
             }
         }
         let given_up = self.move_to(&hosted, to).filter(|it| !it.has_begun.get());
         if let Some(given_up) = given_up {
-            let copy = given_up.to.future_directory(&topic, id);
-            remove_copy(move || files::remove_directory(&copy)).await;
+            remove_unused_copy(&hosted, &copies, &given_up.to).await;
         }
         ErrorCode::None
     }
@@ -191,22 +191,26 @@ impl Maintenance {
     async fn move_files(self: &Rc<Self>, hosted: &Rc<Hosted>, this: &Rc<Move>) -> bool {
         let topic = hosted.topic.borrow().name.clone();
         let copy = this.to.future_directory(&topic, hosted.id);
+        hosted.copies.lock().await.in_use = Some(this.to.id);
         let moved = self.moved(hosted, this, &copy).await;
         self.storage.admit(hosted);
-        // After a shutdown, an empty copy makes the next start continue.
-        let goes_on = moved.is_err() && self.ends.get();
+        let mut copies = hosted.copies.lock().await;
+        // An empty copy makes the next start continue a move: this one after a shutdown, or a later one to the same directory.
+        let is_repeated = hosted.is_moving_to(&this.to) && !hosted.has_move(this);
+        let is_suspended = moved.is_err() && self.ends.get() && hosted.has_move(this);
         remove_copy(move || {
-            files::remove_directory(&copy)?;
-            match goes_on {
-                true => files::create_directory(&copy),
-                false => Ok(()),
+            if is_repeated || is_suspended {
+                return copy::create_empty(&copy);
             }
+            files::remove_directory(&copy)
         })
         .await;
+        copies.in_use = None;
         let is_wanted = self.check(hosted, this).is_ok();
         if is_wanted {
             hosted.moving.take();
         }
+        drop(copies);
         let to = this.to.path.display();
         match &moved {
             Ok(()) => {
@@ -243,7 +247,7 @@ impl Maintenance {
             }
         }
         loop {
-            // A request may still be removing an earlier copy.
+            // A truncation or a compaction may still be replacing files.
             self.until(hosted, this, || !hosted.has_jobs()).await?;
             let changes = hosted.replacements();
             let (from, empty) = (hosted.directory().to_owned(), to.to_owned());
@@ -371,9 +375,7 @@ impl Maintenance {
 
     /// Fails if the move has to end.
     fn check(&self, hosted: &Hosted, this: &Rc<Move>) -> Result<(), Halt> {
-        let moving = hosted.moving.borrow();
-        let is_wanted = moving.as_ref().is_some_and(|it| Rc::ptr_eq(it, this));
-        match is_wanted && !hosted.is_closed() && !self.ends.get() {
+        match hosted.has_move(this) && !hosted.is_closed() && !self.ends.get() {
             true => Ok(()),
             false => Err(Halt::Interrupted),
         }
