@@ -132,6 +132,19 @@ pub const RECOVERY_POINTS_PER_ROUND: usize = 64;
 /// Recovery mostly waits for small reads, of which a disk takes several at a time.
 pub(crate) const RECOVERY_THREADS_PER_SHARD: usize = 8;
 
+/// How long a start or a replay waits for the writes of a killed process. Linux retries a request several times, with a timeout of
+/// 30 s each, before it fails the request.
+pub(crate) const PENDING_WRITES_WAIT_MS_MAX: u64 = 300_000;
+
+/// The same for `ringlog check`, which only has to outlast the kernel's normal cleanup after a kill.
+pub(crate) const PENDING_WRITES_PROBE_MS_MAX: u64 = 5_000;
+
+/// A shorter wait is not logged: the kernel frees the rings of any killed process only after some tens of milliseconds.
+pub(crate) const PENDING_WRITES_SILENT_MS: u64 = 1_000;
+
+/// The interval of the checks during that wait. It adds to the time of each restart after a kill.
+pub(crate) const PENDING_WRITES_POLL_MS: u64 = 2;
+
 /// The synced bytes that a start after a crash may have to scan for one shard. That takes a fraction of a second.
 pub(crate) const RESCAN_BYTES: usize = if cfg!(feature = "sim") { 0 } else { 128 << 20 };
 

@@ -1,6 +1,6 @@
 //! One data directory: its owner, its lock, and the reasons why it cannot be used.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::thread;
@@ -8,10 +8,12 @@ use std::time::{Duration, Instant};
 
 use thiserror::Error;
 
+use super::directory_lock::{DirectoryLock, LockError, WaitPolicy};
 use super::recover::METADATA_DIRECTORY;
 use crate::base::{NodeId, TopicId};
-use crate::io::files::{create_directory, has_writer, is_full, lock, remove_file, replace};
+use crate::io::files::{create_directory, has_writer, is_full, remove_file, replace};
 use crate::io::segment_file::SegmentFile;
+use crate::limits::PENDING_WRITES_PROBE_MS_MAX;
 use crate::log::files::{
     CLEAN_SHUTDOWN, LOCK, META_PROPERTIES, MetaProperties, TextError, parse_partition_directory,
 };
@@ -33,6 +35,20 @@ pub enum DataDirError {
     /// Another process uses it.
     #[error("the data directory {} is in use by another broker: stop that one or give --data-dir another directory", path.display())]
     Locked { path: PathBuf },
+    /// A write of an earlier process may still be in flight.
+    #[doc(hidden)]
+    #[error(
+        "the data directory {} cannot be used yet: after {seconds} s, {} is still open for writing. Either the disk has not \
+         completed a write of a killed broker, or another program has the file open: check the disk (dmesg) and the file (fuser), \
+         then try again. Do not remove {LOCK}, because a late write would overwrite new records",
+        path.display(),
+        file.display()
+    )]
+    PendingWrites {
+        path: PathBuf,
+        file: PathBuf,
+        seconds: u64,
+    },
     /// It belongs to another node or another cluster.
     #[error("the data directory {} belongs to {theirs}, but this broker is {ours}: give --data-dir another directory or correct node.id", path.display())]
     Foreign {
@@ -114,14 +130,14 @@ pub struct DataDir {
     /// The owner to write into the directory. None if the directory has one.
     new_owner: Option<MetaProperties>,
     /// The lock. It is released when this is dropped.
-    _lock: File,
+    pub(super) lock: DirectoryLock,
 }
 
 impl DataDir {
     /// Opens an existing directory of `owner`. If it has no id, it gets one from `fresh`.
     pub fn take(
         path: &Path,
-        lock: File,
+        lock: DirectoryLock,
         mut owner: MetaProperties,
         fresh: impl FnOnce() -> TopicId,
     ) -> Result<DataDir, DataDirError> {
@@ -138,7 +154,7 @@ impl DataDir {
             mark: fs::read_to_string(path.join(CLEAN_SHUTDOWN)).ok(),
             direct,
             new_owner: known.is_none().then_some(owner),
-            _lock: lock,
+            lock,
         })
     }
 
@@ -152,8 +168,12 @@ impl DataDir {
             return probe_direct(existing_parent(path)).map_err(unusable);
         }
         owner(path, node)?;
+        let policy = WaitPolicy {
+            limit_ms: PENDING_WRITES_PROBE_MS_MAX,
+            report: |_| {},
+        };
         let _lock = match path.join(LOCK).exists() {
-            true => Some(take_lock(path)?),
+            true => Some(take_lock_with(path, policy)?),
             false => None,
         };
         probe_direct(path).map_err(unusable)
@@ -204,25 +224,28 @@ fn existing_parent(path: &Path) -> &Path {
     there.unwrap_or(Path::new("."))
 }
 
-/// Locks a directory for as long as the file is open.
-pub(crate) fn take_lock(path: &Path) -> Result<File, DataDirError> {
-    let unusable = |why| DataDirError::Unusable {
-        path: path.to_owned(),
-        why,
-    };
-    let file = File::options()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .open(path.join(LOCK))
-        .map_err(unusable)?;
-    match lock(&file) {
-        Ok(true) => Ok(file),
-        Ok(false) => Err(DataDirError::Locked {
-            path: path.to_owned(),
-        }),
-        Err(why) => Err(unusable(why)),
-    }
+/// Locks a directory for a broker's start.
+pub(crate) fn take_lock(path: &Path) -> Result<DirectoryLock, DataDirError> {
+    take_lock_with(path, WaitPolicy::START)
+}
+
+/// The same for a command.
+pub(crate) fn take_lock_with(
+    path: &Path,
+    policy: WaitPolicy,
+) -> Result<DirectoryLock, DataDirError> {
+    DirectoryLock::take(path, policy).map_err(|error| {
+        let path = path.to_owned();
+        match error {
+            LockError::InUse => DataDirError::Locked { path },
+            LockError::PendingWrites { file, seconds } => DataDirError::PendingWrites {
+                path,
+                file,
+                seconds,
+            },
+            LockError::Io(why) => DataDirError::Unusable { path, why },
+        }
+    })
 }
 
 /// Waits until no other process writes to the metadata log. At a shutdown, Kafka unlocks the directory before it closes

@@ -8,6 +8,7 @@ pub(crate) mod address;
 pub(crate) mod config;
 pub(crate) mod data_dir;
 pub(crate) mod data_dirs;
+pub(crate) mod directory_lock;
 pub(crate) mod environment;
 pub(crate) mod images;
 pub(crate) mod join;
@@ -295,7 +296,8 @@ pub(crate) fn run_placed(
             tiered: tiered.clone(),
         };
         let registry = started.links.get(index).cloned();
-        threads::spawn(seats[index], start, registry, news.clone()).map_err(BootError::Shards)?;
+        threads::spawn(seats[index], start, &locked, registry, news.clone())
+            .map_err(BootError::Shards)?;
     }
     let pinned = seats.iter().filter_map(|seat| seat.core).collect();
     let start = ControlStart {

@@ -4,10 +4,12 @@ use std::io;
 
 use tokio::sync::mpsc::UnboundedSender;
 
+use super::data_dirs::DataDirs;
 use crate::base::ShardId;
 use crate::control::run::ShardNews;
 use crate::io::backend::{self, Backend, Choice, Seat};
 use crate::io::checks::HostError;
+use crate::io::disk;
 use crate::io::executor::spawn_shard_at;
 use crate::metadata::config::BrokerConfig;
 use crate::shard;
@@ -45,6 +47,7 @@ pub(super) fn seats(
 pub(super) fn spawn(
     seat: Seat,
     start: ShardStart,
+    data_dirs: &DataDirs,
     registry: Option<crate::node::services::RegistryLink>,
     news: UnboundedSender<ShardNews>,
 ) -> io::Result<()> {
@@ -54,7 +57,15 @@ pub(super) fn spawn(
         news,
         result: None,
     };
+    let locks: Vec<_> = data_dirs.iter().map(|it| it.lock.for_rings()).collect();
     spawn_shard_at(seat, &format!("shard-{id}"), move || async move {
+        if let Err(why) = disk::keep_open(&locks) {
+            tracing::warn!(
+                target: "ringlog::boot", %why,
+                "cannot register the locks of the data directories with io_uring: after a kill, run `ringlog log replay` before \
+                 Kafka opens them, or set ringlog.io=epoll"
+            );
+        }
         teller.tell_start();
         let result = shard::run::run(start, registry).await;
         teller.note_end(result);

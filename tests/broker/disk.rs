@@ -1,6 +1,7 @@
 //! Full disks, slow disks, and file systems in memory.
 
 mod aborts;
+mod late_writes;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -33,6 +33,7 @@ pub mod refusal;
 pub mod s3;
 pub mod sasl;
 pub mod seccomp;
+pub mod slow_disk;
 pub mod tiered;
 pub mod tls;
 pub mod topics;

@@ -179,17 +179,20 @@ pub fn may_mount(test: &str) -> bool {
 }
 
 /// As root in CI, nothing is skipped.
-fn skip(test: &str, why: &str) {
+pub(super) fn skip(test: &str, why: &str) {
     let ci = std::env::var("CI").is_ok_and(|ci| ci == "true");
     assert!(!(ci && is_root()), "{test}: {why}");
     announce(&format!("SKIPPED {test}: {why}"));
 }
 
-fn is_root() -> bool {
+pub(super) fn is_root() -> bool {
     std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0)
 }
 
-fn run<'a>(program: &str, arguments: impl IntoIterator<Item = &'a OsStr>) -> Result<(), String> {
+pub(super) fn run<'a>(
+    program: &str,
+    arguments: impl IntoIterator<Item = &'a OsStr>,
+) -> Result<(), String> {
     let output = Command::new(program)
         .args(arguments)
         .output()

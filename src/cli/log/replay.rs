@@ -10,7 +10,8 @@ use super::LogFileError;
 use crate::base::TopicPartition;
 use crate::base::text::escaped;
 use crate::boot::BootError;
-use crate::boot::data_dir::{DataDirError, take_lock};
+use crate::boot::data_dir::{DataDirError, take_lock_with};
+use crate::boot::directory_lock::WaitPolicy;
 use crate::boot::replay::{OnDamage, ReplayError, Replayed, replay};
 use crate::cli::{ServeArgs, serve};
 use crate::io::checks::{self, HostError};
@@ -49,7 +50,11 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
     if let Some(path) = paths.iter().find(|it| !it.join(META_PROPERTIES).exists()) {
         return Err(LogFileError::NoDataDirectory(path.to_path_buf()));
     }
-    let locks = paths.iter().map(|path| take_lock(path));
+    let policy = WaitPolicy {
+        report: |message| terminal::note(format!("ringlog: {message}")),
+        ..WaitPolicy::START
+    };
+    let locks = paths.iter().map(|path| take_lock_with(path, policy));
     let _locks: Vec<_> = locks.collect::<Result<_, _>>().map_err(|why| match why {
         DataDirError::Locked { path } => LogFileError::InUse(path),
         why => BootError::from(why).into(),

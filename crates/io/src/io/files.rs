@@ -229,12 +229,46 @@ pub fn lock(file: &File) -> io::Result<bool> {
         Err(TryLockError::WouldBlock) => return Ok(false),
         Err(TryLockError::Error(error)) => return Err(error),
     }
+    lock_description(file)
+}
+
+/// Takes only the lock of fcntl(2), as an OFD lock. It lasts until the last reference to the open file description is gone, which
+/// may be one in the kernel.
+#[doc(hidden)]
+pub fn lock_description(file: &File) -> io::Result<bool> {
     match set_lock(file, libc::F_OFD_SETLK) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
         Err(error) if error.raw_os_error() == Some(libc::EACCES) => Ok(false),
         Err(error) => Err(error),
     }
+}
+
+/// Releases that lock, whoever else refers to the description.
+#[doc(hidden)]
+pub fn unlock_description(file: &File) -> io::Result<()> {
+    lock_command(file, libc::F_OFD_SETLK, libc::F_UNLCK).map(drop)
+}
+
+/// The owner of a lock of fcntl(2).
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LockHolder {
+    /// A running process, such as a JVM.
+    Process,
+    /// An open file description, which may have outlived its process.
+    Description,
+}
+
+/// The owner of a lock that would make [`lock_description`] fail.
+#[doc(hidden)]
+pub fn lock_holder(file: &File) -> io::Result<Option<LockHolder>> {
+    let found = lock_command(file, libc::F_OFD_GETLK, libc::F_WRLCK)?;
+    Ok(match (libc::c_int::from(found.l_type), found.l_pid) {
+        (libc::F_UNLCK, _) => None,
+        (_, -1) => Some(LockHolder::Description),
+        _ => Some(LockHolder::Process),
+    })
 }
 
 /// True if a process has the file open for writing. False if the file system cannot tell.
@@ -255,16 +289,21 @@ pub fn has_writer(path: &Path) -> io::Result<bool> {
 
 /// Locks the whole file for writing.
 fn set_lock(file: &File, command: libc::c_int) -> io::Result<()> {
-    let whole = libc::flock {
-        l_type: libc::F_WRLCK as libc::c_short,
+    lock_command(file, command, libc::F_WRLCK).map(drop)
+}
+
+/// Runs a lock command of fcntl(2) for the whole file.
+fn lock_command(file: &File, command: libc::c_int, kind: libc::c_int) -> io::Result<libc::flock> {
+    let mut whole = libc::flock {
+        l_type: kind as libc::c_short,
         l_whence: libc::SEEK_SET as libc::c_short,
         l_start: 0,
         l_len: 0,
         l_pid: 0,
     };
-    // SAFETY: the descriptor is open, and the kernel only reads the structure during the call.
-    match unsafe { libc::fcntl(file.as_raw_fd(), command, &whole) } {
-        0 => Ok(()),
+    // SAFETY: the descriptor is open, and the kernel uses the structure only during the call.
+    match unsafe { libc::fcntl(file.as_raw_fd(), command, &raw mut whole) } {
+        0 => Ok(whole),
         _ => Err(io::Error::last_os_error()),
     }
 }

@@ -6,7 +6,9 @@
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
+use std::fs::File;
 use std::io;
+use std::os::fd::AsRawFd;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -19,6 +21,18 @@ use crate::io::segment_file::SegmentFile;
 
 /// Short writes without progress after which a write fails. A full disk returns its error on the second attempt.
 const STALLS_MAX: u32 = 3;
+
+/// Keeps these files open, and so their OFD locks held, until all writes of the current shard have completed. That may be long after
+/// the process was killed. Call it once, before the shard's first write.
+#[doc(hidden)]
+pub fn keep_open(files: &[Arc<File>]) -> io::Result<()> {
+    let descriptors: Vec<_> = files.iter().map(|file| file.as_raw_fd()).collect();
+    match &*reactor::current() {
+        Reactor::Ring(ring) => ring.register_files(&descriptors),
+        // A process cannot exit while one of its threads is in a write.
+        Reactor::Epoll(_) => Ok(()),
+    }
+}
 
 /// The file operations of one shard. It stays on the shard's thread.
 pub struct DiskRing {

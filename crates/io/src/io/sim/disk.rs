@@ -13,6 +13,12 @@ use crate::io::segment_file::SegmentFile;
 
 pub use crate::io::disk_op::{Completion, OpId};
 
+/// No simulated write outlives its process.
+#[doc(hidden)]
+pub fn keep_open(_files: &[Arc<std::fs::File>]) -> io::Result<()> {
+    Ok(())
+}
+
 /// The file operations of one shard.
 #[derive(Default, Debug)]
 pub struct DiskRing {

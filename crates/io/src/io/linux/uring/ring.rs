@@ -89,6 +89,12 @@ impl Ring {
         })))
     }
 
+    /// The kernel releases registered files when it frees the ring, which waits for all requests.
+    pub(in crate::io::linux) fn register_files(&self, descriptors: &[RawFd]) -> io::Result<()> {
+        let state = self.0.borrow();
+        state.uring.submitter().register_files(descriptors)
+    }
+
     pub(in crate::io::linux) fn watch(
         &self,
         fd: RawFd,
