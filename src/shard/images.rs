@@ -119,7 +119,12 @@ impl Shard {
             Change::Remove => {
                 self.coordinators.resign(self, id);
                 self.replication.stop_fetching(id);
-                partitions.remove(&hosted);
+                let earlier = hosted.topic.borrow().clone();
+                if partitions.image().proves_removal(&earlier, id.partition) {
+                    partitions.remove(&hosted);
+                } else {
+                    partitions.remove_as_stray(&hosted);
+                }
                 return Some(hosted);
             }
         }

@@ -2,6 +2,7 @@
 
 mod aborts;
 mod late_writes;
+mod old_metadata;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

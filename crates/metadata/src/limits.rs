@@ -245,9 +245,6 @@ pub const QUICK_SESSION_MS: i64 = 2_000;
 /// The listeners, the features and the data directories of one node's registration, each. Decisions compare them in pairs.
 pub(crate) const REGISTERED_ITEMS_MAX: usize = 1_000;
 
-/// The deleted topics that an image remembers, in 1 MiB. A broker needs an id only until it has marked the topic's remote segments.
-pub(crate) const DELETED_TOPICS_MAX: usize = 1 << 16;
-
 /// How long an election that compares logs waits for a replica whose broker is down or still starting. That is enough for nodes
 /// that start together, and adds little to an outage if one stays away.
 pub(crate) const ABSENT_REPLICA_WAIT_MS: i64 = 5_000;
@@ -267,6 +264,10 @@ pub(crate) const DISK_SHARE_MAX: f64 = 0.9;
 /// A disk takes replicas up to one such step above the cluster's mean, and gives some away above two. Retention changes sizes by
 /// less than that.
 pub(crate) const DISK_SHARE_STEP: f64 = 0.05;
+
+/// The least number of deleted topics that an image remembers. Shards, coordinators and tiered storage need an id only until they
+/// have acted on the deletion. Each change that deletes a topic copies up to this many ids.
+pub(crate) const DELETED_TOPICS_REMEMBERED: usize = 1 << 14;
 
 /// A smaller partition frees too little of a disk to be worth a move.
 pub(crate) const DISK_MOVE_BYTES_MIN: u64 = 1 << 20;

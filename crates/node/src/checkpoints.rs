@@ -5,6 +5,9 @@
 //! and the cleaner's offsets are stored until their partition is deleted. They must be removed before a partition with
 //! the same name is created, because Kafka deletes a log that ends before its start offset.
 
+#[doc(hidden)]
+pub mod strays;
+
 use std::collections::{BTreeMap, HashSet};
 use std::fs;
 use std::io;
@@ -45,8 +48,8 @@ type Offsets = BTreeMap<(String, PartitionIndex), Offset>;
 #[derive(Debug)]
 pub struct Checkpoints {
     data_dir: PathBuf,
-    recovery_points: Offsets,
-    high_watermarks: Offsets,
+    recovery_points: Mutex<Offsets>,
+    high_watermarks: Mutex<Offsets>,
     /// The topics that these offsets belong to, if that is in doubt.
     topics: BTreeMap<String, TopicId>,
     kept: Mutex<Kept>,
@@ -88,8 +91,8 @@ impl Checkpoints {
         let read = |name| read(&data_dir.join(name));
         Checkpoints {
             data_dir: data_dir.to_owned(),
-            recovery_points: read(RECOVERY_POINTS),
-            high_watermarks: read(HIGH_WATERMARKS),
+            recovery_points: Mutex::new(read(RECOVERY_POINTS)),
+            high_watermarks: Mutex::new(read(HIGH_WATERMARKS)),
             topics: topics.into_iter().collect(),
             kept: Mutex::new(Kept {
                 log_starts: read(LOG_START_OFFSETS),
@@ -104,12 +107,12 @@ impl Checkpoints {
 
     /// The recovery point of a partition at the last shutdown, or a short time before it, if the file has one.
     pub fn recovery_point(&self, topic: &Topic, partition: PartitionIndex) -> Option<Offset> {
-        self.find(&self.recovery_points, topic, partition)
+        self.find(&lock(&self.recovery_points), topic, partition)
     }
 
     /// The high watermark of a partition at the last shutdown, or a short time before it, if the file has one.
     pub fn high_watermark(&self, topic: &Topic, partition: PartitionIndex) -> Option<Offset> {
-        self.find(&self.high_watermarks, topic, partition)
+        self.find(&lock(&self.high_watermarks), topic, partition)
     }
 
     /// True if the files are known to be about this very topic.
@@ -138,8 +141,7 @@ impl Checkpoints {
 
     /// The offset of a partition, unless it belongs to an earlier topic with the same name.
     fn find(&self, offsets: &Offsets, topic: &Topic, partition: PartitionIndex) -> Option<Offset> {
-        let known = self.topics.get(&*topic.name);
-        let is_same = known.is_none_or(|known| *known == topic.id);
+        let is_same = self.may_be_about(&topic.name, topic.id);
         let key = (topic.name.to_string(), partition);
         offsets.get(&key).copied().filter(|_| is_same)
     }

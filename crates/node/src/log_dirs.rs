@@ -215,6 +215,7 @@ pub struct LogDirs {
     incomplete: Mutex<BTreeSet<TopicPartition>>,
     withheld: Mutex<BTreeSet<TopicPartition>>,
     restored: Mutex<BTreeSet<TopicPartition>>,
+    unknown_strays: Mutex<BTreeSet<TopicPartition>>,
     /// The shards that have reported their partitions in this round of checkpoints.
     round: Mutex<BTreeSet<ShardId>>,
 }
@@ -230,6 +231,7 @@ impl LogDirs {
             incomplete: Mutex::default(),
             withheld: Mutex::default(),
             restored: Mutex::default(),
+            unknown_strays: Mutex::default(),
             round: Mutex::default(),
         }
     }
@@ -268,6 +270,14 @@ impl LogDirs {
     #[doc(hidden)]
     pub fn restored(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
         self.restored.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The partitions that have a stray directory, and that the metadata does not know. If one of them appears, other metadata
+    /// has returned, and the partition must not begin empty.
+    #[doc(hidden)]
+    pub fn unknown_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        let strays = self.unknown_strays.lock();
+        strays.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// True if a replica must not report its real directory yet.

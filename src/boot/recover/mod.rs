@@ -27,14 +27,15 @@ mod directory;
 mod epochs;
 pub mod groups;
 mod history;
+mod leftovers;
 pub(crate) mod lost;
 pub(crate) mod nameless;
 mod old_format;
 mod partition;
 pub mod places;
 mod refusal;
+mod restore;
 mod segment;
-mod stray;
 pub(crate) mod suspects;
 #[cfg(test)]
 mod tests;
@@ -56,13 +57,13 @@ use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Now, Offset, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::boot::parallel;
 use crate::io::files::{SINGLE_SYNCS_MAX, create_directory, is_shortage, sync_file_system};
-use crate::io::fs::{remove_dir_all, sync};
+use crate::io::fs::sync;
 use crate::io::volume::volume_of;
 use crate::limits::{JOURNAL_FREE_BYTES_MIN, RECOVERY_THREADS_PER_SHARD};
 use crate::log::Tier;
 use crate::log::files::{
-    MOVED, PARTITION_METADATA, is_deleted_directory, parse_future_directory,
-    parse_partition_directory, partition_directory,
+    PARTITION_METADATA, is_deleted_directory, parse_future_directory, parse_partition_directory,
+    partition_directory,
 };
 use crate::log::{Log, LogConfig};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
@@ -71,7 +72,9 @@ use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::partition::{Effects, Partition};
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;
-use crate::shard::storage::files::{has_records, owner};
+use crate::shard::storage::files::owner;
+use crate::shard::storage::stray::{StrayReason, rename_to_stray};
+use leftovers::{has_moved, remove_deleted};
 use partition::Found;
 use refusal::Refusal;
 
@@ -281,12 +284,7 @@ impl Recovery<'_> {
             }
             if let Some((topic, index)) = parse_future_directory(&name) {
                 let job = self.job(topic, index);
-                let is_lost = job.as_ref().is_some_and(|job| !job.directory.exists());
-                if is_lost && has_records(&entry.path()) {
-                    keep_copy(&entry.path(), topic, index)?;
-                } else if job.is_some() || self.image.topic(topic).is_none() {
-                    remove_deleted(&entry.path());
-                }
+                self.clear_copy(&entry.path(), topic, index, job.as_ref())?;
                 // The move begins again.
                 moves.extend(job.map(|job| (job.id, log_dir.id)));
             }
@@ -300,7 +298,7 @@ impl Recovery<'_> {
             // If a topic was deleted and created again, another directory may have the new partition.
             match self.job(topic, index) {
                 Some(job) if job.directory == entry.path() => jobs.push(job),
-                Some(_) if entry.path().join(MOVED).exists() => remove_deleted(&entry.path()),
+                Some(job) if has_moved(&entry.path(), &job) => remove_deleted(&entry.path()),
                 _ if entry.path().is_dir() => self.pass_over(log_dir, topic, index),
                 _ => {}
             }
@@ -346,26 +344,6 @@ impl Recovery<'_> {
             can_copy: info.is_led_by_another(self.image.settings().node_id)
                 && self.image.names_directories(),
         })
-    }
-
-    /// Renames the directory of a partition that this broker does not have. If that fails, the directory stays, which is harmless.
-    fn pass_over(&self, log_dir: &LogDir, topic: &str, index: PartitionIndex) {
-        if let Err(why) = self.set_aside(log_dir, topic, index) {
-            let directory = log_dir.path.join(partition_directory(topic, index));
-            tracing::warn!(
-                directory = %directory.display(), %why,
-                "cannot rename the directory of a partition that does not exist here: move it away by hand"
-            );
-        }
-    }
-
-    fn set_aside(&self, log_dir: &LogDir, topic: &str, index: PartitionIndex) -> io::Result<()> {
-        let aside = stray::set_aside(&log_dir.path, topic, index)?;
-        tracing::warn!(
-            directory = partition_directory(topic, index), kept_as = %aside.display(),
-            "renamed the directory of a partition that does not exist here: delete it if you do not need its data"
-        );
-        Ok(())
     }
 
     fn work_off(&self, jobs: &[Job]) -> Vec<Done> {
@@ -447,7 +425,8 @@ impl Recovery<'_> {
         if !info.is_some_and(|info| info.is_led_by_another(me)) {
             return false;
         }
-        let aside = stray::set_aside(&self.log_dir(job.id).path, &job.topic, job.id.partition);
+        let (index, reason) = (job.id.partition, StrayReason::Unusable);
+        let aside = rename_to_stray(&job.directory, &job.topic, index, reason);
         aside.is_ok_and(|aside| {
             tracing::error!(
                 kept_as = %aside.display(), %refusal,
@@ -525,26 +504,5 @@ fn sync_copies<'a>(data_dir: &Path, partitions: impl Iterator<Item = &'a Path>) 
             ),
             _ => {}
         }
-    }
-}
-
-/// Keeps the copy that a move has left of a partition whose own directory is gone. It may be complete, and the only one.
-fn keep_copy(copy: &Path, topic: &str, index: PartitionIndex) -> io::Result<()> {
-    let aside = stray::rename_to_stray(copy, topic, index)?;
-    tracing::warn!(
-        directory = partition_directory(topic, index), kept_as = %aside.display(),
-        "the directory of a partition is missing, but a move has left a copy of it: to use the copy, stop the broker and give \
-         it the name of that directory. Otherwise delete it"
-    );
-    Ok(())
-}
-
-/// Completes a deletion. This is not durable: if a power cut brings files back, the next start removes them.
-fn remove_deleted(directory: &Path) {
-    if let Err(why) = remove_dir_all(directory) {
-        tracing::warn!(
-            directory = %directory.display(), %why,
-            "cannot remove the directory of a deleted partition: remove it by hand"
-        );
     }
 }

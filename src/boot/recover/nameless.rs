@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::places::PlaceError;
-use super::stray;
+use super::restore::restore_all;
 use crate::base::TopicPartition;
 use crate::base::defects::{Defect, has};
 use crate::io::files::{remove_file, rename, replace};
@@ -17,6 +17,7 @@ use crate::metadata::ClusterImage;
 use crate::node::journal_folder;
 use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::shard::storage::files::owner;
+use crate::shard::storage::stray::{StrayReason, rename_to_stray, save_checkpointed};
 
 /// The name of such a directory. It is that of a stray one, which is right if its topic is the deleted one. Other stray directories
 /// have a random number instead of the topic's id.
@@ -47,7 +48,7 @@ pub(crate) fn note(data_dir: &Path, mut all: Vec<PathBuf>) -> io::Result<Vec<Pat
     Ok(all)
 }
 
-/// Renames those whose topics exist.
+/// Renames those whose topics exist, and then [restores](restore_all) the other stray directories whose partitions do.
 pub(crate) fn name_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<(), PlaceError> {
     for log_dir in log_dirs
         .iter()
@@ -71,7 +72,7 @@ pub(crate) fn name_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<(), P
             removed.map_err(|why| PlaceError::Nameless { path, why })?;
         }
     }
-    Ok(())
+    restore_all(log_dirs, image)
 }
 
 fn partition_of<'a>(path: &Path, image: &'a ClusterImage) -> Option<(&'a str, TopicPartition)> {
@@ -98,9 +99,10 @@ fn name(log_dir: &LogDir, interim: &Path, topic: &str, id: TopicPartition) -> io
             usual.display()
         )));
     }
+    save_checkpointed(log_dir, topic, id.partition);
     log_dir.checkpoints.forget(topic, id.partition)?;
     if usual.exists() {
-        let aside = stray::set_aside(&log_dir.path, topic, id.partition)?;
+        let aside = rename_to_stray(&usual, topic, id.partition, StrayReason::Unknown)?;
         tracing::warn!(
             directory = %usual.display(), kept_as = %aside.display(),
             "renamed the directory of a deleted topic: delete it if you do not need its data"

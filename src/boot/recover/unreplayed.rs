@@ -2,13 +2,18 @@
 //! deleted partition from one that somebody has moved out of sight.
 
 use std::collections::BTreeSet;
+use std::io;
 
 use super::{Job, Recovery};
 use crate::base::TopicPartition;
+use crate::io::files::rename;
+use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX};
+use crate::node::journal_folder::left_file;
+use crate::node::log_dirs::LogDir;
 use crate::shard::storage::files::{has_records, owner};
 
 impl Recovery<'_> {
-    /// Removes the entries of deleted partitions. Returns the partitions that have to stay offline, although they have no directory.
+    /// Takes the entries of unknown partitions out of the journal. Returns the partitions that have to stay offline, although they have no directory.
     pub(super) fn plan_unreplayed(&self) -> Vec<Job> {
         let all = self.log_dirs.iter().flat_map(|it| it.unreplayed().clone());
         let all: BTreeSet<TopicPartition> = all.collect();
@@ -61,12 +66,31 @@ impl Recovery<'_> {
     /// If that fails, the next start tries again.
     fn forget_unreplayed(&self, id: TopicPartition) {
         for log_dir in self.log_dirs.iter() {
-            if log_dir.unreplayed().contains(&id) && log_dir.forget_unreplayed(id).is_ok() {
+            if !log_dir.unreplayed().contains(&id) {
+                continue;
+            }
+            if !self.image.was_deleted(id.topic) {
+                let _ = self.keep_unreplayed(log_dir, id);
+            } else if log_dir.forget_unreplayed(id).is_ok() {
                 tracing::warn!(
                     topic_id = %id.topic, partition = %id.partition,
                     "removed the journal's records of a partition that does not exist here"
                 );
             }
         }
+    }
+
+    /// Moves the entries out of the journal's folder, where they would keep Kafka out. The metadata may be older than they are.
+    fn keep_unreplayed(&self, log_dir: &LogDir, id: TopicPartition) -> io::Result<()> {
+        let time = self.now.wall.0;
+        let name = format!("stray.{}.{}.{time}{JOURNAL_SUFFIX}", id.topic, id.partition);
+        let kept = log_dir.path.join(name);
+        rename(&left_file(&log_dir.path, id), &kept)?;
+        tracing::warn!(
+            topic_id = %id.topic, partition = %id.partition, kept_as = %kept.display(),
+            "the journal has records of a partition that does not exist here: if the metadata is outdated, stop the broker, move \
+             that file into the folder {JOURNAL_FOLDER} beside it (create the folder if it is missing), and restart with the right metadata. Otherwise delete the file"
+        );
+        log_dir.forget_unreplayed(id)
     }
 }

@@ -103,6 +103,8 @@ pub struct Hosted {
     pub(crate) deleting: tokio::sync::Mutex<()>,
     /// Its directory may have segments that a truncation has kept.
     pub may_have_removed: Cell<bool>,
+    /// It was removed without proof of a deletion, so its directory is set aside.
+    pub(crate) is_stray: Cell<bool>,
     pub(crate) remote: RemoteState,
 }
 
@@ -242,6 +244,7 @@ impl Hosted {
             to_delete: RefCell::default(),
             deleting: Default::default(),
             may_have_removed: Cell::default(),
+            is_stray: Cell::default(),
             remote: RemoteState::default(),
         })
     }

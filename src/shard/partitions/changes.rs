@@ -90,6 +90,13 @@ impl Partitions {
         let info = topic.partition(id.partition);
         if info.is_some_and(|info| self.log_dirs.lacks(info.directory)) {
             state.poison(&mut Effects::new());
+        } else if self.log_dirs.unknown_strays().contains(&id) {
+            tracing::error!(
+                topic = %topic.name, partition = %id.partition,
+                "the metadata has a partition again whose directory was set aside as -stray: it is offline until you restart the \
+                 broker, which restores the directory"
+            );
+            state.poison(&mut Effects::new());
         }
         let log_dir = self.log_dir(id, topic);
         let hosted = Hosted::new(id, topic.clone(), log_dir, state, &self.storage.pool, &[]);
@@ -180,6 +187,18 @@ impl Partitions {
         let error = self.not_hosted(hosted.id);
         self.storage
             .change(hosted, |state, effects| state.close(error, effects));
+    }
+
+    /// The same if nothing proves that it was deleted, so that its files have to be kept.
+    pub(crate) fn remove_as_stray(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        let id = hosted.id;
+        hosted.is_stray.set(true);
+        if self.image().partition(id.topic, id.partition).is_none() {
+            self.log_dirs.unknown_strays().insert(id);
+        }
+        // Its newest records may be only in the journal.
+        self.storage.change(hosted, Partition::flush);
+        self.remove(hosted);
     }
 
     /// Closes a partition that is held for its handover.

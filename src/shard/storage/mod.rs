@@ -6,7 +6,7 @@
 //! | how effects become I/O | [`apply`], [`syncs`], [`truncation`] |
 //! | how small appends become durable together | [`journal`] |
 //! | who waits for them | [`acks`], [`watchers`] |
-//! | a partition's first and last files | [`founding`], [`removal`] |
+//! | a partition's first and last files | [`founding`], [`removal`], [`stray`] |
 //! | the small files beside a log | [`epochs`], [`recovery_points`] |
 //! | how a full disk can still record copies to remote storage | [`remote_reserve`] |
 //! | how damage is found | [`checks`] |
@@ -23,6 +23,7 @@ pub(crate) mod producers;
 mod recovery_points;
 pub(crate) mod remote_reserve;
 pub(crate) mod removal;
+pub(crate) mod stray;
 mod syncs;
 mod truncation;
 mod unwritten;

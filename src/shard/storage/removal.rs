@@ -1,4 +1,5 @@
-//! Removes the files of deleted partitions: their directories are renamed first, and removed later.
+//! Removes the files of deleted partitions: their directories are renamed first, and removed later. Without proof of a
+//! deletion, a directory is only [set aside](super::stray).
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +21,7 @@ use crate::limits::{RENAMES_AT_ONCE, RETIRE_WAIT_MS_MAX};
 use crate::log::files::{PARTITION_METADATA, deleted_directory, partition_directory};
 use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;
+use crate::node::checkpoints::strays::SavedOffsets;
 use crate::node::log_dirs::LogDir;
 use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
@@ -28,6 +30,7 @@ use crate::shard::hosted::moving::{CopyState, Move};
 use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
 use crate::shard::storage::files::{hold_ruin, move_aside, owner};
+use crate::shard::storage::stray::{StrayReason, rename_to_stray, save_offsets};
 
 /// What is left of removed replicas. A reassignment may bring a partition back meanwhile, and the topic's id does not tell the two
 /// replicas apart.
@@ -123,6 +126,9 @@ impl Storage {
         hosted.leave_directory().await;
         self.files.forget_partition(hosted.id);
         self.count_unwritten(hosted);
+        if hosted.is_stray.get() {
+            return set_aside(hosted).await;
+        }
         let topic = hosted.topic.borrow().clone();
         let directory = hosted.directory().to_owned();
         let aside = self
@@ -230,6 +236,40 @@ impl Storage {
     }
 }
 
+/// Keeps the files of a partition that the metadata lacks. If that fails, the next start does it.
+async fn set_aside(hosted: &Hosted) {
+    let checkpoint = hosted.checkpoint(&hosted.state.borrow());
+    let offsets = SavedOffsets {
+        log_start: checkpoint.log_start,
+        compacted: hosted.compacted.get(),
+        high_watermark: Some(checkpoint.high_watermark),
+    };
+    let (log_dir, directory) = (hosted.log_dir(), hosted.directory().to_owned());
+    let (topic, id) = (checkpoint.topic, hosted.id);
+    let work = move || {
+        if owner(&directory)? != Some(id.topic) {
+            return Ok(None);
+        }
+        save_offsets(&directory, id.partition, offsets);
+        log_dir.checkpoints.forget(&topic, id.partition)?;
+        rename_to_stray(&directory, &topic, id.partition, StrayReason::Unknown).map(Some)
+    };
+    match blocking::run(work).await {
+        Ok(None) => {}
+        Ok(Some(aside)) => tracing::warn!(
+            target: "ringlog::shard::partitions::removal",
+            partition = %hosted.name(), kept_as = %aside.display(),
+            "the metadata no longer has a partition, but has no record of its deletion: if the metadata is outdated, restart with \
+             the right metadata, which restores the partition. Delete the directory only if you do not need its data"
+        ),
+        Err(error) => tracing::error!(
+            target: "ringlog::shard::partitions::removal",
+            partition = %hosted.name(), %error,
+            "cannot rename the directory of a partition that the metadata no longer has: check the disk, and restart the broker"
+        ),
+    }
+}
+
 /// The time for which a renamed directory stays.
 fn delay_of(topic: &Topic) -> Duration {
     Duration::from_millis(u64::try_from(topic.config.file_delete_delay_ms).unwrap_or(0))
@@ -259,7 +299,8 @@ async fn forget_together(all: &[Rc<Hosted>]) {
         return;
     };
     let name = |it: &Hosted| (it.topic.borrow().name.clone(), it.id.partition);
-    let all: BTreeMap<_, _> = all.iter().map(|it| (name(it), it.id.topic)).collect();
+    let deleted = all.iter().filter(|it| !it.is_stray.get());
+    let all: BTreeMap<_, _> = deleted.map(|it| (name(it), it.id.topic)).collect();
     let log_dir = first.log_dir();
     let forget = move || {
         log_dir.checkpoints.retain(|topic, index| {

@@ -7,6 +7,9 @@
 //! loaded, after a topic was deleted, and at each retention check. If a removal cannot be written, the next pass tries
 //! again. Until then, nobody sees the offset of a deleted topic, because the topic id no longer matches.
 //!
+//! A topic that is merely missing in the metadata does not count as deleted, because the metadata may be older than the offsets.
+//! Its offsets stay until they expire.
+//!
 //! Kafka looks for offsets by the name of the topic. So they must be gone when it continues with the data directory.
 
 use std::collections::BTreeMap;
@@ -18,7 +21,7 @@ use super::coordinator::Coordinator;
 use super::groups::Group;
 use super::records::CommittedOffset;
 use super::tombstones::Tombstones;
-use crate::base::{MonoMs, Now, PartitionIndex, TimestampMs};
+use crate::base::{MonoMs, Now, PartitionIndex, TimestampMs, TopicId};
 use crate::coordinator::TopicIds;
 use crate::limits;
 
@@ -150,7 +153,7 @@ impl Coordinator {
             let topic_id = topic_ids(topic);
             let may_expire = self.cleanup.is_retention_check && !group.is_subscribed_to(topic);
             let is_doomed = |committed: &CommittedOffset| {
-                topic_id != Some(committed.topic_id)
+                self.is_topic_deleted(committed, topic_id)
                     || (may_expire && group.is_expired(committed, now, retention_ms))
             };
             found.collect(topic, partitions, is_doomed, |partition| {
@@ -159,6 +162,16 @@ impl Coordinator {
             });
         }
         found
+    }
+
+    /// `current` is the topic that has the name now.
+    fn is_topic_deleted(&self, committed: &CommittedOffset, current: Option<TopicId>) -> bool {
+        match current {
+            Some(current) => current != committed.topic_id,
+            // A commit without an id would pass to the next topic with that name.
+            None if committed.topic_id == TopicId::ZERO => true,
+            None => self.image.was_deleted(committed.topic_id),
+        }
     }
 }
 

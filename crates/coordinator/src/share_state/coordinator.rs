@@ -187,7 +187,7 @@ impl Machine for Coordinator {
         };
         let mut keys = self.step(from);
         for key in &keys {
-            if !key.exists_in(&self.image) {
+            if self.image.was_deleted(key.partition.topic) {
                 self.stored.remove(key);
                 self.write_whole(now, key, out);
             }

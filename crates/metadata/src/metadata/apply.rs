@@ -42,6 +42,7 @@ impl ClusterImage {
             is_reconfigured: false,
             is_resubscribed: false,
         };
+        next.image.deleted_topics.forget_oldest();
         for record in records {
             next.apply(record)?;
             next.image.version += 1;
@@ -329,9 +330,7 @@ impl Draft {
     }
 
     fn remove_topic(&mut self, id: TopicId) -> Result<(), ApplyError> {
-        if self.image.settings.remote().is_some() {
-            self.image.deleted_topics.push(id);
-        }
+        self.image.deleted_topics.insert(id);
         if let Some(topic) = self.image.topics.remove(id) {
             self.image.spread.remove(&topic.partitions);
             return Ok(());

@@ -1,28 +1,90 @@
-//! The topics whose deletion this node has read in the metadata log.
+//! The evidence that a topic or a replica was deleted on purpose.
 //!
-//! A topic that an image lacks may be deleted, or the log may be an old copy or belong to another cluster. Only the record of the
-//! deletion allows a broker to delete the topic's objects in remote storage. Snapshots do not have those records.
+//! A topic that an image lacks is not necessarily deleted: the metadata may be older than the data, or belong to another
+//! cluster. Only a `RemoveTopicRecord` proves a deletion. Snapshots do not contain these records, so the image remembers those
+//! that this process has applied.
 
-use std::collections::VecDeque;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::base::TopicId;
-use crate::limits::DELETED_TOPICS_MAX;
+use crate::limits::DELETED_TOPICS_REMEMBERED;
 
-/// The ids, oldest first.
+/// The ids of recently deleted topics, in two generations.
 #[derive(Clone, Default)]
-pub(super) struct DeletedTopics(Arc<VecDeque<TopicId>>);
+pub(super) struct DeletedTopics {
+    current: Arc<BTreeSet<TopicId>>,
+    previous: Arc<BTreeSet<TopicId>>,
+}
 
 impl DeletedTopics {
-    pub(super) fn push(&mut self, id: TopicId) {
-        let ids = Arc::make_mut(&mut self.0);
-        if ids.len() == DELETED_TOPICS_MAX {
-            ids.pop_front();
+    pub(super) fn insert(&mut self, id: TopicId) {
+        Arc::make_mut(&mut self.current).insert(id);
+    }
+
+    /// Call this only between two images, so that each image has all deletions since the one before it.
+    pub(super) fn forget_oldest(&mut self) {
+        if self.current.len() >= DELETED_TOPICS_REMEMBERED {
+            self.previous = std::mem::take(&mut self.current);
         }
-        ids.push_back(id);
+    }
+
+    pub(super) fn contains(&self, id: TopicId) -> bool {
+        self.current.contains(&id) || self.previous.contains(&id)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = TopicId> {
-        self.0.iter().copied()
+        self.previous.iter().chain(self.current.iter()).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::PartitionIndex;
+    use crate::kraft::Record;
+    use crate::metadata::testing::{empty_image, partition, remove_topic, topic};
+    use crate::protocol::messages::metadata_records::PartitionRecord;
+
+    const ID: TopicId = TopicId([7; 16]);
+
+    #[test]
+    fn only_a_record_or_a_later_epoch_proves_a_removal() {
+        let on_node = |node, partition_epoch| {
+            let record = Record::Partition(PartitionRecord {
+                topic_id: ID,
+                partition_id: 0,
+                replicas: vec![node],
+                partition_epoch,
+                ..PartitionRecord::default()
+            });
+            empty_image(1).apply(&[topic(ID, "t"), record]).unwrap()
+        };
+        let earlier = on_node(1, 5);
+        let cases = [
+            (earlier.apply(&[remove_topic(ID)]).unwrap(), true),
+            (on_node(2, 6), true),
+            (on_node(2, 4), false),
+            (earlier.emptied(), false),
+        ];
+        for (image, expected) in cases {
+            let topic = earlier.topic_by_id(ID).unwrap();
+            assert_eq!(image.proves_removal(topic, PartitionIndex(0)), expected);
+        }
+    }
+
+    #[test]
+    fn an_image_has_all_deletions_of_its_step_and_forgets_old_ones() {
+        let id = |number: usize| TopicId((number as u128 + 100).to_be_bytes());
+        let count = DELETED_TOPICS_REMEMBERED + 1;
+        let mut image = empty_image(1);
+        for step in 0..3 {
+            let ids = (step * count..(step + 1) * count).map(id);
+            let lives = |id| [topic(id, "t"), partition(id, 0, 0), remove_topic(id)];
+            let records: Vec<_> = ids.clone().flat_map(lives).collect();
+            image = image.apply(&records).unwrap();
+            assert!(ids.clone().all(|id| image.was_deleted(id)));
+        }
+        assert!(!image.was_deleted(id(0)));
     }
 }

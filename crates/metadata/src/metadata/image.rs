@@ -275,10 +275,26 @@ impl ClusterImage {
         self.topics.by_id(id)
     }
 
-    /// The latest topics that a record has deleted. Empty on a node without remote storage.
+    /// The latest topics that a record has deleted.
     #[doc(hidden)]
     pub fn deleted_topics(&self) -> impl Iterator<Item = TopicId> {
         self.deleted_topics.iter()
+    }
+
+    /// True if the metadata log has recorded the deletion of this topic. False for a deletion that is long past.
+    #[doc(hidden)]
+    pub fn was_deleted(&self, id: TopicId) -> bool {
+        self.deleted_topics.contains(id)
+    }
+
+    /// True if a replica that this image lacks was removed on purpose: its topic was deleted, or a later state of the partition
+    /// has other replicas. `earlier` is the topic in the last image that had the replica.
+    #[doc(hidden)]
+    pub fn proves_removal(&self, earlier: &Topic, index: PartitionIndex) -> bool {
+        match (earlier.partition(index), self.partition(earlier.id, index)) {
+            (Some(old), Some(new)) => new.partition_epoch > old.partition_epoch,
+            _ => self.was_deleted(earlier.id),
+        }
     }
 
     /// A partition, by its topic's id.

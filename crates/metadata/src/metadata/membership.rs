@@ -221,6 +221,7 @@ impl ClusterImage {
         let empty = ClusterImage::empty(self.static_settings.clone());
         ClusterImage {
             cluster_id: self.cluster_id.clone(),
+            deleted_topics: self.deleted_topics.clone(),
             is_of_controller: self.is_of_controller,
             directory: self.directory,
             log_dirs: self.log_dirs.clone(),

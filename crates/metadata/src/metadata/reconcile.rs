@@ -23,7 +23,8 @@ pub enum Change {
     Follow { leader: NodeId, epoch: LeaderEpoch },
     /// Another shard of this node takes over the partition and its files.
     HandOver { to: ShardId },
-    /// The topic was deleted, or this node no longer has the replica. The files are deleted, too.
+    /// The topic was deleted, or this node no longer has the replica. The files are deleted if the image proves that, and set
+    /// aside otherwise.
     Remove,
 }
 

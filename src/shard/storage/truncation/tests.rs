@@ -7,12 +7,13 @@ use crate::base::{
     LeaderEpoch, NodeId, PartitionIndex, ProducerEpoch, ProducerId, TopicId, TopicPartition,
 };
 use crate::boot::recover::Recovery;
+use crate::boot::recover::nameless::name_all;
 use crate::io::clock;
 use crate::io::executor;
 use crate::io::executor::testing::run_on_shard;
 use crate::io::send_queue::Piece;
 use crate::io::timer;
-use crate::log::files::{LEADER_EPOCHS, REMOVED_SUFFIX, parse_leader_epochs};
+use crate::log::files::{LEADER_EPOCHS, META_PROPERTIES, REMOVED_SUFFIX, parse_leader_epochs};
 use crate::log::locate::ReadAt;
 use crate::log::{ActiveSegment, LogConfig};
 use crate::metadata::config::BrokerConfig;
@@ -280,6 +281,31 @@ fn a_replica_that_returns_waits_until_the_old_one_has_left() {
         partitions.storage.remove_all_files(vec![old]).await;
         assert_eq!(ack.unwrap().await, Some(Ok(())));
         assert_eq!(bench.recovered_end().await, 1);
+    });
+}
+
+/// A snapshot of other metadata lacks the topic, and a later one has it again.
+#[test]
+fn a_partition_that_the_metadata_only_lacks_keeps_its_records() {
+    on_bench(1, |mut bench| async move {
+        let (partitions, old) = (bench.partitions.clone(), bench.hosted.clone());
+        // After some appends, they go to the journal, which marks this file.
+        fs::write(bench.data_dir.join(META_PROPERTIES), "version=1\n").unwrap();
+        while !partitions.storage.has_entries(&old) {
+            assert!(bench.end() < 20_000, "the journal takes no entries");
+            let ack = old.append_own(&partitions, &bench.batch());
+            assert_eq!(ack.unwrap().await, Some(Ok(())));
+        }
+        let end = bench.end();
+        let right = partitions.replace_image(Arc::new(testing::empty_image(1)));
+        partitions.remove_as_stray(&old);
+        partitions.storage.remove_all_files(vec![old]).await;
+        assert!(!bench.data_dir.join("t-0").exists());
+        partitions.replace_image(right.clone());
+        bench.hosted = partitions.create(ID, right.topic("t").unwrap(), LeaderEpoch(0));
+        assert!(bench.hosted.is_closed(), "it would begin empty");
+        name_all(&LogDirs::one(&bench.data_dir, false), &right).unwrap();
+        assert_eq!(bench.recovered_end().await, end);
     });
 }
 

@@ -168,7 +168,7 @@ impl Partitions {
 
     /// Forgets topics that were deleted. The share coordinators drop their state, too. Returns true if there were any.
     pub(super) fn forget_deleted(&mut self, image: &ClusterImage) -> bool {
-        let is_gone = |id: &TopicId, _: &mut Arc<str>| image.topic_by_id(*id).is_none();
+        let is_gone = |id: &TopicId, _: &mut Arc<str>| image.was_deleted(*id);
         let gone: Vec<_> = self.names.extract_if(.., is_gone).collect();
         for (topic, _) in &gone {
             self.initializing.remove(topic);

@@ -1,5 +1,6 @@
 use super::*;
 use crate::limits;
+use crate::metadata::testing;
 
 const SOON_MS: u64 = limits::GROUP_CLEANUP_INTERVAL_MS as u64;
 const CHECK_MS: u64 = 600_000;
@@ -29,6 +30,14 @@ fn tombstones(desk: &Desk) -> usize {
         .count()
 }
 
+fn delete(desk: &mut Desk, topic: &'static str, topic_id: TopicId) {
+    desk.topics.0.insert(topic, None);
+    desk.apply(&[
+        testing::topic(topic_id, topic),
+        testing::remove_topic(topic_id),
+    ]);
+}
+
 /// A coordinator with offsets of four topics. One topic was deleted, and another one was deleted and created again.
 fn with_two_deleted() -> Desk {
     let mut desk = Desk::new();
@@ -38,7 +47,7 @@ fn with_two_deleted() -> Desk {
         desk.topics.0.insert(topic, Some(id(n)));
         commit_to(&mut desk, topic, id(n));
     }
-    desk.topics.0.insert("gone", None);
+    delete(&mut desk, "gone", id(1));
     desk.topics.0.insert("anew", Some(id(9)));
     desk
 }
@@ -65,6 +74,21 @@ fn the_offsets_of_deleted_topics_go_at_once() {
     check_two_gone(&mut desk);
 }
 
+/// The metadata may be older than the offsets.
+#[test]
+fn the_offsets_of_a_topic_that_is_only_missing_stay_until_they_expire() {
+    let mut desk = Desk::new();
+    desk.topics.0.insert("missing", Some(id(1)));
+    commit_to(&mut desk, "missing", id(1));
+    desk.topics.0.insert("missing", None);
+    let mut desk = desk.restarted();
+    desk.wait(CHECK_MS);
+    assert_eq!(tombstones(&desk), 0);
+    desk.now.wall.0 += GroupConfig::default().offsets_retention_ms;
+    desk.wait(CHECK_MS);
+    assert!(desk.coordinator.groups.is_empty());
+}
+
 /// Kafka may continue with the log, and would give these offsets to a new topic with the name.
 #[test]
 fn a_shutdown_does_not_leave_the_offsets_of_deleted_topics() {
@@ -72,7 +96,7 @@ fn a_shutdown_does_not_leave_the_offsets_of_deleted_topics() {
     desk.run(|c, now, _| c.on_topics_deleted(now));
     desk.wait(0);
     assert_eq!(tombstones(&desk), 2);
-    desk.topics.0.insert("kept", None);
+    delete(&mut desk, "kept", id(3));
     desk.run(|c, now, _| c.on_topics_deleted(now));
     desk.wait(SOON_MS - 1);
     assert_eq!(

@@ -1,0 +1,207 @@
+//! A node starts with metadata that is older than its partitions, and later with the right metadata.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::common::broker::Kind;
+use crate::common::files::{copy_dir, with_extension};
+use crate::common::wire::{EARLIEST, LATEST, batch};
+use crate::common::{Broker, Options, groups, journal, topics};
+
+const METADATA_LOG: &str = "__cluster_metadata-0";
+
+/// A copy of the metadata log of a stopped broker.
+struct MetadataCopy(tempfile::TempDir);
+
+impl MetadataCopy {
+    fn take(broker: &Broker) -> MetadataCopy {
+        let copy = tempfile::tempdir().expect("a temporary directory");
+        let log = broker.data_dir().join(METADATA_LOG);
+        copy_dir(&log, &copy.path().join(METADATA_LOG));
+        MetadataCopy(copy)
+    }
+
+    fn start(&self, broker: &mut Broker) {
+        let log = broker.data_dir().join(METADATA_LOG);
+        fs::remove_dir_all(&log).expect("a writable directory");
+        copy_dir(&self.0.path().join(METADATA_LOG), &log);
+        broker.restart();
+    }
+}
+
+/// A running broker, and its metadata from before the topic `t`. That has the offsets topic.
+fn start_with_copy() -> (Broker, MetadataCopy) {
+    let options = Options::default().set("offsets.topic.num.partitions", 1);
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    connection.create_topic("early", 1, &[]);
+    groups::await_coordinator(&mut connection, "g", 0);
+    broker.terminate("TERM");
+    let old = MetadataCopy::take(&broker);
+    broker.restart();
+    broker.connect().create_topic("t", 1, &[]);
+    (broker, old)
+}
+
+fn produce(broker: &Broker, topic: &str, value: &str, count: usize) {
+    let mut connection = broker.connect();
+    for _ in 0..count {
+        assert_eq!(
+            connection.produce(topic, 0, batch(&[value.as_bytes()])).0,
+            0
+        );
+    }
+}
+
+/// Checks that the partition has exactly these offsets, all with this value.
+fn assert_records(broker: &Broker, topic: &str, offsets: std::ops::Range<i64>, value: &str) {
+    let mut connection = broker.connect();
+    let ends = [EARLIEST, LATEST].map(|end| connection.list_offset(topic, 0, end));
+    assert_eq!(ends, [offsets.start, offsets.end]);
+    let (error, records) = connection.fetch(topic, 0, offsets.start);
+    let intact = records
+        .iter()
+        .filter(|it| it.value.as_deref() == Some(value.as_bytes()));
+    let intact: Vec<i64> = intact.map(|it| it.offset).collect();
+    assert_eq!((error, intact), (0, offsets.collect()));
+}
+
+fn strays(data_dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(data_dir).expect("a directory");
+    let paths = entries.map(|entry| entry.expect("an entry").path());
+    paths
+        .filter(|path| path.to_string_lossy().ends_with("-stray"))
+        .collect()
+}
+
+#[test]
+fn records_and_offsets_return_with_the_right_metadata() {
+    for signal in ["TERM", "KILL"] {
+        let (mut broker, old) = start_with_copy();
+        produce(&broker, "t", "real", 20);
+        let mut connection = broker.connect();
+        assert_eq!(topics::delete_records(&mut connection, "t", 5), (0, 5));
+        groups::await_commit(
+            &mut connection,
+            7,
+            &groups::commit_request("g", "t", 12, ""),
+        );
+        broker.terminate(signal);
+        let right = MetadataCopy::take(&broker);
+
+        old.start(&mut broker);
+        let mut connection = broker.connect();
+        assert_eq!(groups::await_offset(&mut connection, "g", "t"), -1);
+        assert_eq!(strays(&broker.data_dir()).len(), 1);
+        broker.terminate(signal);
+
+        right.start(&mut broker);
+        assert_records(&broker, "t", 5..20, "real");
+        assert_eq!(groups::await_offset(&mut broker.connect(), "g", "t"), 12);
+        produce(&broker, "t", "real", 1);
+        broker.kill_and_restart();
+        assert_records(&broker, "t", 5..21, "real");
+        assert!(strays(&broker.data_dir()).is_empty());
+    }
+}
+
+/// Clients create the missing topic again, and the checkpoint files know only its name.
+#[test]
+fn two_topics_with_one_name_keep_their_own_records() {
+    for signal in ["TERM", "KILL"] {
+        let (mut broker, old) = start_with_copy();
+        produce(&broker, "t", "real", 20);
+        broker.terminate(signal);
+        let right = MetadataCopy::take(&broker);
+
+        old.start(&mut broker);
+        broker.connect().create_topic("t", 1, &[]);
+        produce(&broker, "t", "other", 30);
+        let deleted = topics::delete_records(&mut broker.connect(), "t", 10);
+        assert_eq!(deleted, (0, 10));
+        broker.terminate(signal);
+        let other = MetadataCopy::take(&broker);
+
+        right.start(&mut broker);
+        assert_records(&broker, "t", 0..20, "real");
+        broker.terminate(signal);
+        other.start(&mut broker);
+        assert_records(&broker, "t", 10..30, "other");
+    }
+}
+
+#[test]
+fn a_stray_directory_does_not_replace_a_later_log() {
+    let (mut broker, _) = start_with_copy();
+    produce(&broker, "t", "real", 5);
+    broker.terminate("TERM");
+    let directory = broker.data_dir().join("t-0");
+    let name = format!("t-0.{:032x}-stray", u128::MAX);
+    let stray = broker.data_dir().join(name);
+    copy_dir(&directory, &stray);
+    broker.restart();
+    produce(&broker, "t", "real", 5);
+    broker.stop_and_restart();
+    assert_records(&broker, "t", 0..10, "real");
+    broker.terminate("TERM");
+    fs::remove_dir_all(&directory).expect("a writable directory");
+    broker.restart();
+    broker.await_log(&["a stray directory is not served"]);
+    assert!(stray.exists());
+}
+
+/// A move was interrupted just before its copy got the partition's name, and the source is gone.
+#[test]
+fn the_complete_copy_of_an_unknown_partition_is_kept() {
+    let (mut broker, old) = start_with_copy();
+    produce(&broker, "t", "real", 5);
+    broker.terminate("TERM");
+    let data_dir = broker.data_dir();
+    let copy = data_dir.join(format!("t-0.{:032x}-future", 5));
+    fs::rename(data_dir.join("t-0"), copy).expect("a writable directory");
+    old.start(&mut broker);
+    assert_eq!(strays(&data_dir).len(), 1);
+}
+
+#[test]
+fn the_journaled_records_of_an_unknown_partition_are_kept() {
+    let (mut broker, old) = start_with_copy();
+    // This record bypasses the journal, and waits for the partition's files.
+    produce(&broker, "t", &"x".repeat(50_000), 1);
+    broker.stop_and_restart();
+    journal::warm_up(&broker);
+    produce(&broker, "t", "journaled", 3);
+    broker.kill();
+    let right = MetadataCopy::take(&broker);
+    let data_dir = broker.data_dir();
+    let (directory, away) = (data_dir.join("t-0"), data_dir.with_file_name("away"));
+    fs::rename(&directory, &away).expect("a writable directory");
+    old.start(&mut broker);
+    broker.terminate("TERM");
+
+    // Follow the advice in the log.
+    let kept = with_extension(&data_dir, "journal");
+    assert_eq!(kept.len(), 1, "{}", broker.log());
+    let folder = data_dir.join(journal::FOLDER);
+    fs::create_dir(&folder).expect("a writable directory");
+    let name = kept[0].file_name().expect("a name");
+    fs::rename(&kept[0], folder.join(name)).expect("a writable directory");
+    fs::rename(&away, &directory).expect("a writable directory");
+    right.start(&mut broker);
+    assert_eq!(broker.connect().list_offset("t", 0, LATEST), 4);
+}
+
+/// Each crash raises the leader epoch, so the old metadata has a lower epoch than the log.
+#[test]
+fn a_known_partition_continues_with_old_metadata() {
+    let (mut broker, old) = start_with_copy();
+    for _ in 0..3 {
+        broker.kill_and_restart();
+        produce(&broker, "early", "real", 2);
+    }
+    broker.terminate("TERM");
+    old.start(&mut broker);
+    produce(&broker, "early", "real", 2);
+    broker.kill_and_restart();
+    assert_records(&broker, "early", 0..8, "real");
+}
