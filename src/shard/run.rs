@@ -41,6 +41,8 @@ pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io
     for recovered in start.recovered {
         let (id, moves_to) = (recovered.id, recovered.moves_to);
         shard.partitions.take_in(recovered);
+        // The end of a move would report a replica that lacks records as online. A later start continues the move.
+        let moves_to = moves_to.filter(|_| !shard.partitions.log_dirs.must_not_lead(&id));
         if let Some((hosted, to)) = shard.partitions.get(id).zip(moves_to) {
             shard
                 .maintenance

@@ -9,8 +9,10 @@ use serde_json::Value;
 use self::cluster::{Cluster, LIMIT};
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::files::copy_dir;
+use crate::common::topics::ask_to_move;
 use crate::common::wait_until;
 
+const REPLICA_NOT_AVAILABLE: i16 = 9;
 const ACCEPT_LOSS: &str = "ringlog cluster elect --unclean";
 
 #[test]
@@ -99,6 +101,11 @@ fn a_partition_waits_for_one_of_several_disks_on_all_nodes() {
     cluster.kill(&[1, 2, 3]);
     (1..=3).for_each(|id| cluster.swap(id, "second", "disk"));
     cluster.start(&[1, 2, 3]);
+    for id in 1..=3 {
+        let other_disk = cluster.path(id, "first");
+        let error = ask_to_move(&mut cluster.connect(id), &topic, 0, &other_disk);
+        assert_eq!(error, REPLICA_NOT_AVAILABLE);
+    }
     cluster.assert_offline(1, &topic);
     cluster.kill(&[1, 2, 3]);
     (1..=3).for_each(|id| cluster.swap(id, "second", "disk"));

@@ -5,6 +5,7 @@
 //! - A move to the directory with the replica ends the move to another one.
 //! - An unknown directory is LOG_DIR_NOT_FOUND, and one with a failed disk KAFKA_STORAGE_ERROR.
 //! - A cordoned directory is INVALID_REPLICA_ASSIGNMENT (KIP-1066).
+//! - A replica that lacks records is REPLICA_NOT_AVAILABLE until it has copied them.
 //! - `ringlog cluster elect --unclean` names the path [`ACCEPT_LOSS`], so that Kafka's controllers can elect a replica that
 //!   has lost its files. For a partition with a leader, that is ELECTION_NOT_NEEDED.
 
@@ -91,6 +92,10 @@ fn check(
     }
     let (owner, topic) = shard.image().replica(topic, partition)?;
     let partition = TopicPartition { topic, partition };
+    // The end of a move reports the new directory, which would let the controller elect the replica.
+    if shard.partitions.log_dirs.must_not_lead(&partition) {
+        return Err(ErrorCode::ReplicaNotAvailable);
+    }
     let to = log_dir.id;
     Ok((owner, MoveReplica { partition, to }))
 }
