@@ -84,12 +84,15 @@ fn an_index_with_one_replica_is_reported_and_rebuilt_after_its_disk_is_lost() {
         cluster.attempt("status").1.contains(&advice)
     });
     cluster.wipe_third();
-    cluster.perform(&format!("topic delete {INDEX} --yes"));
-    cluster.perform(&format!(
-        "cluster reindex file://{} --yes",
-        store.path().display()
-    ));
+    cluster.perform("cluster elect --unclean --yes");
+    let url = format!("file://{}", store.path().display());
+    cluster.perform(&format!("cluster reindex {url} --yes"));
+    // The other nodes still have the old index in memory.
     cluster.wait_for_isr(3);
+    wait_until("node 3 to lead", LIMIT, || {
+        cluster.attempt("cluster elect t --yes");
+        cluster.partition(1).0 == 3
+    });
     assert_eq!(cluster.read_at_leader(), Vec::from_iter(0..25));
     cluster.perform(&advice);
     wait_until("the end of the warning", LIMIT, || {
