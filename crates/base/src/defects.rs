@@ -94,6 +94,16 @@ defects! {
     LaterAbortsAreMissed: "A read of remote records looks for their markers only in their own segment.";
     HeirsLackProducers: "A follower that begins after a remote segment does not take its producers.";
     FailedCopiesCount: "A copy to remote storage is recorded as finished although it has failed.";
+    DivergedLogsFollow: "A controller or a broker follows a leader whose metadata log lacks records that it knows as committed.";
+    FoundingIgnoresCalls: "Empty controllers found a cluster although nodes of an existing cluster call them.";
+    RecoveryDoesNotFence: "The voters from before a recovery of the quorum keep their votes.";
+    TimeoutsIgnoreSyncs: "The timeouts of elections do not grow with the duration of a sync.";
+    EmptyReplicasLead: "A replica whose data directory is missing may lead without its records.";
+    RolledBackReplicasLead: "A broker does not notice that a data directory is older than its last start.";
+    CrashedReplicasWait: "After a crash of all brokers, replicas with synced files are not elected.";
+    ElectionsIgnoreLogEnds: "An election after a crash takes the first replica, not the most complete log.";
+    LocalGoesUnchecked: "A local segment is deleted without a check that its copy is still in the store.";
+    UnknownTopicsAreDeleted: "The remote segments of a topic that the metadata does not know are deleted.";
 }
 
 impl Defect {

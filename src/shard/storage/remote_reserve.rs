@@ -59,7 +59,8 @@ fn shrink(file: &Path) -> io::Result<bool> {
 pub(crate) fn refill(data_dir: &Path) -> io::Result<()> {
     let file = data_dir.join(RESERVE_FILE);
     let volume = volume_of(data_dir)?;
-    let wanted = REMOTE_RESERVE_BYTES.min(volume.total_bytes / REMOTE_RESERVE_DISK_DIVISOR);
+    let share = volume.total_bytes / REMOTE_RESERVE_DISK_DIVISOR;
+    let wanted = std::cmp::min(REMOTE_RESERVE_BYTES, share);
     let len = file.metadata().map_or(0, |it| it.len());
     let is_mounted = data_dir.join(META_PROPERTIES).exists();
     if len >= wanted || volume.usable_bytes < 2 * wanted || !is_mounted {

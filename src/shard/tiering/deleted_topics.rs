@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::state::{Step, Tiering, Trouble};
+use crate::base::defects::{Defect, has};
 use crate::base::{TopicId, TopicPartition};
 use crate::limits::REMOTE_SWEEP_ROUNDS;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
@@ -28,6 +29,9 @@ impl Tiering {
         let mut deleted = BTreeSet::new();
         if !partitions.is_empty() {
             deleted.extend(self.hub.image().deleted_topics());
+        }
+        if has(Defect::UnknownTopicsAreDeleted) {
+            deleted.extend(partitions.iter().map(|it| it.topic));
         }
         // All orders are recorded first. The record of a topic's deletion lasts only until the next snapshot of the metadata.
         let mut is_store_away = false;

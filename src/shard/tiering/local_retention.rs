@@ -29,7 +29,7 @@ impl Tiering {
 
     /// Checks the copies of the local records below `end`, and returns how far they reach. A lost copy is made again.
     async fn present_end(&self, hosted: &Rc<Hosted>, end: Offset) -> Step<Offset> {
-        if has(Defect::FailedCopiesCount) {
+        if has(Defect::FailedCopiesCount) || has(Defect::LocalGoesUnchecked) {
             return Ok(end);
         }
         let _turn = turn(&self.chores).await;

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use super::change::{Choice, Elected, is_online, is_ringlog_broker};
 use super::{Decider, Election, registered};
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, PartitionIndex, TopicPartition};
 use crate::kraft::Record;
 use crate::limits::{
@@ -230,6 +231,7 @@ impl Leaderless<'_> {
         };
         let is_proven = |it: &&Candidate<'_>| {
             self.topic.config.durability == Durability::Fsync
+                && !has(Defect::CrashedReplicasWait)
                 && last_known.contains(&it.broker)
                 && it.report.is_some_and(|it| it.is_synced && !it.is_damaged)
         };
@@ -298,6 +300,9 @@ impl Candidate<'_> {
 /// The candidate with the most complete log among those that have reported.
 fn best_reported<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let reported = candidates.iter().filter_map(|it| Some((*it, it.report?)));
+    if has(Defect::ElectionsIgnoreLogEnds) {
+        return reported.map(|it| it.0).next();
+    }
     let best = most_complete(reported, |(candidate, report)| {
         let end = LogEnd::new(report.last_epoch, report.end_offset);
         (end, !candidate.is_incomplete && !report.is_damaged)
