@@ -25,6 +25,7 @@ mod aside;
 mod compaction;
 mod directory;
 mod epochs;
+mod expected;
 pub mod groups;
 mod history;
 mod leftovers;

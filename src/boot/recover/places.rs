@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+use super::expected::{had_records, replicas};
 use super::{old_format, suspects};
-use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::base::{TopicId, TopicPartition};
 use crate::boot::parallel;
 use crate::limits::RECOVERY_THREADS_PER_SHARD;
 use crate::log::files::{MOVED, parse_partition_directory, partition_directory};
-use crate::metadata::{ClusterImage, PartitionInfo, Places, Topic, is_named};
+use crate::metadata::{ClusterImage, PartitionInfo, Places, is_named};
 use crate::node::log_dirs::LogDirs;
 use crate::shard::storage::files::{has_records, owner};
 
@@ -94,29 +95,6 @@ pub(crate) fn moved_after_crash(
 /// Finds the replicas in a cluster that have lost their files, have old ones, or have not finished to copy them again.
 pub fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: &mut Places) {
     suspects::note_incomplete(log_dirs, image, places);
-}
-
-/// The replicas of this node.
-pub(super) fn replicas(
-    image: &ClusterImage,
-) -> impl Iterator<Item = (&Topic, TopicPartition, &PartitionInfo)> {
-    let all = image.topics().flat_map(|topic| {
-        let id = |index| TopicPartition {
-            topic: topic.id,
-            partition: PartitionIndex(index),
-        };
-        (0..)
-            .zip(&topic.partitions)
-            .map(move |(index, info)| (&**topic, id(index), info))
-    });
-    all.filter(|(_, _, info)| image.is_here(info))
-}
-
-pub(super) fn had_records(log_dirs: &LogDirs, topic: &Topic, id: TopicPartition) -> bool {
-    let mut points = log_dirs
-        .iter()
-        .map(|it| it.checkpoints.recovery_point(topic, id.partition));
-    points.any(|point| point > Some(Offset::ZERO))
 }
 
 fn visit(
@@ -203,6 +181,7 @@ fn is_of(directory: &Path, topic: TopicId) -> Result<bool, PlaceError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::PartitionIndex;
     use crate::kraft::Record;
     use crate::log::files::{
         CHECKPOINTED_TOPICS, PARTITION_METADATA, RECOVERY_POINTS, format_partition_metadata,

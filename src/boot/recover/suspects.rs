@@ -7,7 +7,8 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::places::{had_records, replicas};
+use super::expected::{had_records, replicas};
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId, TopicPartition};
 use crate::boot::data_dir::DataDirError;
 use crate::log::files::{LEADER_EPOCHS, RECOVERY_POINTS, parse_leader_epochs, partition_directory};
@@ -25,7 +26,9 @@ pub(crate) fn note_rolled_back(log_dirs: &LogDirs, image: &ClusterImage, clean_e
     };
     for log_dir in log_dirs.iter() {
         let history = StartHistory::read(&log_dir.path);
-        if history.is_some_and(|it| it.misses(log_dir.id, registration)) {
+        if history.is_some_and(|it| it.misses(log_dir.id, registration))
+            && !has(Defect::RolledBackReplicasLead)
+        {
             log_dir.note_rolled_back();
             tracing::error!(
                 directory = %log_dir.path.display(),
@@ -56,7 +59,7 @@ pub(crate) fn note_start(
 
 /// Marks the replicas that must not be elected, and says what to do about them.
 pub(super) fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) {
-    if !image.names_directories() {
+    if !image.names_directories() || has(Defect::EmptyReplicasLead) {
         return;
     }
     let registration = image.registration(image.settings().node_id);
