@@ -1,12 +1,10 @@
 //! Who leads a partition after crashes, and after disks were missing, lost or rolled back.
 
-mod cluster;
-
 use std::fs;
 
 use serde_json::Value;
 
-use self::cluster::{Cluster, LIMIT};
+use crate::common::cluster::{Cluster, LIMIT};
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::files::copy_dir;
 use crate::common::topics::ask_to_move;

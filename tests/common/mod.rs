@@ -14,6 +14,7 @@ pub mod azure;
 pub mod broker;
 pub mod browser;
 pub mod client;
+pub mod cluster;
 pub mod codes;
 pub mod deps;
 pub mod files;

@@ -7,17 +7,17 @@ use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use crate::common::broker::{Log, free_address, ringlog_binary, send_signal, spawn_logged};
-use crate::common::topics::{assigned, configs, creation};
-use crate::common::wire::{
+use super::broker::{Log, field, free_address, ringlog_binary, send_signal, spawn_logged};
+use super::topics::{assigned, configs, creation};
+use super::wire::{
     Connection, batch, decode_records, fetch_request, metadata_request, produce_request,
 };
-use crate::common::{wait_for, wait_until};
+use super::{wait_for, wait_until};
 
 pub const LIMIT: Duration = Duration::from_secs(90);
 
 /// The id of the controller that is no broker.
-const CONTROLLER: i32 = 100;
+pub const CONTROLLER: i32 = 100;
 
 pub struct Cluster {
     home: tempfile::TempDir,
@@ -26,6 +26,7 @@ pub struct Cluster {
 
 struct Node {
     address: SocketAddr,
+    variables: Vec<(String, String)>,
     process: Option<Child>,
     log: Log,
 }
@@ -70,27 +71,45 @@ impl Cluster {
         cluster
     }
 
-    fn empty() -> Cluster {
+    pub fn empty() -> Cluster {
         Cluster {
             home: tempfile::tempdir().expect("a temporary directory"),
             nodes: BTreeMap::new(),
         }
     }
 
-    fn add(&mut self, id: i32, address: SocketAddr, settings: &str) {
+    pub fn add(&mut self, id: i32, address: SocketAddr, settings: &str) {
         // A busy machine must not get a node fenced.
         let settings = format!(
             "node.id={id}\ncontroller.listener.names=CONTROLLER\nbroker.session.timeout.ms=6000\n\
              listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n{settings}"
         );
+        self.add_as_written(id, address, &settings);
+    }
+
+    /// Adds a node that has only these settings.
+    pub fn add_as_written(&mut self, id: i32, address: SocketAddr, settings: &str) {
         fs::create_dir(self.path(id, "")).expect("writable");
         fs::write(self.path(id, "server.properties"), settings).expect("writable");
         let node = Node {
             address,
+            variables: Vec::new(),
             process: None,
             log: Log::default(),
         };
         self.nodes.insert(id, node);
+    }
+
+    /// Adds a line to the settings of a node. It overrides earlier lines from the next start on.
+    pub fn configure(&self, id: i32, line: &str) {
+        let path = self.path(id, "server.properties");
+        let settings = fs::read_to_string(&path).expect("readable");
+        fs::write(path, format!("{settings}\n{line}\n")).expect("writable");
+    }
+
+    pub fn set_variable(&mut self, id: i32, name: &str, value: &str) {
+        let node = self.nodes.get_mut(&id).expect("a node");
+        node.variables.push((name.to_owned(), value.to_owned()));
     }
 
     /// A file or directory in the working directory of a node.
@@ -122,6 +141,7 @@ impl Cluster {
         command.current_dir(self.path(id, ""));
         command.args("serve --config server.properties --admin 127.0.0.1:0 --cores 1".split(' '));
         let node = self.nodes.get_mut(&id).expect("a node");
+        command.envs(node.variables.clone());
         node.process = Some(spawn_logged(&mut command, &node.log));
     }
 
@@ -130,6 +150,33 @@ impl Cluster {
         wait_until(&format!("{part:?} from node {id}"), LIMIT, || {
             self.nodes[&id].log.line_since_start(part).is_some()
         });
+    }
+
+    /// The log of the node's last process.
+    pub fn log(&self, id: i32) -> String {
+        self.nodes[&id].log.text_since_start()
+    }
+
+    pub fn signal(&self, id: i32, signal: &str) {
+        let process = self.nodes[&id].process.as_ref();
+        send_signal(process.expect("the node runs").id(), signal);
+    }
+
+    /// Waits until a node fails by itself with this text in its log.
+    pub fn await_failure(&mut self, id: i32, part: &str) {
+        self.await_log(id, part);
+        let status = self.take_process(id).wait().expect("a child of ours");
+        assert_eq!(status.code(), Some(1));
+    }
+
+    pub fn address(&self, id: i32) -> SocketAddr {
+        self.nodes[&id].address
+    }
+
+    /// The admin address in the first ready line of the node's last process.
+    pub fn admin(&self, id: i32) -> SocketAddr {
+        let ready = self.nodes[&id].log.line_since_start("ringlog ready");
+        field(&ready.expect("the node is ready"), "admin=").expect("an address")
     }
 
     /// Kills these nodes at the same moment: none sees another one end.
@@ -160,6 +207,7 @@ impl Cluster {
     /// Runs a command of `ringlog` against a broker. Returns its exit code, and its output followed by its notes.
     pub fn run(&self, id: i32, line: &str) -> (i32, String) {
         let mut command = Command::new(ringlog_binary());
+        command.current_dir(self.path(id, ""));
         command.env("RINGLOG_SERVER", self.nodes[&id].address.to_string());
         let done = command.args(line.split(' ')).output().expect("a command");
         let said = String::from_utf8([done.stdout, done.stderr].concat()).expect("text");
