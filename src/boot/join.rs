@@ -8,15 +8,16 @@ use std::time::Duration;
 use super::data_dir::read_meta;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::groups::note_placed;
-use super::recover::{places, suspects};
+use super::recover::{METADATA_DIRECTORY, places, suspects};
 use super::{
     BootError, Loaded, check_settings, load_partitions, quorum, replay_journals, warn_of_indirect,
     warn_of_lost,
 };
 use crate::base::NodeId;
+use crate::control::member::position::PositionFile;
 use crate::control::member::{Member, MemberError, Registration, ask_for_cluster, find_cluster};
 use crate::control::run::MetadataLeader;
-use crate::control::voter::Voter;
+use crate::control::voter::{Voter, committed_position};
 use crate::io::supervisor;
 use crate::io::worker::{block_on, within};
 use crate::kraft::is_supported;
@@ -103,7 +104,8 @@ impl Joining {
         config: &BrokerConfig,
         voter: Option<&mut Voter>,
     ) -> Result<Loaded, BootError> {
-        let mut member = Member::start(config, &self.data_dirs.cluster_id)?;
+        let file = position_file(config);
+        let mut member = Member::resume(config, &self.data_dirs.cluster_id, file.clone())?;
         if let Some(voter) = voter {
             voter.begin(quorum::settle_in(&self.data_dirs)?, Some(member.cluster()))?;
         }
@@ -112,6 +114,7 @@ impl Joining {
         supervisor::status("waiting for the controllers to register the broker");
         member.register(registration)?;
         let image = member.settle(&self.empty, image).await?;
+        member.guard_cluster(config, file.path)?;
         self.load(member, image, &places)
     }
 
@@ -158,6 +161,16 @@ impl Joining {
             self.shards,
         )
     }
+}
+
+/// The newest metadata that the broker has applied. Before its first start in a cluster, the node's own log shows that.
+fn position_file(config: &BrokerConfig) -> PositionFile {
+    let paths = DataPaths::of(config);
+    let mut file = PositionFile::find(paths.log_dirs());
+    if file.position.is_none() && config.voter().is_some() {
+        file.position = committed_position(&paths.metadata().join(METADATA_DIRECTORY));
+    }
+    file
 }
 
 /// The id of the cluster. If a controller is too old to name it, the data directory does, and each fetch checks it.

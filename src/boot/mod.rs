@@ -20,6 +20,8 @@ pub mod recover;
 pub(crate) mod remote;
 pub(crate) mod replay;
 mod services;
+mod sockets;
+pub(crate) mod standby;
 mod summary;
 mod threads;
 pub(crate) mod users;
@@ -41,9 +43,8 @@ use crate::base::{Now, ShardId};
 use crate::control::controller::Controller;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::{MetadataLog, MetadataLogError};
-use crate::control::run::{ControlError, ControlStart, MetadataLeader};
+use crate::control::run::{ControlError, ControlStart, Ending, MetadataLeader};
 use crate::control::voter::VoterError;
-use crate::io::listener::ListenOptions;
 use crate::io::worker::block_on;
 use crate::io::{checks, clock, memory, supervisor, topology};
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
@@ -59,14 +60,16 @@ use crate::node::ids::fresh_id;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::quota::{Buckets, ConnectionCounts};
-use crate::shard::start::{Descriptors, RecoveredPartition, ShardListener, ShardStart};
+use crate::shard::start::{Descriptors, RecoveredPartition, ShardStart};
 use crate::telemetry::Telemetry;
-use address::{AddressError, Addresses, ListenerSockets};
+use address::{AddressError, Addresses};
 use checks::HostError;
 use data_dir::DataDirError;
 use data_dirs::{DataDirs, DataPaths};
 use recover::places::{self, PlaceError};
 use recover::{METADATA_DIRECTORY, Recovery};
+use sockets::{listen_options, of_each_shard, ready_line};
+use standby::Standby;
 use topology::TopologyError;
 
 /// The settings of a start.
@@ -153,38 +156,29 @@ pub enum BootError {
     Control(#[from] ControlError),
 }
 
-/// The options of the listening sockets. Kafka's default buffer sizes date from 2011, so settings without a value are
-/// left to the kernel.
-fn listen_options(broker: &BrokerConfig) -> ListenOptions {
-    let given = |name: &str, bytes: Option<i32>| {
-        bytes
-            .filter(|_| broker.is_given(name))
-            .and_then(|bytes| usize::try_from(bytes).ok())
-    };
-    let (send, receive) = ("socket.send.buffer.bytes", "socket.receive.buffer.bytes");
-    let mut options = ListenOptions {
-        send_buffer_bytes: given(send, broker.socket_send_buffer_bytes),
-        receive_buffer_bytes: given(receive, broker.socket_receive_buffer_bytes),
-        ..ListenOptions::default()
-    };
-    if broker.is_given("socket.listen.backlog.size") {
-        options.backlog = broker.socket_listen_backlog_size;
-    }
-    options
-}
-
 /// Runs the broker until it shuts down. The current thread becomes the control thread.
 pub fn run(config: BootConfig, console: ConsoleRoutes) -> Result<(), BootError> {
-    run_placed(config, true, &images::Duties::default(), console)
+    run_placed(config, true, &images::Duties::default(), None, console).map(drop)
 }
 
-/// The same. Unless the shards are pinned, only the number of their cores counts. The remark follows the ready line.
+/// What follows the end of a broker.
+pub(crate) enum Sequel {
+    Exit,
+    /// The single node must start again as the controller of a cluster, with its admin server at the same address.
+    JoinCluster {
+        admin: SocketAddr,
+    },
+}
+
+/// The same. Unless the shards are pinned, only the number of their cores counts. `as_voter` has the settings with
+/// which a single node would be the controller of a cluster.
 pub(crate) fn run_placed(
     mut config: BootConfig,
     is_pinned: bool,
     duties: &images::Duties,
+    as_voter: Option<BrokerConfig>,
     console: ConsoleRoutes,
-) -> Result<(), BootError> {
+) -> Result<Sequel, BootError> {
     for warning in &config.warnings {
         tracing::warn!("{warning}");
     }
@@ -198,7 +192,7 @@ pub(crate) fn run_placed(
     }
     if config.broker.listeners.is_empty() {
         let certificates = protect(&config.broker)?;
-        return quorum::run_alone(config, &certificates, duties);
+        return quorum::run_alone(config, &certificates, duties).map(|()| Sequel::Exit);
     }
     let shards = config.cores.len();
     let nofile = checks::host(shards)?;
@@ -238,6 +232,12 @@ pub(crate) fn run_placed(
     ready_line.extend(remark.map(|it| format!("\n{it}")));
     let broker = address::advertised(&config.broker, &listeners)?;
 
+    let standby =
+        as_voter.map(|it| Standby::open(&config.broker, it, &config.admin, audit.clone()));
+    if standby.as_ref().is_some_and(Standby::finds_cluster) {
+        return Ok(Sequel::JoinCluster { admin: exposed });
+    }
+    duties.add_users(&config.broker)?;
     let probes = quorum::answer_probes(&admin, &config.broker, &audit)?;
     let loaded = match config.broker.is_alone() {
         true => load(config.broker, broker, shards)?,
@@ -272,7 +272,10 @@ pub(crate) fn run_placed(
         .iter()
         .map(|it| (it.name().to_owned(), it.address));
     let sockets: Arc<[_]> = sockets.collect();
-    let images = watch::Sender::new(image.clone());
+    let images = standby.as_ref().and_then(Standby::images);
+    let images = images.unwrap_or_else(|| watch::Sender::new(image.clone()));
+    images.send_replace(image.clone());
+    let promotion = standby.map(|it| it.begin(image.cluster_id())).transpose()?;
     let started = services.start(&images.subscribe(), &audit, &sockets, (shards, nofile))?;
     let tiered = remote::start(image.settings())?;
     let listeners = of_each_shard(listeners, shards);
@@ -317,10 +320,14 @@ pub(crate) fn run_placed(
         ready_line,
     };
     drop(probes);
-    let ended = crate::control::run::run_beside(start, images, started.services);
+    let ended =
+        crate::control::run::run_beside(start, images, started.services, promotion.flatten());
     voter.iter().for_each(|it| block_on(it.0.stop()));
     audit.iter().for_each(|audit| audit.finish());
-    Ok(ended?)
+    Ok(match ended? {
+        Ending::Stopped => Sequel::Exit,
+        Ending::Restart => Sequel::JoinCluster { admin: exposed },
+    })
 }
 
 /// Loads what the listeners and the connections to other nodes need.
@@ -473,33 +480,6 @@ fn log_recovered(recovered: &[Vec<RecoveredPartition>], began: Now) {
         ms = clock::now().mono.0 - began.mono.0,
         "opened the partitions"
     );
-}
-
-/// The line with the addresses of the broker.
-fn ready_line(listeners: &[ListenerSockets], admin: SocketAddr, shards: usize) -> String {
-    let kafka: Vec<String> = listeners
-        .iter()
-        .map(|listener| listener.address.to_string())
-        .collect();
-    let kafka = kafka.join(",");
-    format!("ringlog ready kafka={kafka} admin={admin} shards={shards}")
-}
-
-/// Divides the sockets of all listeners between the shards.
-fn of_each_shard(listeners: Vec<ListenerSockets>, shards: usize) -> Vec<Vec<ShardListener>> {
-    let mut of_shards: Vec<Vec<ShardListener>> = (0..shards).map(|_| Vec::new()).collect();
-    for listener in listeners {
-        let name: Arc<str> = listener.name().into();
-        let mut cores = listener.cores.into_iter();
-        for (shard, shared) in of_shards.iter_mut().zip(listener.shared) {
-            shard.push(ShardListener {
-                name: name.clone(),
-                shared,
-                own: cores.next(),
-            });
-        }
-    }
-    of_shards
 }
 
 /// Reads the cluster's state, and writes the changes of this start.

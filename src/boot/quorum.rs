@@ -73,11 +73,7 @@ pub(super) fn answer_probes(
 
 /// Warns of a listener that other hosts can use without authentication. An authorizer may still give them every permission.
 pub(super) fn warn_if_open(config: &BrokerConfig, listener: &str, address: SocketAddr) {
-    let asks_who = config.security(listener).is_some_and(|security| {
-        let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
-        security.logins.is_some() || certificates == Some(ClientCertificates::Required)
-    });
-    if asks_who || address.ip().to_canonical().is_loopback() {
+    if authenticates(config, listener) || address.ip().to_canonical().is_loopback() {
         return;
     }
     let anonymous = Principal::anonymous().to_string();
@@ -96,6 +92,14 @@ pub(super) fn warn_if_open(config: &BrokerConfig, listener: &str, address: Socke
         }
     };
     tracing::warn!(target: "ringlog::boot", %address, "{exposure}: see docs/security.md");
+}
+
+/// True if each client of a listener must use SASL or mTLS.
+pub(super) fn authenticates(config: &BrokerConfig, listener: &str) -> bool {
+    config.security(listener).is_some_and(|security| {
+        let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
+        security.logins.is_some() || certificates == Some(ClientCertificates::Required)
+    })
 }
 
 /// Gives the directories their owner, which must be durable before the metadata log has a file.

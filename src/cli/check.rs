@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use super::serve::Settled;
 use super::{CheckArgs, serve};
 use crate::boot::preview::{Preview, preview};
 use crate::boot::{BootConfig, BootError, next_step};
@@ -34,15 +35,15 @@ const MAY_NOT_STOP: &str = "do not stop this node yet";
 pub(super) fn check(args: CheckArgs) -> ExitCode {
     let host = Host { root: args.root };
     let report = match serve::settle_placed(args.serve) {
-        Ok((config, ..)) if args.caught_up => {
+        Ok(Settled { config, .. }) if args.caught_up => {
             let arrears = next_step::arrears(&config);
             return answer(&arrears, "This node has caught up.\n", "not caught up");
         }
-        Ok((config, ..)) if args.wait_to_stop.is_some() => {
+        Ok(Settled { config, .. }) if args.wait_to_stop.is_some() => {
             let reasons = wait_to_stop(&config, args.wait_to_stop.unwrap_or_default());
             return answer(&reasons, MAY_STOP, MAY_NOT_STOP);
         }
-        Ok((config, is_pinned, _)) => Report::of(&config, is_pinned, &host),
+        Ok(settled) => Report::of(&settled.config, settled.is_pinned, &host),
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
     };

@@ -3,6 +3,7 @@
 mod bench;
 mod check;
 mod log;
+mod quorum;
 mod serve;
 #[cfg(feature = "sim")]
 mod sim;
@@ -52,6 +53,9 @@ enum Command {
     /// Read log segments, or complete them after a crash.
     #[command(subcommand)]
     Log(log::LogCommand),
+    /// Recover a cluster whose controllers have lost their majority for good.
+    #[command(subcommand)]
+    Quorum(quorum::QuorumCommand),
     /// Add, list and remove users, with the rules for what they may do.
     User(user::UserArgs),
     /// Collect the facts for a bug report.
@@ -159,6 +163,14 @@ pub enum CliError {
     /// The host cannot be tuned.
     #[error(transparent)]
     Journal(#[from] JournalError),
+    #[doc(hidden)]
+    #[error(transparent)]
+    Recover(#[from] quorum::RecoverError),
+    #[doc(hidden)]
+    #[error(
+        "cannot restart as the controller of a cluster: {0}: start the node again with ringlog.quorum.enable=true"
+    )]
+    Restart(std::io::Error),
     /// A user cannot be added.
     #[error(transparent)]
     User(#[from] user::UserError),
@@ -197,6 +209,7 @@ pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Tune(args)) => tune::tune(&args),
         Some(Command::Log(command)) => Ok(log::log(&command)?),
+        Some(Command::Quorum(command)) => quorum::run(&command),
         Some(Command::Health(args)) => Ok(health::health(&args)),
         Some(Command::User(args)) => user::user(&args),
         Some(Command::Debug(command)) => Ok(debug::debug(&command)?),

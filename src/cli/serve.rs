@@ -1,6 +1,9 @@
 //! `ringlog serve`.
 
-use std::process::ExitCode;
+use std::env;
+use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, ExitCode};
 
 use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -10,28 +13,68 @@ use tracing_subscriber::{fmt, registry};
 use super::{CliError, LogFormat, ServeArgs};
 use crate::admin::web::ConsoleRoutes;
 use crate::base::text::{escaped, escaped_json};
+use crate::boot::environment::Variable;
 use crate::boot::images::{self, Duties};
-use crate::boot::{self, BootConfig, BootError, config};
+use crate::boot::{self, BootConfig, BootError, Sequel, config, standby};
 use crate::io::loggers;
 use crate::io::memory;
 use crate::io::terminal::LogLines;
 use crate::io::topology::{self, CoreChoice, Placement};
 use crate::limits::LOG_QUEUED_LINES_MAX;
+use crate::metadata::config::BrokerConfig;
 use crate::net::settings::Variables;
+
+/// A single node sets this variable for its own restart as the controller of a cluster. Its value is the admin address.
+const JOINS_CLUSTER: &str = "_RINGLOG_JOINS_CLUSTER";
+
+/// The result of the command line, the environment and the settings file.
+pub(super) struct Settled {
+    pub config: BootConfig,
+    /// True if the shards are to be pinned to their cores.
+    pub is_pinned: bool,
+    duties: Duties,
+    /// The settings with which a single node would be the controller of a cluster, if other nodes may join it.
+    as_voter: Option<BrokerConfig>,
+}
 
 /// Runs the broker until it shuts down.
 pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
     memory::spare_huge_pages();
-    let _flushed_at_the_end = start_logging(&args.log_level, args.log_format)?;
+    let log = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
-    let (config, is_pinned, duties) = settle_placed(args)?;
-    let served = duties.add_users(&config.broker);
-    let served = served.and_then(|()| boot::run_placed(config, is_pinned, &duties, console));
+    let Settled {
+        config,
+        is_pinned,
+        duties,
+        as_voter,
+    } = settle_placed(args)?;
+    let served = boot::run_placed(config, is_pinned, &duties, as_voter, console);
     if let Some(advice) = served.as_ref().err().and_then(images::advice) {
         tracing::error!("{advice}");
     }
-    served?;
-    Ok(ExitCode::SUCCESS)
+    match served? {
+        Sequel::Exit => Ok(ExitCode::SUCCESS),
+        Sequel::JoinCluster { admin } => {
+            // This writes the queued lines.
+            drop(log);
+            Err(CliError::Restart(restart_in_cluster(admin)))
+        }
+    }
+}
+
+/// Replaces the program of this process by a new start, so that supervisors see the same process id. Returns only on failure.
+fn restart_in_cluster(admin: SocketAddr) -> std::io::Error {
+    // A package upgrade may have removed the file. The link in /proc still works then, but changes the name of the process.
+    let program = env::current_exe().ok().filter(|it| it.exists());
+    let mut command = Command::new(program.unwrap_or_else(|| "/proc/self/exe".into()));
+    let mut arguments = env::args_os();
+    if let Some(name) = arguments.next() {
+        command.arg0(name);
+    }
+    command
+        .args(arguments)
+        .env(JOINS_CLUSTER, admin.to_string())
+        .exec()
 }
 
 /// Ends the process if any thread panics, as in a release build. Otherwise the broker would go on without one of its
@@ -46,11 +89,11 @@ fn end_at_panic() {
 
 /// Combines the command line, the environment and the settings file.
 pub(super) fn settle(args: ServeArgs) -> Result<BootConfig, BootError> {
-    settle_placed(args).map(|(config, ..)| config)
+    settle_placed(args).map(|it| it.config)
 }
 
-/// The same, with true if the shards are to be pinned to their cores, and with the duties of an image.
-pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool, Duties), BootError> {
+/// The same, with what a start needs besides the settings.
+pub(super) fn settle_placed(args: ServeArgs) -> Result<Settled, BootError> {
     let choice = match &args.cores {
         Some(text) => CoreChoice::parse(text)?,
         None => CoreChoice::All,
@@ -76,14 +119,50 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<(BootConfig, bool, Duties
             "the environment has settings"
         );
     }
-    let (broker, warnings) = config::load(&flags)?;
+    let mut loaded = config::load(&flags)?;
+    let admin = env::var(JOINS_CLUSTER).ok();
+    let mut as_voter = load_as_voter(&mut loaded, flags);
+    if let Some(joined) = as_voter.take_if(|it| admin.is_some() || standby::has_other_nodes(&it.0))
+    {
+        loaded = joined;
+    }
+    let (broker, warnings) = loaded;
     let config = BootConfig {
         broker,
         warnings,
         cores,
-        admin: args.admin,
+        admin: admin.unwrap_or(args.admin),
     };
-    Ok((config, is_pinned, duties))
+    Ok(Settled {
+        config,
+        is_pinned,
+        duties,
+        as_voter: as_voter.map(|it| it.0),
+    })
+}
+
+/// Reads the settings of a single node again, as those of a cluster's controller. Returns `None` if the node has to stay alone.
+fn load_as_voter(
+    (single, warnings): &mut (BrokerConfig, Vec<String>),
+    mut flags: config::Flags,
+) -> Option<(BrokerConfig, Vec<String>)> {
+    let may_have_others = single.offers_controller() || single.uncertain_controller().is_some();
+    // A pipe cannot be read twice.
+    if !may_have_others || flags.config.as_ref().is_some_and(|it| !it.is_file()) {
+        return None;
+    }
+    flags.environment.variables.push(Variable {
+        variable: "(as a cluster's controller)".to_owned(),
+        setting: "ringlog.quorum.enable".to_owned(),
+        value: "true".to_owned(),
+    });
+    let loaded = config::load(&flags).inspect_err(|why| {
+        warnings.push(format!(
+            "no other node can join this one, because a cluster's controller cannot have these settings: {why}. To keep a single \
+             node without this warning, set ringlog.quorum.enable=false"
+        ));
+    });
+    loaded.ok()
 }
 
 /// Logs to stderr from a separate thread. If the pipe is full, it drops lines instead of blocking a shard.

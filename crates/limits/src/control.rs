@@ -82,3 +82,24 @@ pub const LOG_END_REPEAT_MS: i64 = 2_000;
 /// The starts that a data directory remembers. Only a registration that arrives after this many further starts is mistaken for a
 /// rollback of the directory.
 pub const STARTS_REMEMBERED_MAX: usize = 32;
+
+/// The pause after a broker has stored its metadata position. It bounds the syncs that a burst of metadata changes causes.
+#[doc(hidden)]
+pub const POSITION_PAUSE_MS: u64 = 1_000;
+
+/// A broker stops after this many responses that prove that the controllers have lost metadata, unless a controller with its
+/// metadata answers in between. A single stray controller therefore stops no broker.
+#[doc(hidden)]
+pub const DIVERGED_RESPONSES_MAX: u32 = 20;
+
+/// The same for responses of a leader whose epoch has ended. A deposed leader gives them too, but resigns within seconds.
+#[doc(hidden)]
+pub const OUTDATED_RESPONSES_MAX: u32 = 100;
+
+/// The pause between two checks that all controller addresses lead to one cluster.
+#[doc(hidden)]
+pub const SPLIT_CHECK_MS: u64 = 1_000;
+
+/// The checks that must find the same two leaders of different epochs. A deposed leader resigns sooner.
+#[doc(hidden)]
+pub const SPLIT_CHECKS_MIN: u64 = 5;

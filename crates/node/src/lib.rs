@@ -8,6 +8,7 @@
 //! | the counters of the shards | [`metrics`] |
 //! | answers of shards and of controllers | [`answers`] |
 //! | the audit log | [`audit`] |
+//! | controller addresses that lead to different clusters | [`split`] |
 #![forbid(unsafe_code)]
 
 pub mod answers;
@@ -21,6 +22,7 @@ pub mod log_dirs;
 pub mod mailbox;
 pub mod metrics;
 pub mod services;
+pub mod split;
 pub mod start_history;
 pub mod turns;
 

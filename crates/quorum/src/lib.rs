@@ -8,6 +8,7 @@
 //! | the batches since a snapshot, and the voters that they name | [`log`] |
 //! | what controllers send each other | [`message`] |
 //! | the state machine | [`replica`] |
+//! | the timeouts of elections | [`timers`] |
 //!
 //! docs/internals/quorum.md explains the rules that are not Raft's.
 #![forbid(unsafe_code)]
@@ -18,6 +19,7 @@ pub mod limits;
 pub mod log;
 pub mod message;
 pub mod replica;
+pub mod timers;
 
 #[cfg(test)]
 mod tests;

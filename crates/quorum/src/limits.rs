@@ -8,15 +8,36 @@ pub const TICK_MS: u64 = 50;
 /// The time between two heartbeats of a leader.
 pub const HEARTBEAT_TICKS: usize = 4;
 
-/// The shortest silence after which a leader is replaced, or resigns. A silent host must be replaced within three seconds, and
+/// The default silence after which a leader is replaced, or resigns. A silent host must be replaced within three seconds, and
 /// its brokers have to find the successor within their session.
 pub const ELECTION_TICKS: usize = 20;
 
 /// How long a controller that knows of no leader stands for election more often than that.
 pub const URGE_TICKS: usize = 60;
 
-/// How long such a controller leaves to an election that has begun. The votes need two syncs.
+/// How long such a controller leaves to an election that has begun, if the disks are fast.
 pub const VOTING_TICKS: usize = 6;
+
+/// The same as a number of syncs. The candidate, a voter and the winner each replace `quorum-state`, which takes two.
+pub const VOTING_SYNCS: u64 = 6;
+
+/// The leader's timeout as a number of syncs. A new follower needs up to five before its first response.
+pub const LEADER_TIMEOUT_SYNCS: u64 = 8;
+
+/// The shortest timeout of a leader that the settings can ask for. It must outlast one late heartbeat.
+pub const LEADER_TIMEOUT_MS_MIN: u64 = 500;
+
+/// The slowest sync to which the timeouts adapt. A disk that is slower hangs, and its node should be replaced.
+pub const SYNC_MS_MAX: u64 = 5_000;
+
+/// The latest syncs whose median counts. An election has enough syncs to replace most of them.
+pub const SYNC_SAMPLES: usize = 3;
+
+/// How long a voter remembers that another voter has committed records that it lacks. That voter repeats it in each election.
+pub const REPORTED_COMMIT_TICKS: usize = 100;
+
+/// The epochs that a recovery skips. The lost voters may have used later epochs than the surviving node knows.
+pub const RECOVERY_EPOCH_LEAP: i32 = 1_000;
 
 /// Batches in one message. A larger batch travels alone.
 pub const MESSAGE_BYTES_MAX: usize = 1 << 20;

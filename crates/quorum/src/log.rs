@@ -5,8 +5,10 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 
 use crate::base::{LeaderEpoch, Offset};
-use crate::kraft::{Batch, ChangeError, Quorum, RecordError, Replay, SnapshotName, Stamp};
-use crate::protocol::records::{BatchView, Batches};
+use crate::kraft::{
+    Batch, BatchPosition, ChangeError, Quorum, RecordError, Replay, SnapshotName, Stamp,
+};
+use crate::protocol::records::{BatchHeader, BatchView, Batches};
 
 /// A batch, as it is in a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -180,6 +182,24 @@ impl Log {
             true => self.from(offset.plus(-1)).next().map(|it| it.epoch),
             false => (offset == self.start.end).then_some(self.start.epoch),
         }
+    }
+
+    /// The batch with the record before an offset, if the log still has it.
+    pub fn position_before(&self, offset: Offset) -> Option<BatchPosition> {
+        let batch = self.from(offset.plus(-1)).next()?;
+        let header = BatchHeader::parse(&batch.bytes).ok()?;
+        let position = BatchPosition::of(&header, self.epoch_before(batch.base)?);
+        (batch.base < offset).then_some(position)
+    }
+
+    pub(crate) fn checksum_before(&self, offset: Offset) -> Option<u32> {
+        self.position_before(offset).map(|it| it.checksum)
+    }
+
+    /// True if the log has a batch of this epoch, or begins after the start of that epoch.
+    pub(crate) fn has_epoch(&self, epoch: LeaderEpoch) -> bool {
+        let first = self.batches.partition_point(|it| it.epoch < epoch);
+        self.start.epoch >= epoch || self.batches.get(first).is_some_and(|it| it.epoch == epoch)
     }
 
     /// The batch with an offset, and all later ones.

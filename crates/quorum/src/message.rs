@@ -53,10 +53,12 @@ pub enum Kind {
     /// A leader lets a guest vote.
     Admit,
     Raft(MessageType),
+    /// It carries a [`SenderState`], and is not for the replica.
+    State,
 }
 
 /// The kinds by their numbers on the wire.
-const KINDS: [Kind; 12] = [
+const KINDS: [Kind; 13] = [
     Kind::Join,
     Kind::Admit,
     Kind::Raft(MessageType::MsgAppend),
@@ -69,7 +71,42 @@ const KINDS: [Kind; 12] = [
     Kind::Raft(MessageType::MsgRequestVoteResponse),
     Kind::Raft(MessageType::MsgSnapshot),
     Kind::Raft(MessageType::MsgTimeoutNow),
+    Kind::State,
 ];
+
+/// The facts that a controller reports with each request. They travel as a message, whose kind earlier releases ignore.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct SenderState {
+    /// The epoch in which the quorum was last recovered from one node, or 0.
+    pub recovery_epoch: LeaderEpoch,
+    /// How long a sync takes on the sender's disk.
+    pub sync_ms: u64,
+}
+
+impl SenderState {
+    /// The state of a sender that reports none.
+    pub const UNREPORTED: SenderState = SenderState {
+        recovery_epoch: LeaderEpoch(0),
+        sync_ms: 0,
+    };
+
+    pub fn to_message(self, sender: NodeId) -> Message {
+        let sender = Peer::voter(sender, TopicId::ZERO);
+        Message {
+            epoch: self.recovery_epoch,
+            offset: Offset(self.sync_ms.cast_signed()),
+            ..Message::plain(Kind::State, sender, sender)
+        }
+    }
+
+    /// Returns `None` for a message of another kind.
+    pub fn of(message: &Message) -> Option<SenderState> {
+        (message.kind == Kind::State).then(|| SenderState {
+            recovery_epoch: message.epoch,
+            sync_ms: message.offset.get().unsigned_abs(),
+        })
+    }
+}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Message {
@@ -83,6 +120,7 @@ pub struct Message {
     pub committed: Offset,
     pub committed_epoch: LeaderEpoch,
     pub is_rejected: bool,
+    /// In an append, this field has [`Message::previous_checksum`] instead.
     pub reject_hint: Offset,
     /// True for an election that the leader has asked for.
     pub is_forced: bool,
@@ -105,6 +143,43 @@ impl Message {
             reject_hint: Offset::ZERO,
             is_forced: false,
             data: Bytes::new(),
+        }
+    }
+
+    /// The checksum of the leader's batch before `offset`. It is sent plus one, because earlier releases send 0.
+    pub(crate) fn previous_checksum(&self) -> Option<u32> {
+        let is_append = self.kind == Kind::Raft(MessageType::MsgAppend);
+        u32::try_from(self.reject_hint.get() - 1)
+            .ok()
+            .filter(|_| is_append)
+    }
+
+    pub(crate) fn set_previous_checksum(&mut self, checksum: Option<u32>) {
+        self.reject_hint = Offset(checksum.map_or(0, |it| i64::from(it) + 1));
+    }
+
+    /// True if the message answers one of the receiver.
+    pub fn is_response(&self) -> bool {
+        use MessageType::*;
+        matches!(
+            self.kind,
+            Kind::Raft(
+                MsgAppendResponse
+                    | MsgHeartbeatResponse
+                    | MsgRequestVoteResponse
+                    | MsgRequestPreVoteResponse
+            )
+        )
+    }
+
+    /// True if the sender belongs to a quorum that has held an election. The first voters of a new cluster only ask for pre-votes.
+    pub fn shows_history(&self) -> bool {
+        match self.kind {
+            Kind::Join | Kind::State => false,
+            Kind::Raft(MessageType::MsgRequestPreVote | MessageType::MsgRequestPreVoteResponse) => {
+                self.offset > Offset::ZERO || self.committed > Offset::ZERO
+            }
+            Kind::Admit | Kind::Raft(_) => true,
         }
     }
 

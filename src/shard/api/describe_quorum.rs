@@ -3,8 +3,8 @@
 //! - This node is the only voter, and has the whole metadata log.
 //! - The request must name partition 0 of `__cluster_metadata` and nothing else. Otherwise every partition is
 //!   UNKNOWN_TOPIC_OR_PARTITION.
-//! - Version 1 adds the times of the last fetch (KIP-836), and version 2 the nodes (KIP-853). This node has no listener
-//!   for controllers.
+//! - Version 1 adds the times of the last fetch (KIP-836), and version 2 the nodes (KIP-853). A single node names no
+//!   controller listener.
 
 use std::rc::Rc;
 

@@ -54,7 +54,7 @@ impl Cluster {
         let Damaged { host, table } = damaged.as_ref()?;
         let partition = witness.partition(table.place);
         let is_stuck = witness.leader_of(table.place).is_none()
-            && self.settled.get() as usize >= self.hosts().len() - 1
+            && self.settled.get() as usize >= self.mix.hosts().len() - 1
             && trusted(partition).all(|it| it == *host);
         let end = |host: &u32| {
             let last = replicas::read(&self.replica(*host, table.name)).pop();

@@ -46,6 +46,8 @@ impl Cluster {
     /// Starts the processes of a host, one after the other, and ends them.
     pub async fn keep_alive(self: Rc<Self>, host: u32) {
         let plan = Plan {
+            node: host,
+            cluster_id: None,
             data_dir: self.disk(host).join(DATA_DIRS[0]),
             shards: random::between(1, 2) as usize,
             lag_ms_max: 1000 * random::between(3, 12),

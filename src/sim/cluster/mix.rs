@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use super::BROKERS;
 use crate::base::defects::Defect;
 use crate::io::random;
 
@@ -39,6 +40,8 @@ pub(crate) enum Ingredient {
     Storm,
     /// Tables keep their old segments in a store that delays, fails and loses answers. No seed draws this.
     Tiers,
+    /// An operator makes a mistake, because of which nodes may refuse to run. No seed draws this.
+    Mistakes,
 }
 
 /// The hosts of controllers without a broker. The last one is no first voter.
@@ -66,7 +69,7 @@ const SHARES: [(Ingredient, u64); 17] = [
 ];
 
 /// A set of ingredients.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub(crate) struct Mix(u32);
 
 impl Mix {
@@ -103,6 +106,19 @@ impl Mix {
     /// The same with tiered tables, which cannot be compacted.
     pub(crate) fn with_tiers(self) -> Mix {
         Mix(self.0 & !(1 << Ingredient::Compaction as u32) | 1 << Ingredient::Tiers as u32)
+    }
+
+    /// Only the ingredients that say which nodes the cluster has, for a simulation of mistakes.
+    pub(super) fn only_layout(self) -> Mix {
+        use Ingredient::*;
+        let layout = [Combined, VoterChanges, LongSessions].map(|it| 1 << it as u32);
+        Mix(self.0 & layout.iter().sum::<u32>() | 1 << Mistakes as u32)
+    }
+
+    /// The hosts of all brokers and controllers.
+    pub(super) fn hosts(self) -> Vec<u32> {
+        let others = self.controllers().into_iter().filter(|it| *it > BROKERS);
+        (1..=BROKERS).chain(others).collect()
     }
 
     /// The length of a fault, or of the time between two, in any unit.
@@ -146,7 +162,7 @@ impl Mix {
     }
 }
 
-impl fmt::Display for Mix {
+impl fmt::Debug for Mix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let all = SHARES
             .iter()

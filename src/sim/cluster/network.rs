@@ -20,7 +20,7 @@ const HELD_US: u64 = 4 * SECOND_US;
 impl Cluster {
     /// Interrupts the network or slows it down, between two hosts or around one.
     pub(super) async fn run_network(self: Rc<Self>) {
-        let hosts = self.hosts();
+        let hosts = self.mix.hosts();
         loop {
             // A broker has its problems as often as if all hosts were brokers.
             pause(self.mix.paced(60_000) * u64::from(BROKERS) / hosts.len() as u64).await;
@@ -174,7 +174,7 @@ impl Cluster {
 
     /// All hosts that a node talks to.
     fn others(&self, host: u32) -> impl Iterator<Item = u32> + use<> {
-        let nodes = self.hosts().into_iter().filter(move |it| *it != host);
+        let nodes = self.mix.hosts().into_iter().filter(move |it| *it != host);
         nodes.chain([OUTSIDE.host])
     }
 }

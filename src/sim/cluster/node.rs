@@ -39,6 +39,10 @@ pub(super) const DATA_DIRS: [&str; 2] = ["data", "more"];
 /// The facts about a node that stay the same for all of its processes.
 #[derive(Clone)]
 pub(super) struct Plan {
+    /// The node's id. It is the number of its host, except for a clone.
+    pub node: u32,
+    /// The id for a new cluster, if the settings name one.
+    pub cluster_id: Option<&'static str>,
     pub data_dir: PathBuf,
     pub shards: usize,
     /// `replica.lag.time.max.ms`.
@@ -54,6 +58,8 @@ pub(super) struct Progress {
     /// The node should shut down.
     pub should_stop: Cell<bool>,
     pub has_stopped: Cell<bool>,
+    /// The error with which the node has stopped after an operator's mistake.
+    pub refusal: RefCell<Option<String>>,
     /// The times in which the process is frozen or its disk is slow. A shutdown may then miss its deadline.
     pub delays_us: RefCell<Vec<Range<u64>>>,
 }
@@ -63,8 +69,14 @@ pub(super) fn start(process: Process, plan: Plan) -> Rc<Progress> {
     let progress = Rc::new(Progress::default());
     let shared = progress.clone();
     executor::start(process, async move {
+        let may_refuse = plan.mix.has(Ingredient::Mistakes);
         let ended = run(process, plan, &shared).await;
-        if let Err(error) = ended
+        if let Err(error) = &ended
+            && may_refuse
+        {
+            tracing::debug!(%error, "the node refuses to go on");
+            shared.refusal.replace(Some(error.to_string()));
+        } else if let Err(error) = ended
             && !fs::has_ended()
             && !fs::is_failing()
             && !has_no_disk(&error)
@@ -86,14 +98,14 @@ fn has_no_disk(error: &BootError) -> bool {
     )
 }
 
-fn settings(host: u32, plan: &Plan) -> BrokerConfig {
-    let (id, lag_ms_max) = (host.to_string(), plan.lag_ms_max.to_string());
+pub(super) fn settings(host: u32, plan: &Plan) -> BrokerConfig {
+    let (id, lag_ms_max) = (plan.node.to_string(), plan.lag_ms_max.to_string());
     let mut log_dirs = plan.data_dir.display().to_string();
     if plan.mix.has(Ingredient::FailedDirectories) && host <= BROKERS {
         let second = plan.data_dir.with_file_name(DATA_DIRS[1]);
         log_dirs = format!("{log_dirs},{}", second.display());
     }
-    let (rack, quorum) = (rack_of(host), quorum_settings(host, plan.mix));
+    let (rack, quorum) = (rack_of(host), quorum_settings(host, plan));
     let mut settings = vec![
         ("node.id", &*id),
         ("log.dirs", &*log_dirs),
@@ -108,11 +120,14 @@ fn settings(host: u32, plan: &Plan) -> BrokerConfig {
         balance_setting(),
     ];
     settings.extend(quorum.iter().map(|(name, value)| (*name, &**value)));
+    settings.extend(plan.cluster_id.map(|it| ("ringlog.cluster.id", it)));
     if plan.mix.has(Ingredient::Damage) {
         // About two segments a second.
         settings.push(("ringlog.scrub.interval.ms", "1"));
     }
     if plan.mix.has(Ingredient::Tiers) {
+        // After a mistake, the simulation searches the objects for records.
+        let compresses = host == 1 && !plan.mix.has(Ingredient::Mistakes);
         settings.extend([
             ("ringlog.remote.url", "s3://simulated"),
             ("remote.log.manager.task.interval.ms", "2000"),
@@ -121,7 +136,7 @@ fn settings(host: u32, plan: &Plan) -> BrokerConfig {
             ("rsm.config.chunk.size", "1024"),
             (
                 "rsm.config.compression.enabled",
-                if host == 1 { "true" } else { "false" },
+                if compresses { "true" } else { "false" },
             ),
         ]);
     }
@@ -131,15 +146,16 @@ fn settings(host: u32, plan: &Plan) -> BrokerConfig {
 }
 
 /// The roles and the listeners of a node, and where it finds the controllers.
-fn quorum_settings(host: u32, mix: Mix) -> Vec<(&'static str, String)> {
+fn quorum_settings(host: u32, plan: &Plan) -> Vec<(&'static str, String)> {
+    let mix = plan.mix;
     let address = |host| format!("{}:{}", host_name(host), controller_port_of(host));
     let controllers = mix.controllers();
     let (mut roles, mut listeners) = (Vec::new(), Vec::new());
-    if host <= BROKERS {
+    if plan.node <= BROKERS {
         roles.push("broker");
         listeners.push(format!("PLAINTEXT://{}:{}", host_name(host), port_of(host)));
     }
-    if controllers.contains(&host) {
+    if controllers.contains(&plan.node) {
         roles.push("controller");
         listeners.push(format!("CONTROLLER://{}", address(host)));
     }
@@ -154,18 +170,18 @@ fn quorum_settings(host: u32, mix: Mix) -> Vec<(&'static str, String)> {
             first.map(|it| format!("{it}@{}", address(*it))).collect(),
         ),
     };
-    // Whoever was away for a while needs a snapshot.
-    let between_snapshots = 1_u64 << random::between(10, 15);
     let mut settings = vec![
         ("process.roles", roles.join(",")),
         ("listeners", listeners.join(",")),
         ("controller.listener.names", "CONTROLLER".to_owned()),
         (name, voters.join(",")),
-        (
-            "metadata.log.max.record.bytes.between.snapshots",
-            between_snapshots.to_string(),
-        ),
     ];
+    // Whoever was away for a while needs a snapshot. But a snapshot hides a second history that a mistake has begun.
+    if !mix.has(Ingredient::Mistakes) {
+        let distance = 1_u64 << random::between(10, 15);
+        let name = "metadata.log.max.record.bytes.between.snapshots";
+        settings.push((name, distance.to_string()));
+    }
     if mix.has(Ingredient::LongSessions) {
         settings.push(("broker.session.timeout.ms", "9000".to_owned()));
         settings.push(("broker.heartbeat.interval.ms", "2000".to_owned()));
@@ -183,7 +199,7 @@ async fn run(process: Process, plan: Plan, progress: &Progress) -> Result<(), Bo
         None => cluster_of(&config, voter.as_ref()).await,
     };
     let ended = match &mut voter {
-        Some(voter) if process.host > BROKERS => {
+        Some(voter) if plan.node > BROKERS => {
             let data_dirs = DataDirs::open_in(&paths, config.node_id, || cluster, fresh_id)?;
             voter.begin(settle_in(&data_dirs)?, None)?;
             progress.has_started.set(true);

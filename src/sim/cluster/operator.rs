@@ -25,11 +25,11 @@ use crate::sim::client::{Answer, Client, pause};
 
 /// The types of elections, and the type of a downgrade that loses no metadata.
 const PREFERRED: i8 = 0;
-const UNCLEAN: i8 = 1;
+pub(super) const UNCLEAN: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
 
 /// All brokers, beginning with this one.
-fn beginning_with(host: u32) -> Vec<i32> {
+pub(super) fn beginning_with(host: u32) -> Vec<i32> {
     (0..BROKERS)
         .map(|it| (1 + (host - 1 + it) % BROKERS) as i32)
         .collect()
@@ -46,26 +46,7 @@ impl Cluster {
 
     /// Creates a topic with one partition on all brokers.
     pub(super) async fn place(&self, name: &str, settings: &[(&str, &str)]) -> TopicId {
-        let settings = settings.iter().chain(&[("min.insync.replicas", "2")]);
-        let topic = CreatableTopic {
-            name,
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: vec![CreatableReplicaAssignment {
-                partition_index: 0,
-                broker_ids: beginning_with(any_broker()),
-            }],
-            configs: settings
-                .map(|&(name, value)| CreatableTopicConfig {
-                    name,
-                    value: Some(value),
-                })
-                .collect(),
-        };
-        let request = CreateTopicsRequest {
-            topics: vec![topic],
-            ..Default::default()
-        };
+        let request = creation(name, beginning_with(any_broker()), settings);
         loop {
             if let Some(answer) = self.ask(&request).await {
                 let result = &answer.read::<CreateTopicsResponse<'_>>().topics[0];
@@ -197,6 +178,34 @@ impl Cluster {
             ..Default::default()
         };
         self.ask(&request).await;
+    }
+}
+
+/// The request for a topic with one partition, whose writes need two replicas if it has them.
+pub(super) fn creation<'a>(
+    name: &'a str,
+    replicas: Vec<i32>,
+    settings: &[(&'a str, &'a str)],
+) -> CreateTopicsRequest<'a> {
+    let settings = settings.iter().chain(&[("min.insync.replicas", "2")]);
+    let topic = CreatableTopic {
+        name,
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: vec![CreatableReplicaAssignment {
+            partition_index: 0,
+            broker_ids: replicas,
+        }],
+        configs: settings
+            .map(|&(name, value)| CreatableTopicConfig {
+                name,
+                value: Some(value),
+            })
+            .collect(),
+    };
+    CreateTopicsRequest {
+        topics: vec![topic],
+        ..Default::default()
     }
 }
 

@@ -111,7 +111,7 @@ pub(crate) fn simulate_mix(mix: Mix, hours: f64, directory: &Path) -> Summary {
         topics: RefCell::default(),
         checked: Cell::new(0),
     });
-    for host in cluster.hosts() {
+    for host in cluster.mix.hosts() {
         let disk = cluster.disk(host);
         std::fs::create_dir(&disk).expect("there is room in memory");
         executor::within(Process { host, life: 0 }, || fs::mount(&disk));
@@ -163,16 +163,6 @@ pub(crate) fn simulate_mix(mix: Mix, hours: f64, directory: &Path) -> Summary {
 }
 
 impl Cluster {
-    /// The hosts of all brokers and controllers.
-    pub(super) fn hosts(&self) -> Vec<u32> {
-        let others = self
-            .mix
-            .controllers()
-            .into_iter()
-            .filter(|it| *it > BROKERS);
-        (1..=BROKERS).chain(others).collect()
-    }
-
     /// The directory that stands for the disk of a host.
     pub fn disk(&self, host: u32) -> PathBuf {
         self.directory.join(host.to_string())
@@ -244,7 +234,7 @@ impl Cluster {
 
     fn is_done(&self) -> bool {
         self.world.clients.get() == 0
-            && self.settled.get() as usize == self.hosts().len()
+            && self.settled.get() as usize == self.mix.hosts().len()
             && !self.is_damaged()
             && self.witness.borrow().is_in_sync()
             && self.witness.borrow().is_level()

@@ -9,6 +9,7 @@ use crate::base::MonoMs;
 use crate::base::text::duration;
 use crate::io::clock;
 use crate::metadata::ClusterImage;
+use crate::node::split;
 
 /// An election takes up to about three seconds. After this time without an active controller, something is wrong.
 const SILENCE_MS_MAX: u64 = 5_000;
@@ -41,6 +42,8 @@ pub struct VoterFigures {
 pub struct Contact {
     pub metadata_age_ms: u64,
     pub is_fenced: bool,
+    /// True if the node's controller addresses lead to different clusters.
+    pub is_split: bool,
     /// `None` on a node without a controller.
     pub voter: Option<VoterFigures>,
     pub unclean_elections: u64,
@@ -65,6 +68,7 @@ impl Vitals {
 
     pub fn read(&self) -> Contact {
         let (now, image) = (clock::now().mono, self.image());
+        let is_split = split::finding().is_some();
         if let Some(image) = image.as_ref().filter(|it| it.is_alone()) {
             let voter = VoterFigures {
                 leader: Some(image.settings().node_id.get()),
@@ -78,6 +82,7 @@ impl Vitals {
             };
             return Contact {
                 voter: Some(voter),
+                is_split,
                 ..Contact::default()
             };
         }
@@ -100,6 +105,7 @@ impl Vitals {
         Contact {
             metadata_age_ms: now.0.saturating_sub(self.heard_ms.load(Relaxed)),
             is_fenced: registration.is_some_and(|it| it.fenced),
+            is_split,
             voter,
             unclean_elections: self.unclean_elections.load(Relaxed),
         }
@@ -109,6 +115,9 @@ impl Vitals {
 impl Contact {
     /// Why the node has no full part in its cluster. Everyone may read this, so it names no node and no address.
     pub fn trouble(&self) -> Option<String> {
+        if self.is_split {
+            return Some("the controller addresses lead to different clusters".to_owned());
+        }
         self.silence()
             .or_else(|| self.is_fenced.then(|| FENCED.to_owned()))
     }

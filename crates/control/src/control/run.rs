@@ -1,14 +1,15 @@
 //! The loop of the control thread, from start to clean shutdown.
 
+mod error;
+
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use thiserror::Error;
 use tokio::sync::mpsc::UnboundedReceiver;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
 
@@ -24,13 +25,14 @@ use crate::base::{Offset, ShardId};
 use crate::io::supervisor;
 use crate::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::mesh::{Address, Endpoint, Receiver, Sender};
-use crate::metadata::{ApplyError, Changes, ClusterImage};
+use crate::metadata::{Changes, ClusterImage};
 use crate::node::audit::Audit;
 use crate::node::calls::Message;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::node::services::Service;
 use crate::telemetry::Telemetry;
+pub use error::ControlError;
 
 /// Further signals within this time belong to the first one.
 const SAME_SIGNAL: Duration = Duration::from_millis(500);
@@ -79,56 +81,41 @@ pub struct ControlStart {
     pub ready_line: String,
 }
 
-/// The reason why the broker ended, except for a requested shutdown.
-#[derive(Debug, Error)]
-pub enum ControlError {
-    /// An error of the thread's runtime, signals or sockets.
-    #[error("cannot start the control thread: {0}")]
-    Runtime(#[from] io::Error),
-    /// A shard ended.
-    #[error("shard {0} failed: {1}")]
-    Shard(ShardId, io::Error),
-    /// The broker cannot belong to its cluster any more.
-    #[error(transparent)]
-    Member(#[from] MemberError),
-    /// A durable change does not fit the state before it.
-    #[error("internal error: the cluster's state cannot follow the metadata log: {0}")]
-    Apply(#[from] ApplyError),
-    /// A shard did not drain, or the metadata log was not written, in time.
-    #[error("the shards did not stop within {} s: the next start recovers all partitions", STOP_MS_MAX / 1000)]
-    Stuck,
-    /// A second signal.
-    #[error("a second signal stopped the broker at once: the next start recovers all partitions")]
-    Impatient,
-    /// The checkpoints of the shutdown could not be written.
-    #[error("cannot write the checkpoints of a clean shutdown: {0}")]
-    Checkpoints(io::Error),
+/// The way in which a broker has ended without an error.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Ending {
+    Stopped,
+    /// The process is about to start again, so its supervisor must not take it for stopping.
+    Restart,
 }
 
 /// Runs the control thread on the current thread until the broker shuts down.
 pub fn run(start: ControlStart) -> Result<(), ControlError> {
     let images = watch::Sender::new(start.controller.image().clone());
-    run_beside(start, images, Vec::new())
+    run_beside(start, images, Vec::new(), None).map(drop)
 }
 
-/// The same with services, which get each new state of the cluster from `images`.
+/// The same with services, which get each new state of the cluster from `images`. The broker also stops if `restart` fires.
 #[doc(hidden)]
 pub fn run_beside(
     start: ControlStart,
     images: watch::Sender<Arc<ClusterImage>>,
     services: Vec<Arc<dyn Service>>,
-) -> Result<(), ControlError> {
+    restart: Option<oneshot::Receiver<()>>,
+) -> Result<Ending, ControlError> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    runtime.block_on(serve(start, images, services))
+    runtime.block_on(serve(start, images, services, restart))
 }
 
 async fn serve(
     start: ControlStart,
     images: watch::Sender<Arc<ClusterImage>>,
     services: Vec<Arc<dyn Service>>,
-) -> Result<(), ControlError> {
+    restart: Option<oneshot::Receiver<()>>,
+) -> Result<Ending, ControlError> {
     let mut signals = Signals::new()?;
     let (sender, receiver) = start.mesh.open_on_tokio()?;
     let ready = Arc::new(AtomicBool::new(false));
@@ -169,22 +156,25 @@ async fn serve(
         start.audit.clone(),
     )?;
     control.wait_for_starts().await?;
-    let failure = tokio::select! {
+    let ending = tokio::select! {
         ended = control.serve_clients(&ready, &start.ready_line) => match ended {
             // The disks may still be good enough for a start, and others should take over at once.
             Err(why @ ControlError::Member(MemberError::Disks)) => {
                 tracing::error!(target: "ringlog::control::run", "{why}");
-                Some(why)
+                Err(why)
             }
             ended => return Err(ended?),
         },
         name = signals.next() => {
             tracing::info!(target: "ringlog::control::run", signal = name, "received a signal: shutting down");
-            None
+            Ok(Ending::Stopped)
         }
+        Some(()) = async { restart?.await.ok() } => Ok(Ending::Restart),
     };
     ready.store(false, Ordering::Relaxed);
-    supervisor::stopping();
+    if !matches!(ending, Ok(Ending::Restart)) {
+        supervisor::stopping();
+    }
     for service in &services {
         tokio::select! {
             () = service.stop() => {}
@@ -203,7 +193,7 @@ async fn serve(
     };
     control.close()?;
     tracing::info!(target: "ringlog::control::run", "stopped");
-    failure.map_or(Ok(()), Err)
+    ending
 }
 
 /// Waits for a second signal. Tools like timeout(1) send the first one twice: to the process and to its group.

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
-pub use super::system::worker::{block_on, knock, sleep, spawn};
+pub use super::system::worker::{block_on, knock, sleep, spawn, syncing};
 
 /// The result of a future, unless it takes too long.
 pub async fn within<F: Future>(span: Duration, future: F) -> Option<F::Output> {

@@ -1,8 +1,8 @@
 //! Fuzz entries of the files of the metadata log.
 
 use super::{
-    Ballot, Batch, Observer, Quorum, QuorumState, SnapshotName, Stamp, encode_snapshot,
-    fuzz_metadata_batch, leader_change, new_cluster,
+    Ballot, Batch, BatchPosition, Observer, Quorum, QuorumState, SnapshotName, Stamp,
+    encode_snapshot, fuzz_metadata_batch, leader_change, new_cluster,
 };
 use crate::base::fuzz::{Parser, texts};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs, TopicId};
@@ -32,6 +32,7 @@ pub const FILES: &[Parser] = &[Parser {
             }
             .format(&quorum(), &[]),
             "00000000000000000042-0000000007.checkpoint",
+            r#"{"baseOffset":40,"endOffset":42,"epoch":7,"previousEpoch":6,"checksum":123456}"#,
         ])
     },
 }];
@@ -67,7 +68,7 @@ fn quorum() -> Quorum {
     Quorum::of_one(NODE, TopicId([1; 16]), "CONTROLLER", "localhost", 9093)
 }
 
-/// A snapshot has only one name, and `quorum-state` can be written and read again. A leader stands for a vote.
+/// A snapshot has only one name, and `quorum-state` and a position can be written and read again. A leader stands for a vote.
 fn fuzz_text(text: &str) -> bool {
     let name = SnapshotName::parse(text).inspect(|name| assert_eq!(name.to_string(), text));
     let state = QuorumState::parse(text).inspect(|state| {
@@ -81,7 +82,9 @@ fn fuzz_text(text: &str) -> bool {
             assert_eq!(again, Some(Ballot { voted, ..*ballot }));
         }
     });
-    name.is_some() || state.is_some() || ballot.is_some()
+    let position = BatchPosition::parse(text)
+        .inspect(|it| assert_eq!(BatchPosition::parse(&it.format()), Some(*it)));
+    name.is_some() || state.is_some() || ballot.is_some() || position.is_some()
 }
 
 #[test]

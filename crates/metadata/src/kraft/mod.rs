@@ -12,6 +12,7 @@ mod features;
 #[doc(hidden)]
 pub mod fuzz;
 mod observer;
+mod position;
 mod quorum;
 mod record;
 mod replay;
@@ -34,6 +35,8 @@ pub use features::{
 #[doc(hidden)]
 pub use observer::METADATA_TOPIC;
 pub use observer::{Heard, ObserveError, Observer};
+#[doc(hidden)]
+pub use position::BatchPosition;
 pub use quorum::{Quorum, QuorumError, QuorumState, leader_change};
 pub use record::{Record, RecordError};
 pub use replay::Replay;

@@ -1,9 +1,13 @@
-//! Follows the metadata log of a cluster whose controllers are other nodes. Only committed records count, and nothing is kept
-//! on disk: a start reads the log again.
+//! Follows the metadata log of a cluster whose controllers are other nodes. Only committed records count, and a start reads the
+//! log again.
+//!
+//! The observer remembers the newest committed batch that it has seen. It takes no record from a controller until that
+//! controller has shown the same batch, because a controller that lacks it has lost a part of the cluster's history.
 
 use thiserror::Error;
 
-use super::{Batch, Record, RecordError, Replay, SnapshotName, feature};
+use super::{Batch, BatchPosition, Record, RecordError, Replay, SnapshotName, feature};
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, NodeId, Offset, TopicId};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
@@ -35,7 +39,7 @@ pub enum ObserveError {
     )]
     OtherCluster(String),
     /// The controllers have lost a part of their log. Topics that are missing there must not be deleted here.
-    #[error("the controller has an older state than this broker")]
+    #[error("the controller's metadata log lacks records that this broker has applied")]
     Older,
     #[error("the controller answers {}", .0.name())]
     Refused(ErrorCode),
@@ -70,6 +74,10 @@ pub struct Observer {
     replay: Replay,
     /// The `kraft.version` of the records that were taken.
     kraft_version: i16,
+    /// The newest committed batch that this broker has seen, in this process or an earlier one.
+    newest: Option<BatchPosition>,
+    /// True once the current controller has shown that batch.
+    is_verified: bool,
 }
 
 impl Observer {
@@ -83,7 +91,45 @@ impl Observer {
             epoch: LeaderEpoch(0),
             replay: Replay::default(),
             kraft_version: 0,
+            newest: None,
+            is_verified: false,
         }
+    }
+
+    /// Requires the log to have the batch that an earlier process of this broker has seen.
+    #[doc(hidden)]
+    pub fn resume(&mut self, position: BatchPosition) {
+        self.newest = Some(position);
+        self.epoch = position.epoch;
+    }
+
+    /// The newest committed batch that this broker has seen.
+    #[doc(hidden)]
+    pub fn position(&self) -> Option<BatchPosition> {
+        self.newest
+    }
+
+    /// Makes the next request verify the log, because it goes to another process.
+    #[doc(hidden)]
+    pub fn reconnect(&mut self) {
+        self.is_verified = false;
+    }
+
+    /// The batch that the current controller has yet to show.
+    #[doc(hidden)]
+    pub fn unverified(&self) -> Option<BatchPosition> {
+        self.newest
+            .filter(|_| !self.is_verified && !has(Defect::DivergedLogsFollow))
+    }
+
+    /// True if a response names the leader of an epoch that had ended before this broker's newest batch.
+    #[doc(hidden)]
+    pub fn names_outdated_leader(&self, response: &FetchResponse<'_>) -> bool {
+        let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
+        let leader = partitions.next().map(|it| &it.current_leader);
+        leader.zip(self.newest).is_some_and(|(leader, newest)| {
+            leader.leader_id >= 0 && leader.leader_epoch < newest.epoch.get()
+        })
     }
 
     /// The epoch of the quorum's leader.
@@ -93,11 +139,15 @@ impl Observer {
 
     /// The next request to the leader.
     pub fn request(&self) -> FetchRequest<'_> {
+        let (offset, last_epoch) = match self.unverified() {
+            Some(batch) => (batch.base, batch.previous_epoch),
+            None => (self.next, self.last_epoch),
+        };
         let partition = FetchPartition {
             partition: 0,
             current_leader_epoch: self.epoch.get(),
-            fetch_offset: self.next.get(),
-            last_fetched_epoch: self.last_epoch.get(),
+            fetch_offset: offset.get(),
+            last_fetched_epoch: last_epoch.get(),
             partition_max_bytes: FETCH_BYTES_MAX,
             ..FetchPartition::default()
         };
@@ -150,8 +200,12 @@ impl Observer {
             }
             other => return Err(ObserveError::Refused(other)),
         }
-        if (0..self.next.get()).contains(&data.snapshot_id.end_offset) {
-            return Err(ObserveError::Older);
+        if let Some(batch) = self.unverified() {
+            return self.verify(batch, data);
+        }
+        let diverges = data.diverging_epoch.end_offset >= 0 && !has(Defect::DivergedLogsFollow);
+        if diverges || (0..self.next.get()).contains(&data.snapshot_id.end_offset) {
+            return Err(self.reject_log());
         }
         if data.snapshot_id.end_offset >= 0 {
             return Ok(Heard::Snapshot(SnapshotName {
@@ -160,6 +214,50 @@ impl Observer {
             }));
         }
         self.read(data)
+    }
+
+    /// Takes the leader's response to a fetch of the newest batch. It has that batch unless it has lost committed records.
+    fn verify(
+        &mut self,
+        expected: BatchPosition,
+        data: &PartitionData<'_>,
+    ) -> Result<Heard, ObserveError> {
+        let bytes = data.records.map_or(&[][..], |records| records.inline());
+        let first = Batches::new(bytes).flatten().next();
+        let snapshot = &data.snapshot_id;
+        let has_batch = if data.diverging_epoch.end_offset >= 0 {
+            Some(false)
+        } else if snapshot.end_offset >= 0 {
+            // A snapshot has replaced the batch, so only its position can be compared.
+            Some(
+                snapshot.end_offset >= expected.end.get() && snapshot.epoch >= expected.epoch.get(),
+            )
+        } else if let Some(batch) = first {
+            batch.verify_checksum().map_err(|_| ObserveError::Damaged)?;
+            Some(BatchPosition::of(batch.header(), expected.previous_epoch) == expected)
+        } else {
+            // A new leader does not know at first what is committed.
+            (1..expected.end.get())
+                .contains(&data.high_watermark)
+                .then_some(false)
+        };
+        if has_batch == Some(false) {
+            return Err(self.reject_log());
+        }
+        self.is_verified = has_batch == Some(true);
+        Ok(Heard::Records {
+            records: Vec::new(),
+            end: self.next,
+            is_current: false,
+        })
+    }
+
+    /// Forgets the epoch of a leader with another history. It may be higher than the epoch of the cluster's real leader.
+    fn reject_log(&mut self) -> ObserveError {
+        let newest = self.newest.map_or(self.last_epoch, |it| it.epoch);
+        self.epoch = newest.max(self.last_epoch);
+        self.is_verified = false;
+        ObserveError::Older
     }
 
     /// Reads the committed batches. The leader also sends later ones, which come again.
@@ -180,6 +278,10 @@ impl Observer {
                 break;
             }
             self.replay.push(Batch::decode(&batch)?);
+            if self.newest.is_none_or(|it| it.end < header.next_offset()) {
+                self.newest = Some(BatchPosition::of(header, self.last_epoch));
+                self.is_verified = true;
+            }
             (self.next, self.last_epoch) = (header.next_offset(), header.leader_epoch);
         }
         Ok(Heard::Records {
@@ -227,7 +329,7 @@ mod tests {
     use crate::base::TimestampMs;
     use crate::kraft::{Stamp, encode_snapshot};
     use crate::protocol::Records;
-    use crate::protocol::messages::fetch::{FetchableTopicResponse, SnapshotId};
+    use crate::protocol::messages::fetch::{EpochEndOffset, FetchableTopicResponse, SnapshotId};
     use crate::protocol::messages::metadata_records::NoOpRecord;
 
     /// A batch with one record, in epoch 3.
@@ -301,6 +403,47 @@ mod tests {
             let heard = take(&mut Observer::new(NodeId(1), "cluster"), data);
             assert_eq!(heard, Err(ObserveError::Damaged));
         }
+    }
+
+    #[test]
+    fn a_log_counts_only_if_it_has_the_newest_batch() {
+        fn records(bytes: &[u8], high_watermark: i64) -> PartitionData<'_> {
+            PartitionData {
+                high_watermark,
+                records: Some(Records::Inline(bytes)),
+                ..PartitionData::default()
+            }
+        }
+        let (own, other) = (batch(1, feature("b", 1)), batch(1, feature("c", 1)));
+        let whole = [batch(0, feature("a", 1)), own.clone()].concat();
+        let mut earlier = Observer::new(NodeId(1), "cluster");
+        take(&mut earlier, records(&whole, 2)).unwrap();
+        let diverging = PartitionData {
+            diverging_epoch: EpochEndOffset {
+                epoch: 2,
+                end_offset: 1,
+            },
+            ..PartitionData::default()
+        };
+        let (verified, undecided, rejected) = (Ok(0), Ok(1), Err(ObserveError::Older));
+        for (data, expected) in [
+            (records(&own, 2), &verified),
+            (offer(2), &verified),
+            (records(&[], -1), &undecided),
+            (records(&other, 2), &rejected),
+            (records(&[], 1), &rejected),
+            (offer(1), &rejected),
+            (diverging, &rejected),
+        ] {
+            let mut observer = Observer::new(NodeId(1), "cluster");
+            observer.resume(earlier.position().unwrap());
+            let next_offset = take(&mut observer, data)
+                .map(|_| observer.request().topics[0].partitions[0].fetch_offset);
+            assert_eq!(&next_offset, expected);
+        }
+        earlier.reconnect();
+        let heard = take(&mut earlier, records(&other, 9));
+        assert_eq!(heard, Err(ObserveError::Older));
     }
 
     #[test]

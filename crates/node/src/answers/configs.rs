@@ -5,13 +5,14 @@ use std::collections::HashSet;
 use crate::access::{Access, Operation, ResourceType};
 use crate::io::loggers;
 use crate::metadata::ClusterImage;
-use crate::metadata::config::{ConfigEntry, ConfigSource, ConfigType};
+use crate::metadata::config::{ConfigEntry, ConfigSource, ConfigType, SPLIT_CLUSTER};
 use crate::metadata::controller::{self, ApiError};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
     DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
 };
+use crate::split;
 
 /// The resource type of topics.
 const TOPIC: i8 = 2;
@@ -68,8 +69,13 @@ pub fn describe(
             .filter(|(name, _)| is_asked(*name));
         entries.extend(asked.map(|(name, level)| logger(name, level)));
     }
-    if kind == BROKER && !name.is_empty() && only.is_some_and(|it| it.contains(&VERSION)) {
-        entries.push(version());
+    let is_named =
+        |fact| kind == BROKER && !name.is_empty() && only.is_some_and(|it| it.contains(&fact));
+    if is_named(VERSION) {
+        entries.push(fact(VERSION, env!("CARGO_PKG_VERSION")));
+    }
+    if is_named(SPLIT_CLUSTER) {
+        entries.extend(split::finding().map(|it| fact(SPLIT_CLUSTER, &it)));
     }
     if kind != TOPIC {
         tally(entries.len());
@@ -95,12 +101,13 @@ pub fn response<'a>(
     }
 }
 
-fn version() -> ConfigEntry {
+/// A fact about the node, as a read-only setting.
+fn fact(name: &'static str, value: &str) -> ConfigEntry {
     ConfigEntry {
         source: ConfigSource::Default,
         is_read_only: true,
         kind: ConfigType::String,
-        ..logger(VERSION, env!("CARGO_PKG_VERSION"))
+        ..logger(name, value)
     }
 }
 

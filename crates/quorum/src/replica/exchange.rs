@@ -24,6 +24,9 @@ pub(super) struct Carried {
 impl Replica {
     /// Takes a message of another controller. One that does not fit is dropped, like one that the network has lost.
     pub fn step(&mut self, message: Message) {
+        if self.divergence.is_some() {
+            return;
+        }
         let mut carried = Carried {
             sender: Some(message.from),
             ..Carried::default()
@@ -38,7 +41,7 @@ impl Replica {
             }
             _ if !message.to.means(self.identity()) || message.from.node == self.process.node => {}
             Kind::Admit if self.is_guest && self.log().end() >= message.offset => self.admit(),
-            Kind::Admit => {}
+            Kind::Admit | Kind::State => {}
             Kind::Raft(kind) => {
                 if let Some(message) = self.for_raft(kind, message, &mut carried) {
                     // The only error is an answer of a node that is no member any more.
@@ -54,7 +57,11 @@ impl Replica {
     fn is_replaced(&self, heartbeat: &Message) -> bool {
         let (to, me) = (heartbeat.to, self.identity());
         let is_current = heartbeat.epoch >= self.epoch() && self.leader().is_none();
-        is_current && self.is_voter() && to.id() == me.id() && !to.means(me)
+        // A heartbeat for this node's previous directory may have been on its way while the leader added the present one.
+        let added = self.log().quorum_since();
+        let is_late =
+            heartbeat.committed < added && Some(heartbeat.epoch) <= self.log().epoch_before(added);
+        is_current && !is_late && self.is_voter() && to.id() == me.id() && !to.means(me)
     }
 
     /// Also makes the checks that Raft leaves to assertions.
@@ -66,6 +73,7 @@ impl Replica {
     ) -> Option<eraftpb::Message> {
         use MessageType::*;
         let is_current = message.epoch >= self.epoch();
+        let is_response = message.is_response();
         let mut raw = eraftpb::Message {
             msg_type: kind,
             from: message.from.id(),
@@ -79,19 +87,35 @@ impl Replica {
             reject_hint: index(message.reject_hint),
             ..eraftpb::Message::default()
         };
+        let is_election = matches!(
+            kind,
+            MsgRequestVote | MsgRequestPreVote | MsgRequestVoteResponse | MsgRequestPreVoteResponse
+        );
+        if is_election && self.favors_outdated_log(kind, &message) {
+            return None;
+        }
         match kind {
+            MsgRequestPreVote if self.awaits_winner() => return None,
             MsgHeartbeat if is_current && message.committed > self.log().end() => {
                 // The leader has seen batches here that are gone, so the directory is an old copy.
                 self.become_guest();
                 return None;
             }
             MsgAppend => {
-                carried.batches =
-                    Stored::split(&message.data).filter(|it| self.may_append(&message, it))?;
+                carried.batches = Stored::split(&message.data)?;
+                if self.detect_divergence(&message, &carried.batches)
+                    || !self.may_append(&message, &carried.batches)
+                {
+                    carried.batches.clear();
+                    return None;
+                }
                 let entries = store::entries(carried.batches.iter());
                 raw.set_entries(entries.filter(|it| it.index > raw.index).collect());
             }
             MsgSnapshot => {
+                if self.detect_divergence(&message, &[]) {
+                    return None;
+                }
                 let name = SnapshotName {
                     end: message.offset,
                     epoch: message.offset_epoch,
@@ -134,14 +158,7 @@ impl Replica {
             _ => {}
         }
         // An answer from another directory with the same node id is not the voter's.
-        let is_answer = matches!(
-            kind,
-            MsgAppendResponse
-                | MsgHeartbeatResponse
-                | MsgRequestVoteResponse
-                | MsgRequestPreVoteResponse
-        );
-        (!is_answer || self.address_of(raw.from).means(message.from)).then_some(raw)
+        (!is_response || self.address_of(raw.from).means(message.from)).then_some(raw)
     }
 
     /// True unless the batches would cut a batch of this log in two.
@@ -269,6 +286,14 @@ impl Replica {
                 is_forced: raw.context == CAMPAIGN_TRANSFER,
                 ..Message::plain(Kind::Raft(raw.msg_type), self.identity(), to)
             };
+            if raw.msg_type == MessageType::MsgAppend {
+                message.set_previous_checksum(self.log().checksum_before(message.offset));
+            }
+            if raw.msg_type == MessageType::MsgRequestPreVoteResponse && raw.reject {
+                // Raft leaves this out for a candidate from an older term, which needs it most.
+                let (committed, term) = self.node.raft.raft_log.commit_info();
+                (message.committed, message.committed_epoch) = (offset(committed), epoch(term));
+            }
             if let Some(last) = raw.entries.last() {
                 let batches = self
                     .log()

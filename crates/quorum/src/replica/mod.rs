@@ -7,8 +7,10 @@
 //! | --- | --- |
 //! | messages into Raft, and writes and messages out of it | [`exchange`] |
 //! | voters, guests and other visitors | [`members`] |
+//! | leaders and candidates that lack committed records | [`history`] |
 
 mod exchange;
+mod history;
 mod members;
 mod store;
 
@@ -20,10 +22,13 @@ use raft::{INVALID_ID, RawNode, StateRole};
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use crate::kraft::{Ballot, Quorum};
-use crate::limits::{ELECTION_TICKS, FOREIGN_EPOCH_MAX, URGE_TICKS, VOTERS_MAX, VOTING_TICKS};
+use crate::limits::{ELECTION_TICKS, FOREIGN_EPOCH_MAX, URGE_TICKS, VOTERS_MAX};
 use crate::log::{Log, Snapshot, Stored};
 use crate::message::{Message, Peer};
+use crate::timers::{ElectionClock, Timeouts};
 use exchange::Carried;
+pub use history::Divergence;
+use history::ReportedCommit;
 use members::Visitor;
 use store::{Store, epoch, id_of, node_of, offset, term};
 
@@ -53,7 +58,7 @@ pub struct Kept {
 /// Elections that come sooner than Raft's timer would begin them.
 #[derive(Clone, Copy)]
 struct Urge {
-    /// The term when it was last seen.
+    /// The term in which the hurry began.
     term: u64,
     ticks_to_next: usize,
     ticks_left: usize,
@@ -74,6 +79,12 @@ pub struct Replica {
     foreign: Option<(NodeId, LeaderEpoch)>,
     visitors: BTreeMap<u64, Visitor>,
     urge: Option<Urge>,
+    timeouts: Timeouts,
+    election_clock: ElectionClock,
+    /// The term at the last tick, and the number of ticks since the first one in that term.
+    term_age: (u64, usize),
+    reported_commit: Option<ReportedCommit>,
+    divergence: Option<Divergence>,
     /// The time for the first batch of an epoch.
     now: TimestampMs,
     effects: Vec<Effect>,
@@ -109,6 +120,11 @@ impl Replica {
             foreign: None,
             visitors: BTreeMap::new(),
             urge: None,
+            timeouts: Timeouts::default(),
+            election_clock: ElectionClock::default(),
+            term_age: (term(ballot.epoch), usize::MAX),
+            reported_commit: None,
+            divergence: None,
             now,
             effects: Vec::new(),
         };
@@ -152,15 +168,27 @@ impl Replica {
         self.node.raft.state == StateRole::Leader
     }
 
+    pub fn set_timeouts(&mut self, timeouts: Timeouts) {
+        self.timeouts = timeouts;
+    }
+
     /// Advances the time by one tick.
     pub fn tick(&mut self, now: TimestampMs) {
         self.now = now;
+        let is_same_term = self.term_age.0 == self.node.raft.term;
+        let age = self.ticks_in_term().saturating_add(is_same_term.into());
+        self.term_age = (self.node.raft.term, age);
         // Raft would draw this at random. Turns keep the voters apart just as well, and a simulation can repeat them.
         let voters = self.voters().len().clamp(1, VOTERS_MAX);
         let turn = (self.rank(None) + self.node.raft.term as usize) % voters;
         self.node
             .raft
             .set_randomized_election_timeout(ELECTION_TICKS + 2 * turn);
+        let has_leader = self.leader().is_some();
+        let steps = self.election_clock.advance(self.timeouts, has_leader);
+        // Raft's tick adds one step by itself.
+        self.node.raft.election_elapsed =
+            (self.node.raft.election_elapsed + steps).saturating_sub(1);
         self.node.tick();
         let raft = &mut self.node.raft;
         // Raft lets only voters forget a silent leader. The others would never ask its successor for the log.
@@ -171,6 +199,7 @@ impl Replica {
             raft.become_follower(raft.term, INVALID_ID);
         }
         self.age_visitors();
+        self.age_reported_commit();
         self.settle(Carried::default());
         self.follow_urge();
     }
@@ -273,6 +302,20 @@ impl Replica {
             .count()
     }
 
+    fn ticks_in_term(&self) -> usize {
+        let (term, ticks) = self.term_age;
+        if term == self.node.raft.term {
+            ticks
+        } else {
+            0
+        }
+    }
+
+    /// True if this node has voted so recently that the winner may still be writing its `quorum-state`.
+    fn awaits_winner(&self) -> bool {
+        self.ballot.voted.is_some() && self.ticks_in_term() < self.timeouts.voting_ticks() / 2
+    }
+
     fn hurry(&mut self, gone: Option<NodeId>) {
         self.urge = Some(Urge {
             term: self.node.raft.term,
@@ -287,11 +330,11 @@ impl Replica {
         let Some(mut urge) = self.urge.take().filter(|it| is_needed && it.ticks_left > 0) else {
             return;
         };
-        let (term, rank) = (self.node.raft.term, self.rank(None));
-        if std::mem::replace(&mut urge.term, term) != term {
-            urge.ticks_to_next = VOTING_TICKS + 2 * rank;
-        }
-        if urge.ticks_to_next == 0 && self.node.raft.promotable() {
+        let rank = self.rank(None);
+        // The voters wait for different times, so that a split vote does not repeat.
+        let voting_ticks = self.timeouts.voting_ticks() * (3 + rank) / 3;
+        let is_voting = urge.term != self.node.raft.term && self.ticks_in_term() < voting_ticks;
+        if !is_voting && urge.ticks_to_next == 0 && self.node.raft.promotable() {
             urge.ticks_to_next = 2 + rank;
             // This asks for pre-votes, which change nothing.
             let _ = self.node.campaign();

@@ -1,3 +1,4 @@
+mod restored;
 mod simulation;
 
 use raft::eraftpb::MessageType;

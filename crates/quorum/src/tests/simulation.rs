@@ -376,8 +376,11 @@ impl World {
             || log.from(Offset::ZERO).any(|it| {
                 it.end.get() - it.base.get() == 2 && matches!(it.decode(), Ok(Batch::Control(_)))
             });
-        let is_gone =
-            |it: &QuorumVoter| self.nodes[it.voter_id as usize].directory != it.voter_directory_id;
+        let is_gone = |it: &QuorumVoter| {
+            // A falsified message may have added a node that does not exist.
+            let node = self.nodes.get(it.voter_id as usize);
+            node.is_none_or(|node| node.directory != it.voter_directory_id)
+        };
         let is_ready = |(peer, end): &(Peer, Offset)| {
             peer.visit == 0
                 && *end >= replica.committed()
@@ -508,6 +511,7 @@ impl World {
         let replica = node.replica.as_ref().unwrap();
         let (log, epoch, committed) = (replica.log(), replica.epoch(), replica.committed());
         assert_eq!(log.end(), node.disk.log.end(), "seed {seed}");
+        assert_eq!(replica.divergence(), None, "seed {seed}");
         for batch in log.read(node.checked, committed, usize::MAX) {
             let (known, _) = self
                 .committed

@@ -6,12 +6,16 @@ use std::time::Duration;
 
 use super::connection::{Connection, SOON};
 use super::link::Cluster;
+use super::position::PositionFile;
 use super::{MemberError, News};
-use crate::base::LeaderEpoch;
+use crate::base::{LeaderEpoch, Offset};
 use crate::io::clock;
 use crate::io::worker::sleep;
-use crate::kraft::{Heard, ObserveError, Observer, SnapshotName};
-use crate::limits::METADATA_SNAPSHOT_BYTES_MAX;
+use crate::kraft::{Heard, ObserveError, Observer, Record, SnapshotName};
+use crate::limits::{
+    CONTROLLER_RETRY_MS, DIVERGED_RESPONSES_MAX, METADATA_SNAPSHOT_BYTES_MAX,
+    OUTDATED_RESPONSES_MAX,
+};
 use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::net::client::blocking::Patience;
 use crate::protocol::messages::fetch::FetchResponse;
@@ -31,6 +35,10 @@ enum Ended {
     Lost(io::Error),
     /// Another one leads, at this address if it is known.
     Leader(Option<String>),
+    /// It leads, but its log lacks records that the broker has applied.
+    Diverged,
+    /// It leads an epoch that had ended before those records.
+    Outdated,
     /// The broker cannot understand the log.
     Fatal(ObserveError),
     /// The broker stops.
@@ -43,8 +51,34 @@ impl From<io::Error> for Ended {
     }
 }
 
-pub(super) async fn run(cluster: &Cluster) {
+/// Counts the responses of leaders that lack the broker's metadata, since the last leader that had it.
+#[derive(Default)]
+struct Contradictions {
+    diverged: u32,
+    outdated: u32,
+}
+
+impl Contradictions {
+    /// Returns true once the broker must stop.
+    fn count(&mut self, ended: &Ended, address: &str) -> bool {
+        if matches!(ended, Ended::Outdated) {
+            self.outdated += 1;
+        } else {
+            if self.diverged == 0 {
+                tracing::warn!(target: "ringlog::control::member::follow", controller = %address, "{}: looking for another controller", ObserveError::Older);
+            }
+            self.diverged += 1;
+        }
+        self.diverged >= DIVERGED_RESPONSES_MAX || self.outdated >= OUTDATED_RESPONSES_MAX
+    }
+}
+
+pub(super) async fn run(cluster: &Cluster, file: PositionFile) {
     let mut observer = Observer::new(cluster.node, &cluster.id);
+    if let Some(position) = file.position {
+        observer.resume(position);
+    }
+    let mut contradictions = Contradictions::default();
     let mut turns = cluster.bootstrap.iter().cycle();
     let (mut is_lost, mut has_ever_read) = (false, false);
     let (mut silent, mut strangers) = (None::<String>, BTreeSet::new());
@@ -57,7 +91,22 @@ pub(super) async fn run(cluster: &Cluster) {
         let (ended, has_read) = follow(cluster, &mut observer, &address).await;
         is_lost &= !has_read;
         has_ever_read |= has_read;
+        if has_read && !matches!(ended, Ended::Diverged) {
+            contradictions = Contradictions::default();
+        }
         match ended {
+            Ended::Diverged | Ended::Outdated => {
+                if contradictions.count(&ended, &address) {
+                    cluster.tell(News::Failed(MemberError::Diverged {
+                        address,
+                        offset: observer.position().map_or(Offset::ZERO, |it| it.end),
+                        file: file.path,
+                    }));
+                    return;
+                }
+                cluster.lose(&address);
+                sleep(Duration::from_millis(CONTROLLER_RETRY_MS)).await;
+            }
             Ended::Leader(Some(leader)) if leader != address => cluster.set_active(Some(leader)),
             // It leads, but in a newer epoch than the request had.
             Ended::Leader(Some(leader)) if observer.epoch() > epoch => {
@@ -106,10 +155,11 @@ async fn follow(cluster: &Cluster, observer: &mut Observer, address: &str) -> (E
         Ok(connection) => connection,
         Err(error) => return (Ended::Lost(error), false),
     };
+    observer.reconnect();
     let mut has_read = false;
     loop {
         match step(cluster, observer, &mut connection, address).await {
-            Ok(()) if !has_read => {
+            Ok(()) if !has_read && observer.unverified().is_none() => {
                 has_read = true;
                 *cluster.versions() = connection.versions().clone().into();
                 cluster.set_active(Some(address.to_owned()));
@@ -139,12 +189,17 @@ async fn step(
         .await?;
     let response: FetchResponse<'_> = answer.read()?;
     let heard = match observer.take(&response) {
-        Err(why @ (ObserveError::Refused(_) | ObserveError::Older)) => {
-            return Err(Ended::Lost(io::Error::other(why)));
-        }
+        Err(ObserveError::Older) => return Err(Ended::Diverged),
+        Err(why @ ObserveError::Refused(_)) => return Err(Ended::Lost(io::Error::other(why))),
         heard => heard.map_err(Ended::Fatal)?,
     };
     let news = match heard {
+        // Only the leader's own word counts, because a follower that is cut off may name a leader that is long gone.
+        Heard::Leader(Some(leader))
+            if leader == address && observer.names_outdated_leader(&response) =>
+        {
+            return Err(Ended::Outdated);
+        }
         Heard::Leader(address) => return Err(Ended::Leader(address)),
         Heard::Records {
             records,
@@ -157,6 +212,10 @@ async fn step(
             }
             if is_current {
                 cluster.vitals.hear(clock::now().mono);
+            }
+            // Kafka's controllers write two empty records a second, which are not worth a sync.
+            if records.iter().any(|it| !matches!(it, Record::NoOp(_))) {
+                cluster.position.send_replace(observer.position());
             }
             News::Records {
                 records,

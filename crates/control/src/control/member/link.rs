@@ -13,6 +13,7 @@ use super::{MemberError, News, client_name};
 use crate::admin::vitals::Vitals;
 use crate::base::{NodeId, Offset, TopicId};
 use crate::io::worker::{sleep, within};
+use crate::kraft::BatchPosition;
 use crate::limits::{
     CONTROLLER_DECISION_MS_MAX, CONTROLLER_RETRY_MS, PEER_RESPONSE_MS_MAX, QUICK_HEARTBEAT_MS,
 };
@@ -20,7 +21,8 @@ use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::net::client::blocking::Patience;
 use crate::protocol::messages::{
-    DescribeClusterRequest, DescribeClusterResponse, RinglogHelloRequest, RinglogHelloResponse,
+    ApiVersionsRequest, DescribeClusterRequest, DescribeClusterResponse, RinglogHelloRequest,
+    RinglogHelloResponse,
 };
 use crate::protocol::{ErrorCode, Message};
 
@@ -47,6 +49,8 @@ pub struct Cluster {
     broker_epoch: AtomicI64,
     /// The offset after the last record that the broker has applied.
     applied: AtomicI64,
+    /// The newest batch that has changed the cluster's state.
+    pub(super) position: watch::Sender<Option<BatchPosition>>,
     news: UnboundedSender<News>,
     pub(crate) vitals: Arc<Vitals>,
 }
@@ -67,6 +71,7 @@ impl Cluster {
             is_outdated: AtomicBool::new(false),
             broker_epoch: AtomicI64::new(-1),
             applied: AtomicI64::new(0),
+            position: watch::Sender::new(None),
             news,
             vitals: Arc::default(),
         }
@@ -286,6 +291,15 @@ pub async fn votes(address: &str, config: &BrokerConfig) -> io::Result<bool> {
     match ErrorCode::from_code(hello.error_code).unwrap_or(ErrorCode::UnknownServerError) {
         ErrorCode::None => Ok(!hello.lacks_vote),
         refusal => Err(io::Error::other(refusal.name())),
+    }
+}
+
+/// Any node answers this, even before authentication. The response has its metadata offset.
+pub fn versions_request() -> ApiVersionsRequest<'static> {
+    ApiVersionsRequest {
+        client_software_name: "ringlog",
+        client_software_version: env!("CARGO_PKG_VERSION"),
+        ..Default::default()
     }
 }
 

@@ -8,16 +8,21 @@
 //! | what the controller needs to elect the most complete replica | [`log_ends`] |
 //! | requests that the controller decides | [`requests`], [`stand_in`] |
 //! | connections to controllers | [`link`], [`connection`] |
+//! | controllers that have lost metadata, or belong to another cluster | [`position`], [`split`], [`probe`] |
 
 pub(super) mod connection;
 mod follow;
 pub mod link;
 mod log_ends;
+pub mod position;
 mod presence;
+pub(super) mod probe;
 mod requests;
+pub mod split;
 mod stand_in;
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -35,6 +40,7 @@ use crate::node::calls::control::{
 };
 use link::Cluster;
 pub use link::{ask_for_cluster, find_cluster};
+use position::PositionFile;
 pub use presence::Registration;
 use presence::Wish;
 use requests::{Job, Queued};
@@ -57,6 +63,19 @@ pub enum MemberError {
     Replaced(NodeId),
     #[error("all data directories have failed: other brokers take over the partitions")]
     Disks,
+    #[doc(hidden)]
+    #[error(
+        "the metadata has diverged: the controller at {address} lacks changes that this broker has applied, up to offset {offset}. \
+         The controllers seem to run on empty or old volumes, so this broker stops and keeps its partitions as they are. Start the \
+         controllers on their own volumes, or see docs/on-call.md. To give up these changes instead, remove {}, and on a controller \
+         also move the folder __cluster_metadata-0 out of the data directory",
+        file.display()
+    )]
+    Diverged {
+        address: String,
+        offset: Offset,
+        file: PathBuf,
+    },
     /// The controller in this process cannot go on.
     #[doc(hidden)]
     #[error("{0}")]
@@ -111,10 +130,26 @@ pub struct Member {
 impl Member {
     /// Begins to follow the metadata of a cluster.
     pub fn start(config: &BrokerConfig, cluster_id: &str) -> Result<Member, MemberError> {
+        let nothing_known = PositionFile {
+            path: PathBuf::new(),
+            position: None,
+        };
+        Member::resume(config, cluster_id, nothing_known)
+    }
+
+    /// The same for a broker that may have run before. It follows only a log that has the position in its file.
+    #[doc(hidden)]
+    pub fn resume(
+        config: &BrokerConfig,
+        cluster_id: &str,
+        file: PositionFile,
+    ) -> Result<Member, MemberError> {
         let (sender, news) = unbounded_channel();
         let cluster = Arc::new(Cluster::new(config, cluster_id, sender));
         let following = cluster.clone();
-        spawn("cluster-log", async move || follow::run(&following).await)?;
+        spawn("cluster-log", async move || {
+            follow::run(&following, file).await
+        })?;
         Ok(Member {
             news,
             wishes: None,
@@ -159,6 +194,19 @@ impl Member {
         (self.incarnation, self.wishes) = (Some(registration.incarnation), Some(wishes));
         let beat = async move || presence::run(&cluster, &registration, &mut heard).await;
         Ok(spawn("cluster-beat", beat)?)
+    }
+
+    /// Begins to store the broker's metadata position in this file, and to watch for a second cluster.
+    #[doc(hidden)]
+    pub fn guard_cluster(&self, config: &BrokerConfig, file: PathBuf) -> Result<(), MemberError> {
+        let positions = self.cluster.position.subscribe();
+        spawn("cluster-position", async move || {
+            position::keep(file, positions).await
+        })?;
+        let cluster = self.cluster.clone();
+        Ok(split::watch(config, &self.cluster.id, move || {
+            cluster.active()
+        })?)
     }
 
     /// Fails if another process has registered with the same node id. It leads the partitions now.

@@ -12,11 +12,12 @@ use super::load::{
 };
 use super::{MetadataLogError, keep_private, open_segment, read_names, upgrade};
 use crate::base::defects::{Defect, has};
-use crate::base::{NodeId, Offset};
+use crate::base::{LeaderEpoch, NodeId, Offset};
 use crate::io::files::{create_directory, overwrite, remove_file, replace};
 use crate::io::fs::WriteFile;
 use crate::kraft::{Ballot, QuorumState, Record, Replay, SnapshotName};
 use crate::log::files::{LEADER_EPOCHS, RECOVERY_POINT, format_recovery_point};
+use crate::quorum::limits::EPOCH_MAX;
 use crate::quorum::log::{Log, Snapshot, Stored};
 use crate::quorum::replica::Kept;
 
@@ -25,6 +26,9 @@ const GUEST_MARK: &str = "ringlog-guest";
 
 /// An empty file, from the start on an empty directory until the node is a voter.
 const NEWCOMER_MARK: &str = "ringlog-newcomer";
+
+/// A file with the epoch in which the quorum was last recovered from one node.
+const RECOVERY_EPOCH: &str = "ringlog-recovery-epoch";
 
 /// The space that is reserved after the log, so that a cluster with full disks can still delete topics while its leader lives.
 const RESERVE_BYTES: u64 = 1 << 20;
@@ -37,6 +41,8 @@ pub(crate) struct Found {
     /// The voters of the settings at the last election.
     pub settled: Vec<NodeId>,
     pub is_newcomer: bool,
+    /// 0 if the quorum was never recovered.
+    pub recovery_epoch: LeaderEpoch,
     newest: Option<Segment>,
 }
 
@@ -78,9 +84,36 @@ impl Found {
             first,
             settled: settled.unwrap_or_default(),
             is_newcomer: is_empty || directory.join(NEWCOMER_MARK).exists(),
+            recovery_epoch: read_recovery_epoch(&directory.join(RECOVERY_EPOCH))?,
             newest,
         }))
     }
+}
+
+/// True if the directory belongs to a controller that has begun to join a quorum, and does not vote yet.
+pub(crate) fn is_joining(directory: &Path) -> bool {
+    [GUEST_MARK, NEWCOMER_MARK]
+        .iter()
+        .any(|mark| directory.join(mark).exists())
+}
+
+fn read_recovery_epoch(path: &Path) -> Result<LeaderEpoch, MetadataLogError> {
+    let text = match fs::read_to_string(path) {
+        Err(why) if why.kind() == io::ErrorKind::NotFound => return Ok(LeaderEpoch(0)),
+        text => text.map_err(io_error(path))?,
+    };
+    let epoch = text
+        .trim()
+        .parse()
+        .ok()
+        .filter(|it| (1..=EPOCH_MAX).contains(it));
+    epoch
+        .map(LeaderEpoch)
+        .ok_or_else(|| MetadataLogError::Damaged {
+            path: path.to_owned(),
+            position: 0,
+            reason: "it names no epoch".to_owned(),
+        })
 }
 
 fn read_snapshot(directory: &Path, name: SnapshotName) -> Result<Snapshot, MetadataLogError> {
@@ -172,6 +205,17 @@ impl ReplicatedLog {
         replace(&self.directory.join(QUORUM_STATE), text.as_bytes())
     }
 
+    pub(crate) fn write_recovery_epoch(&self, epoch: LeaderEpoch) -> io::Result<()> {
+        let text = format!("{epoch}\n");
+        replace(&self.directory.join(RECOVERY_EPOCH), text.as_bytes())
+    }
+
+    /// Stores the committed offset durably.
+    pub(crate) fn write_committed(&self, offset: Offset) -> io::Result<()> {
+        let text = format_recovery_point(offset);
+        replace(&self.directory.join(RECOVERY_POINT), text.as_bytes())
+    }
+
     /// Writes batches in place of all from their offset on. They are durable after [`ReplicatedLog::sync`].
     pub(crate) fn write(&mut self, batches: &[Stored]) -> io::Result<()> {
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else {
@@ -208,13 +252,11 @@ impl ReplicatedLog {
     /// A start applies the log up to here at once. An older offset is safe. But before a change of the voters, it would make the
     /// node wait for voters that may be gone, so only then this syncs.
     pub(crate) fn note_committed(&self, offset: Offset, has_other_voters: bool) {
-        let (path, text) = (
-            self.directory.join(RECOVERY_POINT),
-            format_recovery_point(offset),
-        );
-        let _ = match has_other_voters {
-            true => replace(&path, text.as_bytes()),
-            false => overwrite(&path, text.as_bytes()),
+        let _ = if has_other_voters {
+            self.write_committed(offset)
+        } else {
+            let text = format_recovery_point(offset);
+            overwrite(&self.directory.join(RECOVERY_POINT), text.as_bytes())
         };
     }
 

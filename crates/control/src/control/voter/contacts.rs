@@ -1,7 +1,6 @@
 //! The other controllers: where they are, and what they send.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::Ordering;
 
 use super::apis::Api;
 use super::inquiry::Inquiry;
@@ -13,21 +12,24 @@ use crate::base::{NodeId, TopicId};
 use crate::metadata::config::Listener;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::RinglogQuorumRequest;
-use crate::quorum::message::{Kind, Message, Peer};
+use crate::quorum::message::{Kind, Message, Peer, SenderState};
 
 impl Machine {
     pub(super) fn take_messages(&mut self, asked: &Asked, connection: u64) -> Frame {
         let request: RinglogQuorumRequest<'_> = asked.decode()?;
-        let messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
-        if messages.iter().any(|it| matches!(it.kind, Kind::Raft(_))) {
-            self.shared.is_missed.store(true, Ordering::SeqCst);
-        }
         if self.is_other_cluster(Some(request.cluster_id)) {
             return Api::Quorum.bare(asked, ErrorCode::InconsistentClusterId);
         }
+        let mut messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
+        let state = messages.iter().find_map(SenderState::of);
+        let state = state.unwrap_or(SenderState::UNREPORTED);
+        messages.retain(|it| it.kind != Kind::State);
+        let named = request.listeners.iter();
+        let endpoints = Vec::from_iter(named.map(|it| endpoint(it.name, it.host, it.port)));
+        if !self.take_recovery_epoch(state.recovery_epoch, &endpoints) {
+            return Api::Quorum.bare(asked, ErrorCode::None);
+        }
         if let Some(sender) = messages.last().map(|it| it.from) {
-            let named = request.listeners.iter();
-            let endpoints = Vec::from_iter(named.map(|it| endpoint(it.name, it.host, it.port)));
             if let Some(first) = self.twin_of(sender, &endpoints) {
                 if self.refusals.admit(self.now.mono).is_some() {
                     let (node, second) =
@@ -41,6 +43,10 @@ impl Machine {
                     self.note_contact(sender.node, sender.directory, endpoints, connection)
             {
                 contact.wants_to_vote = request.wants_to_vote;
+                contact.sync_ms = state.sync_ms;
+                if messages.iter().any(Message::is_response) {
+                    contact.answered = Some(contact.heard);
+                }
             }
         }
         for message in messages
@@ -110,19 +116,18 @@ impl Machine {
         if self.contacts.len() >= CONTACTS_MAX {
             return None;
         }
-        Some(
-            self.contacts.entry(node).or_insert(Contact {
-                since: known
-                    .filter(|it| it.directory == directory)
-                    .map_or(now, |it| it.since),
-                directory,
-                endpoints,
-                connection: Some(connection),
-                heard: now,
-                is_ringlog: !directory.is_zero(),
-                wants_to_vote: false,
-            }),
-        )
+        let known = known.filter(|it| it.directory == directory && it.endpoints == endpoints);
+        Some(self.contacts.entry(node).or_insert(Contact {
+            since: known.as_ref().map_or(now, |it| it.since),
+            answered: known.and_then(|it| it.answered),
+            sync_ms: 0,
+            directory,
+            endpoints,
+            connection: Some(connection),
+            heard: now,
+            is_ringlog: !directory.is_zero(),
+            wants_to_vote: false,
+        }))
     }
 
     /// The addresses of a controller, the most trusted ones first. A voter may have moved since the log has named it.
@@ -200,6 +205,11 @@ impl Machine {
         let mut addresses = BTreeSet::from_iter(voters.filter_map(|it| self.address_of(it.node)));
         let given = self.shared.config.bootstrap_controllers.iter();
         addresses.extend(given.chain(&self.rumour).cloned());
+        // An empty node's settings may name only controllers that are empty, too.
+        if self.replica.is_guest() {
+            let callers = self.contacts.keys();
+            addresses.extend(callers.filter_map(|it| self.address_of(*it)));
+        }
         addresses.remove(&self.shared.endpoints[0].address());
         addresses
     }

@@ -195,8 +195,9 @@ impl Machine {
     fn progress(&self, node: NodeId, confirmed: Offset) -> (i64, i64, i64) {
         let now = self.now.wall.0;
         let contact = self.contacts.get(&node).filter(|it| it.is_ringlog);
-        let heard =
-            contact.map(|it| now - self.now.mono.0.saturating_sub(it.heard.0).cast_signed());
+        // A controller that advertises a wrong address still calls, but gets no messages.
+        let answered = contact.and_then(|it| it.answered);
+        let heard = answered.map(|it| now - self.now.mono.0.saturating_sub(it.0).cast_signed());
         let heard = heard.or((node == self.shared.node()).then_some(now));
         // A fetch of a node that answers Raft is its broker's.
         let fetcher = self

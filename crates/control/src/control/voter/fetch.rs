@@ -47,7 +47,7 @@ impl Machine {
         if self.is_other_cluster(request.cluster_id) {
             return Ok(Some(ErrorCode::InconsistentClusterId));
         }
-        let node = NodeId(request.replica_id.max(request.replica_state.replica_id));
+        let node = sender(&request);
         let epoch = LeaderEpoch(wanted.current_leader_epoch);
         if epoch > self.replica.epoch() && self.is_voter(node) {
             self.replica.hear_of(epoch, None);
@@ -121,6 +121,13 @@ impl Machine {
         {
             Err(error) => {
                 data.error_code = error.code();
+                // A recovery of the quorum must know which controller has the newest log, although none leads.
+                if sender(&request).get() < 0 {
+                    data.diverging_epoch = EpochEndOffset {
+                        end_offset: log.end().get(),
+                        epoch: log.last_epoch().get(),
+                    };
+                }
                 // Whoever has lost the leader learns its successor as soon as there is one.
                 wait_ms = if leader.id < 0 {
                     ELECTION_WAIT_MS_MAX
@@ -162,7 +169,7 @@ impl Machine {
         }
         data.records = Some(Records::Inline(&records));
         // Kafka ends if it is named as the leader. It may have led before its restart.
-        let asker = request.replica_id.max(request.replica_state.replica_id);
+        let asker = sender(&request).get();
         let is_named =
             asker == leader.id && asker != self.shared.node().get() && !is_ringlogs_broker(asked);
         if is_named {
@@ -258,8 +265,13 @@ impl Machine {
     }
 }
 
+/// The node that fetches. Its id is negative if the request names none.
+pub(super) fn sender(request: &FetchRequest<'_>) -> NodeId {
+    NodeId(request.replica_id.max(request.replica_state.replica_id))
+}
+
 /// The broker of a node that leads has that node's id, and must learn of it.
-fn is_ringlogs_broker(asked: &Asked) -> bool {
+pub(super) fn is_ringlogs_broker(asked: &Asked) -> bool {
     asked
         .client_id
         .as_ref()

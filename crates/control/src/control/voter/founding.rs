@@ -1,7 +1,8 @@
 //! The first start of a cluster, without a step that formats its directories.
 //!
 //! An empty node cannot tell a new cluster from one that has lost it. So it founds a cluster only with *all* other first voters,
-//! and only while none of them has ever had a part in a quorum. Otherwise it waits for a leader, and joins as a guest.
+//! only while none of them has ever had a part in a quorum, and only if no node of an existing cluster calls any of them.
+//! Otherwise it waits for a leader, and joins as a guest.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,11 +10,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::apis::Api;
-use super::limits::{FOUNDING_ALONE_MS, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS};
+use super::limits::{FOUNDING_LISTEN_MS, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS};
 use super::links::{check_code, connect};
 use super::shared::{Asked, Event, Frame, Shared};
-use crate::base::TopicId;
 use crate::base::defects::{Defect, has};
+use crate::base::{NodeId, TopicId};
 use crate::control::member::connection::{Connection, is_ringlog};
 use crate::control::member::link::described_cluster;
 use crate::io::clock;
@@ -25,9 +26,9 @@ use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
 
 /// What another controller says of itself.
 #[derive(Clone, Default)]
-struct Hello {
+pub(super) struct Hello {
     node: i32,
-    incarnation: TopicId,
+    pub incarnation: TopicId,
     is_me: bool,
     cluster_id: Option<String>,
     is_fresh: bool,
@@ -49,9 +50,12 @@ pub(super) async fn find_cluster(shared: &Shared) -> String {
         addresses.clone_from(&shared.config.bootstrap_controllers);
     }
     ask_until(shared, &addresses, |round| {
-        if let Some(known) = known_cluster(round)? {
-            return Ok(known);
+        let known = known_cluster(round);
+        if let Ok(Some(id)) = known {
+            return Ok(id);
         }
+        check_no_callers(shared)?;
+        known?;
         check_first(round)?;
         check_sole(&addresses, &shared.endpoints[0])?;
         Ok(fresh_id().to_string())
@@ -70,7 +74,10 @@ fn known_cluster(round: &Round<'_>) -> Result<Option<String>, String> {
     let Some((address, cluster)) = known.next() else {
         let starting = answers().find(|it| !it.1.is_fresh);
         return starting.map_or(Ok(None), |it| {
-            Err(format!("{}: it is still starting", it.0))
+            Err(format!(
+                "{}: it is still starting, or a node of an existing cluster calls it",
+                it.0
+            ))
         });
     };
     match known.find(|it| it.1 != cluster) {
@@ -88,24 +95,39 @@ pub(super) async fn found(shared: &Shared, voters: Option<Vec<String>>) {
     addresses.extend(voters.iter().flatten().cloned());
     addresses.sort_unstable();
     addresses.dedup();
-    // A node that knows only itself can learn of a living cluster only from its calls.
-    let is_lonely = voters.is_none() && addresses.len() == 1;
-    if is_lonely {
-        sleep(Duration::from_millis(FOUNDING_ALONE_MS)).await;
-    }
+    let has_sole_address = voters.is_none() && addresses.len() == 1;
     ask_until(shared, &addresses, |round| {
         if shared.is_fresh.load(Ordering::SeqCst) {
-            if is_lonely && shared.is_missed.load(Ordering::SeqCst) {
-                return Err("the voters of a cluster call this node: name them in controller.quorum.bootstrap.servers, and start it with empty directories".to_owned());
-            }
+            check_no_callers(shared)?;
             check_fresh(round, shared.cluster_id.get(), voters.as_deref())?;
-            if is_lonely {
+            if has_sole_address {
                 check_sole(&addresses, &shared.endpoints[0])?;
             }
             shared.tell(Event::Found);
         }
         Ok(())
-    }).await;
+    })
+    .await;
+}
+
+/// The addresses in the settings may be a part of the voters, and brokers are not among them. So the node also listens for calls.
+/// A call counts until the process ends: if the caller falls silent, its cluster still exists.
+fn check_no_callers(shared: &Shared) -> Result<(), String> {
+    if has(Defect::EmptyNodesFoundAlone) || has(Defect::FoundingIgnoresCalls) {
+        return Ok(());
+    }
+    if let Some(caller) = &*shared.living_caller.borrow() {
+        return Err(format!(
+            "{} has called this node and belongs to an existing cluster, so no new cluster is founded. If the controllers have no \
+             leader, start them on their own volumes, or run `ringlog quorum recover` on a controller that has kept its disk. If \
+             you want a new cluster, stop that caller and restart this node",
+            caller.description
+        ));
+    }
+    if clock::now().mono < shared.opened.plus_ms(FOUNDING_LISTEN_MS) {
+        return Err("it is listening for calls of an existing cluster".to_owned());
+    }
+    Ok(())
 }
 
 fn check_fresh(
@@ -127,7 +149,7 @@ fn check_fresh(
                     && !hello.is_fresh
                     && !has(Defect::EmptyNodesFoundAlone) =>
             {
-                "it has data of the cluster, whose other voters must elect a leader"
+                "it is still starting, or it knows the cluster, whose other voters must elect a leader"
             }
             Ok(hello) if hello.has_first_voters && voters.is_none() => {
                 "it was formatted as one of the first voters"
@@ -182,20 +204,28 @@ fn check_first(round: &Round<'_>) -> Result<(), String> {
     }
 }
 
-/// Asks all addresses again and again, until `judge` finds no reason to wait.
+/// Asks all addresses again and again, until `judge` finds no reason to wait. A controller that calls this node is asked, too.
 async fn ask_until<T>(
     shared: &Shared,
     addresses: &[String],
     mut judge: impl FnMut(&Round<'_>) -> Result<T, String>,
 ) -> T {
-    let (mut connections, mut since, mut told) =
-        (BTreeMap::new(), clock::now().mono, String::new());
+    let mut connections = BTreeMap::new();
+    let mut told = String::new();
+    // Every new cluster waits this long, which is no reason for a warning.
+    let mut since = shared
+        .opened
+        .plus_ms(FOUNDING_LISTEN_MS - FOUNDING_UNTOLD_MS / 2);
     loop {
+        let caller = shared.living_caller.borrow().clone();
+        let caller = caller.and_then(|it| it.controller);
+        let caller = caller.filter(|it| !addresses.contains(it));
+        let mut open = std::mem::take(&mut connections);
         let mut round = Round::new();
-        for address in addresses {
-            let answer = ask(shared, address, connections.remove(address)).await;
+        for address in addresses.iter().chain(&caller) {
+            let answer = ask(shared, address, open.remove(address)).await;
             let answer = answer.map(|(hello, connection)| {
-                connections.insert(address, connection);
+                connections.insert(address.clone(), connection);
                 hello
             });
             round.push((address, answer.map_err(|why| why.to_string())));
@@ -224,29 +254,30 @@ async fn ask(
         Some(connection) => connection,
         None => connect(shared, address).await?,
     };
+    let mut hello = ask_hello(&mut connection, shared.node()).await?;
+    hello.is_me = hello.incarnation == shared.incarnation;
+    Ok((hello, connection))
+}
+
+pub(super) async fn ask_hello(connection: &mut Connection, asker: NodeId) -> io::Result<Hello> {
     if !is_ringlog(connection.versions()) {
-        let cluster_id = Some(described_cluster(&mut connection).await?);
-        return Ok((
-            Hello {
-                cluster_id,
-                ..Hello::default()
-            },
-            connection,
-        ));
+        return Ok(Hello {
+            cluster_id: Some(described_cluster(connection).await?),
+            ..Hello::default()
+        });
     }
-    let node_id = shared.node().get();
+    let node_id = asker.get();
     let answer = connection.call(&RinglogHelloRequest { node_id }).await?;
     let response: RinglogHelloResponse<'_> = answer.read()?;
     check_code(response.error_code)?;
-    let hello = Hello {
+    Ok(Hello {
         node: response.node_id,
         incarnation: response.incarnation_id,
-        is_me: response.incarnation_id == shared.incarnation,
+        is_me: false,
         cluster_id: response.cluster_id.map(str::to_owned),
         is_fresh: response.is_fresh,
         has_first_voters: response.has_first_voters,
-    };
-    Ok((hello, connection))
+    })
 }
 
 /// Says what this node is. The listener answers by itself, because the controller begins only once it knows its cluster.
@@ -264,7 +295,7 @@ pub(super) fn answer_hello(shared: &Shared, asked: &Asked) -> Frame {
         node_id: shared.node().get(),
         incarnation_id: shared.incarnation,
         cluster_id: shared.cluster_id.get().map(String::as_str),
-        is_fresh: shared.is_fresh.load(Ordering::SeqCst),
+        is_fresh: shared.is_fresh.load(Ordering::SeqCst) && check_no_callers(shared).is_ok(),
         has_first_voters: shared.has_first_voters.load(Ordering::SeqCst),
         lacks_vote: !shared.is_voting.load(Ordering::Relaxed),
     })

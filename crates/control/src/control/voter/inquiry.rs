@@ -9,9 +9,9 @@ use std::io;
 use super::shared::{Event, Shared, endpoint};
 use crate::base::LeaderEpoch;
 use crate::control::member::connection::Connection;
-use crate::kraft::{METADATA_TOPIC, SnapshotName};
-use crate::metadata::topic_name::CLUSTER_METADATA;
-use crate::protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+use crate::control::member::probe::anonymous_fetch;
+use crate::kraft::SnapshotName;
+use crate::protocol::messages::fetch::FetchResponse;
 
 #[derive(Clone, Copy)]
 pub(super) struct Inquiry {
@@ -23,23 +23,9 @@ pub(super) struct Inquiry {
 impl Inquiry {
     /// Asks a controller, and tells the machine what it knows. The fetch names no node, so it confirms nothing.
     pub(super) async fn make(self, shared: &Shared, connection: &mut Connection) -> io::Result<()> {
-        let partition = FetchPartition {
-            current_leader_epoch: self.epoch.get(),
-            fetch_offset: self.doubt.map_or(0, |it| it.end.get()),
-            last_fetched_epoch: self.doubt.map_or(0, |it| it.epoch.get()),
-            partition_max_bytes: 1,
-            ..FetchPartition::default()
-        };
-        let request = FetchRequest {
-            cluster_id: shared.cluster_id.get().map(String::as_str),
-            max_bytes: 1,
-            topics: vec![FetchTopic {
-                topic: CLUSTER_METADATA,
-                topic_id: METADATA_TOPIC,
-                partitions: vec![partition],
-            }],
-            ..FetchRequest::default()
-        };
+        let cluster_id = shared.cluster_id.get().map(String::as_str);
+        let position = self.doubt.unwrap_or(SnapshotName::BOOTSTRAP);
+        let request = anonymous_fetch(cluster_id, self.epoch, position);
         let answer = connection.call(&request).await?;
         let response: FetchResponse<'_> = answer.read()?;
         let Some(data) = response

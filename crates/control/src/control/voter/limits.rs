@@ -71,8 +71,11 @@ pub(super) const FOUNDING_UNTOLD_MS: i64 = 2_000;
 pub(super) const FIRST_VOTE_MS_MAX: u64 = 5_000;
 pub(super) const FIRST_VOTE_PAUSE_MS: u64 = 5;
 
-/// How long an empty node that knows only one address listens for the calls of a living cluster. That includes an election.
-pub(super) const FOUNDING_ALONE_MS: u64 = 2_500;
+/// How long an empty controller listens for the calls of an existing cluster before it founds one. That includes an election.
+pub(super) const FOUNDING_LISTEN_MS: i64 = 2_500;
+
+/// The same for a single node, which only brokers can miss. Ringlog's brokers call every 100 ms, and Kafka's every 500 ms.
+pub(super) const SINGLE_NODE_LISTEN_MS: i64 = 600;
 
 /// The pause after a full disk, or a lack of descriptors, before the controller reads its directory again.
 pub(super) const SHORTAGE_PAUSE_MS: u64 = 1_000;

@@ -13,25 +13,27 @@ use super::limits::{CONTACT_MS_MAX, LINK_QUEUE_MAX, PROBE_PAUSE_MS, PROBES_MAX};
 use super::shared::{Event, Finding, Shared};
 use crate::base::{LeaderEpoch, MonoMs, NodeId};
 use crate::control::member::connection::{Connection, is_ringlog};
-use crate::control::member::link::log_in;
+use crate::control::member::link::{log_in, versions_request};
 use crate::io::clock;
 use crate::io::worker::{knock, sleep, spawn};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::net::client::blocking::Patience;
 use crate::protocol::ErrorCode;
-use crate::protocol::messages::ApiVersionsRequest;
 use crate::protocol::messages::begin_quorum_epoch::{
     BeginQuorumEpochRequest, BeginQuorumEpochResponse, EpochPartition, EpochTopic, LeaderEndpoint,
 };
 use crate::protocol::messages::ringlog_quorum::{
     RinglogQuorumRequest, RinglogQuorumResponse, SenderListener,
 };
-use crate::quorum::message::{Message, Peer};
+use crate::quorum::message::{Message, Peer, SenderState};
 
 /// Something for another controller. What is for one make never reaches the other.
 pub(super) enum Errand {
     /// For Ringlog.
     Message(Message),
+    /// Only report this controller's [`SenderState`] to Ringlog.
+    Greet,
     /// Register this controller with Ringlog's leader.
     Register,
     /// Tell a voter of Kafka that this node leads.
@@ -42,17 +44,24 @@ pub(super) enum Errand {
 
 pub(super) struct Links {
     shared: Arc<Shared>,
+    recovery_epoch: LeaderEpoch,
     /// The way to each thread, and the time of its last errand. A registration has a thread of its own, because its answer
     /// waits for a commit, which may need the messages after it.
     open: BTreeMap<(String, bool), (Sender<Errand>, MonoMs)>,
 }
 
 impl Links {
-    pub(super) fn new(shared: Arc<Shared>) -> Links {
+    pub(super) fn new(shared: Arc<Shared>, recovery_epoch: LeaderEpoch) -> Links {
         Links {
             shared,
+            recovery_epoch,
             open: BTreeMap::new(),
         }
+    }
+
+    /// The recovery epoch that accompanies all messages of these links.
+    pub(super) fn recovery_epoch(&self) -> LeaderEpoch {
+        self.recovery_epoch
     }
 
     /// Passes an errand on, without waiting. It may get lost.
@@ -64,6 +73,7 @@ impl Links {
             let (sender, errands) = channel(LINK_QUEUE_MAX);
             let link = Link {
                 shared: self.shared.clone(),
+                recovery_epoch: self.recovery_epoch,
                 address: key.0.clone(),
                 connection: None,
             };
@@ -130,6 +140,7 @@ pub(super) fn check_code(code: i16) -> io::Result<()> {
 
 struct Link {
     shared: Arc<Shared>,
+    recovery_epoch: LeaderEpoch,
     address: String,
     connection: Option<Connection>,
 }
@@ -207,14 +218,20 @@ impl Link {
             host: &it.host,
             port: it.port,
         });
-        let answer = connection
-            .call(&RinglogQuorumRequest {
-                cluster_id: self.shared.cluster_id.get().map_or("", String::as_str),
-                listeners: listeners.collect(),
-                wants_to_vote: self.shared.wants_to_vote.load(Ordering::Relaxed),
-                messages: messages.collect(),
-            })
-            .await?;
+        let state = SenderState {
+            recovery_epoch: self.recovery_epoch,
+            sync_ms: self.shared.sync_ms.load(Ordering::Relaxed),
+        };
+        let state = state.to_message(self.shared.node());
+        let request = RinglogQuorumRequest {
+            cluster_id: self.shared.cluster_id.get().map_or("", String::as_str),
+            listeners: listeners.collect(),
+            wants_to_vote: self.shared.wants_to_vote.load(Ordering::Relaxed),
+            messages: [state.to_wire()].into_iter().chain(messages).collect(),
+        };
+        let timeout_ms = self.shared.request_timeout_ms.load(Ordering::Relaxed);
+        let patience = Patience::of(Duration::from_millis(timeout_ms));
+        let answer = connection.call_while(&request, patience).await?;
         Ok(answer.read::<RinglogQuorumResponse>()?.error_code)
     }
 
@@ -225,15 +242,7 @@ impl Link {
         });
         let Some((voter, epoch)) = announcement else {
             // Only a request shows when Ringlog has taken the place of this process.
-            let (client_software_name, client_software_version) =
-                ("ringlog", env!("CARGO_PKG_VERSION"));
-            connection
-                .call(&ApiVersionsRequest {
-                    client_software_name,
-                    client_software_version,
-                    ..Default::default()
-                })
-                .await?;
+            connection.call(&versions_request()).await?;
             return Ok(0);
         };
         let partition = EpochPartition {

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::TlsAcceptor;
 
 use super::apis::{self, Api};
+use super::callers;
 use super::founding::answer_hello;
 use super::limits::{
     CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, SMALL_ANSWER_BYTES,
@@ -316,6 +317,7 @@ impl Connection {
             ApiKey::SaslAuthenticate => self.log_in(&asked).await,
             _ if Api::of(asked.key) == Some(Api::Hello) => answer_hello(&self.gate.shared, &asked),
             _ => {
+                callers::note(&self.gate.shared, &asked);
                 self.gate.await_beginning().await?;
                 let record = asked.audit_changes();
                 let answer = self.pass_on(asked).await;

@@ -23,6 +23,7 @@ use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::metadata::config::Listener;
 use crate::quorum::message::Peer;
 use crate::quorum::replica::Replica;
+use crate::quorum::timers::SyncTimes;
 
 /// What another controller has said of itself.
 pub(super) struct Contact {
@@ -32,8 +33,12 @@ pub(super) struct Contact {
     /// The connection of its last message, while that is open.
     pub connection: Option<u64>,
     pub heard: MonoMs,
-    /// Since then, no other directory has called with this node id.
+    /// The time of its last response, which shows that this node reaches it.
+    pub answered: Option<MonoMs>,
+    /// Since then, it has called with the same directory and the same addresses.
     pub since: MonoMs,
+    /// How long a sync takes on its disk.
+    pub sync_ms: u64,
     pub is_ringlog: bool,
     pub wants_to_vote: bool,
 }
@@ -83,6 +88,9 @@ pub(super) struct Machine {
     pub answers: Vec<(Call, Frame)>,
     pub refusals: LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>,
     pub files: ReplicatedLog,
+    pub sync_times: SyncTimes,
+    /// The epoch in which the quorum was last recovered from one node, or 0.
+    pub recovery_epoch: LeaderEpoch,
     /// The records for the first leader.
     pub first: Vec<Record>,
     pub broker: Option<Arc<Cluster>>,
@@ -135,7 +143,7 @@ impl Machine {
             .sum();
         let machine = Machine {
             replica: Replica::new(process, settled.clone(), found.kept, now.wall),
-            links: Links::new(shared.clone()),
+            links: Links::new(shared.clone(), found.recovery_epoch),
             shared,
             home,
             state,
@@ -148,6 +156,8 @@ impl Machine {
             answers: Vec::new(),
             refusals: LogLimit::default(),
             files,
+            sync_times: SyncTimes::default(),
+            recovery_epoch: found.recovery_epoch,
             first: found.first,
             broker,
             leader: None,

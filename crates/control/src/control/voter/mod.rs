@@ -12,12 +12,16 @@
 //! | the messages and addresses of other controllers | [`contacts`] |
 //! | changes of the voters, and their description | [`voters`], [`describe`] |
 //! | calls to other controllers, and evidence that a node is gone | [`links`], [`inquiry`] |
-//! | the first start of a cluster | [`founding`] |
+//! | the first start of a cluster | [`founding`], [`callers`] |
+//! | a single node that other nodes may join | [`standby`] |
+//! | the timeouts of elections on slow disks | [`timing`] |
+//! | the recovery of a quorum from one node | [`recovery`] |
 
 mod admin;
 mod apis;
 mod audited;
 mod balance;
+mod callers;
 mod chores;
 mod contacts;
 mod describe;
@@ -33,12 +37,15 @@ mod listener;
 mod local;
 mod machine;
 mod office;
+pub mod recovery;
 mod requests;
 mod sessions;
 mod shared;
 #[cfg(feature = "sim")]
 pub mod simulated;
+pub mod standby;
 mod state;
+mod timing;
 mod turn;
 mod voters;
 
@@ -52,7 +59,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::{oneshot, watch};
 
 use super::member::link::Cluster;
-use super::member::{MemberError, News};
+use super::member::{MemberError, News, split};
 use super::run::ControlError;
 use super::signals::Signals;
 use crate::admin::surveyor::Surveyor;
@@ -67,7 +74,7 @@ use crate::node::audit::Audit;
 use limits::{FIRST_VOTE_MS_MAX, FIRST_VOTE_PAUSE_MS, HAND_OVER_MS_MAX};
 use machine::Machine;
 use shared::{Event, Shared, Status};
-pub use state::{Home, VoterError, check, has_vote, logged_voters};
+pub use state::{Home, VoterError, check, committed_position, has_vote, logged_voters};
 
 /// A socket for controllers and brokers.
 pub struct VoterSocket {
@@ -154,6 +161,15 @@ impl Voter {
         tracing::warn!(target: "ringlog::control::voter", "this controller has no vote yet: stop no other one before it logs that it has");
     }
 
+    /// For a node without a broker, which would otherwise do this.
+    fn watch_for_split(&self) {
+        let own = self.shared.endpoints[0].address();
+        let cluster_id = self.shared.cluster_id.get().map_or("", String::as_str);
+        if let Err(why) = split::watch(&self.shared.config, cluster_id, move || Some(own.clone())) {
+            tracing::warn!(target: "ringlog::control::voter", %why, "cannot check that all controller addresses lead to one cluster");
+        }
+    }
+
     /// Lets another controller take over, if this one is active.
     pub async fn stop(&self) {
         let (done, is_done) = oneshot::channel();
@@ -187,6 +203,7 @@ impl Voter {
             let _ = status.wait_for(|it| *it != Status::Seeking).await;
             self.await_vote_with(tokio::time::sleep).await;
             if *status.borrow() == Status::Led {
+                self.watch_for_split();
                 let _ = writeln!(io::stdout(), "{ready_line}");
                 ready.store(true, Ordering::Relaxed);
                 supervisor::ready(ready_line);

@@ -159,15 +159,15 @@ impl Sessions {
         }
         session.renew(office.now.mono);
         session.is_replaced = true;
-        // After all nodes have crashed, those that return leave the ISRs. One that stays away must have left before them, or the
-        // partitions would wait for it. But it may have more than brokers that do not sync.
+        // Brokers that return without having been fenced leave the ISRs. One that stays away must have left before them, or the
+        // partitions would wait for it. But it may have more than crashed brokers that do not sync.
         let has_crashed = old.broker_epoch != asked.previous_broker_epoch;
         let syncs = || {
             let mut topics = office.head.topics();
             is_own_incarnation(asked.incarnation_id)
                 && topics.all(|it| it.config.durability == Durability::Fsync)
         };
-        !has_crashed || self.all.values().all(|it| it.has_called) || !syncs()
+        self.all.values().all(|it| it.has_called) || has_crashed && !syncs()
     }
 
     pub(super) fn heartbeat(

@@ -1,7 +1,7 @@
 //! What the threads of a controller share, and what they tell its machine.
 
 use std::net::IpAddr;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -11,7 +11,9 @@ use tokio::sync::{oneshot, watch};
 use crate::access::{Access, Authorizer, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::admin::vitals::Vitals;
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
+use crate::io::clock;
 use crate::kraft::{Record, SnapshotName, supported_features};
+use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{ClusterImage, PLAINTEXT};
 use crate::node::audit::Audit;
@@ -24,6 +26,15 @@ use crate::quorum::log::Snapshot;
 
 /// A whole response, or the reason to close the connection.
 pub(super) type Frame = Result<Vec<u8>, String>;
+
+/// The latest call from a node of an existing cluster.
+#[derive(Clone, Debug)]
+pub(super) struct LivingCaller {
+    /// The client id and the host.
+    pub description: String,
+    /// The address of a controller of that cluster, if one has called.
+    pub controller: Option<String>,
+}
 
 pub(super) struct Shared {
     pub config: Arc<BrokerConfig>,
@@ -38,8 +49,13 @@ pub(super) struct Shared {
     /// True while the node may found a cluster. False until it has looked at its directory.
     pub is_fresh: AtomicBool,
     pub has_first_voters: AtomicBool,
-    /// True once the voters of any cluster have treated this node as one of them.
-    pub is_missed: AtomicBool,
+    /// The time at which the listeners were opened.
+    pub opened: MonoMs,
+    /// It is set once a node of any existing cluster has called.
+    pub living_caller: watch::Sender<Option<LivingCaller>>,
+    /// How long a sync takes on this node, and how long its calls to other controllers may take.
+    pub sync_ms: AtomicU64,
+    pub request_timeout_ms: AtomicU64,
     pub wants_to_vote: AtomicBool,
     /// True if the node was a voter at the end of its last turn.
     pub is_voting: AtomicBool,
@@ -202,7 +218,10 @@ impl Shared {
             cluster_id: OnceLock::new(),
             is_fresh: AtomicBool::new(false),
             has_first_voters: AtomicBool::new(false),
-            is_missed: AtomicBool::new(false),
+            opened: clock::now().mono,
+            living_caller: watch::Sender::new(None),
+            sync_ms: AtomicU64::new(0),
+            request_timeout_ms: AtomicU64::new(CONTROLLER_SILENCE_MS_MAX),
             wants_to_vote: AtomicBool::new(false),
             is_voting: AtomicBool::new(false),
             status: watch::Sender::new(Status::Seeking),

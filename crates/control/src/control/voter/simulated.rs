@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::Voter;
 use super::apis::{self, Api};
+use super::callers;
 use super::founding::answer_hello;
 use super::shared::{Caller, Event, Shared, Status};
 use crate::access::Principal;
@@ -50,7 +51,7 @@ impl Voter {
     /// [`Voter::listen`] without TLS and logins. `None` for a node that is only a broker.
     pub fn listen_simulated(config: &BrokerConfig) -> Option<Voter> {
         let endpoint = config.voter()?.advertised[0].clone();
-        let address = SocketAddr::from(([0; 4], endpoint.port));
+        let address = SocketAddr::from(([0; 4], config.voter()?.listeners[0].port));
         let bound = bind_group(address, 1, ListenOptions::default()).ok()?;
         let listener = bound.into_iter().next()?.listen_here().ok()?;
         let voter = Voter::new(config, vec![endpoint], Vec::new());
@@ -96,6 +97,7 @@ async fn serve(shared: &Shared, mut socket: Socket, number: u64) -> Option<()> {
         } else if Api::of(asked.key) == Some(Api::Hello) {
             answer_hello(shared, &asked)
         } else {
+            callers::note(shared, &asked);
             shared.cluster_id.get()?;
             shared.call(asked, number).await?
         };

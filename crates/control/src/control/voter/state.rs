@@ -7,11 +7,11 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use super::shared::endpoint;
-use crate::base::{NodeId, Offset, TopicId};
+use crate::base::{LeaderEpoch, NodeId, Offset, TopicId};
 use crate::control::metadata_log::replicated::Found;
 use crate::control::metadata_log::{MetadataLogError, check_levels};
 use crate::io::files::is_shortage;
-use crate::kraft::{Record, Replay};
+use crate::kraft::{BatchPosition, Record, Replay};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::NAMED_VOTERS_SINCE;
@@ -42,10 +42,26 @@ pub enum VoterError {
     Early(PathBuf),
     /// Two different majorities could each elect a leader.
     #[error(
-        "the cluster's voters are the nodes {stored}, but controller.quorum.voters has {given}: restore that setting. To let a \
-         single node grow, remove it, and name all nodes in controller.quorum.bootstrap.servers"
+        "the cluster's voters are the nodes {stored}, but controller.quorum.voters has {given}: restore that setting. {advice}"
     )]
-    OtherVoters { stored: String, given: String },
+    OtherVoters {
+        stored: String,
+        given: String,
+        advice: &'static str,
+    },
+    #[error(
+        "the metadata has diverged: node {leader} leads the controllers in epoch {epoch}, but lacks changes that {} has committed, at \
+         or before offset {offset}. The other controllers seem to run on empty or old volumes, so this node stops and keeps its \
+         files as they are. See docs/on-call.md to decide which state to keep. To give up this node's changes, move that folder out \
+         of the data directory, and remove the file ringlog-metadata-position if a data directory has it",
+        path.display()
+    )]
+    Diverged {
+        path: PathBuf,
+        leader: NodeId,
+        epoch: LeaderEpoch,
+        offset: Offset,
+    },
     #[error(
         "a quorum can only grow from metadata.version 3.9 on: start as before, and run kafka-features.sh upgrade"
     )]
@@ -82,6 +98,13 @@ pub(super) struct State {
 }
 
 impl State {
+    pub(super) fn empty(config: &Arc<BrokerConfig>, cluster_id: &str) -> State {
+        State {
+            image: Arc::new(ClusterImage::empty(config.clone()).of_controller(cluster_id)),
+            replay: Replay::default(),
+        }
+    }
+
     /// The offset after the last batch that it has.
     pub(super) fn end(&self) -> Offset {
         Offset(self.image.version())
@@ -154,11 +177,7 @@ impl Opening {
         });
         check_levels(formatted)?;
         let log = &found.kept.log;
-        let empty = ClusterImage::empty(config.clone()).of_controller(cluster_id);
-        let mut state = State {
-            image: Arc::new(empty),
-            replay: Replay::default(),
-        };
+        let mut state = State::empty(config, cluster_id);
         state.advance(log, found.kept.committed.max(log.assured()), path)?;
         let mut whole = state.clone();
         whole.advance(log, log.end(), path)?;
@@ -201,14 +220,30 @@ fn settled(
         Some(Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", "))
             .filter(|it| !it.is_empty())
     };
+    let advice = if stored.len() == 1 {
+        "To let a single node grow, remove the setting, and name all nodes in controller.quorum.bootstrap.servers"
+    } else {
+        "To change the voters, raise kraft.version to 1 and use `ringlog cluster voter`, as docs/cluster.md describes. If most \
+         voters are lost, use `ringlog quorum recover`"
+    };
     let [stored, given] =
         [&stored, &given].map(|it| listed(it).unwrap_or_else(|| "none".to_owned()));
-    Err(VoterError::OtherVoters { stored, given })
+    Err(VoterError::OtherVoters {
+        stored,
+        given,
+        advice,
+    })
 }
 
 /// Reads a controller's folder as its start would, and changes nothing. Returns the state after its whole log.
 pub fn check(config: &BrokerConfig, path: &Path) -> Result<Arc<ClusterImage>, VoterError> {
     Ok(Opening::read(&Arc::new(config.clone()), path, "")?.whole)
+}
+
+/// The last batch that the log in this folder knows as committed.
+pub fn committed_position(path: &Path) -> Option<BatchPosition> {
+    let kept = Found::read(path).ok()??.kept;
+    kept.log.position_before(kept.committed)
 }
 
 /// The addresses of the voters that the log in this folder names. Empty if it names none, or cannot be read.

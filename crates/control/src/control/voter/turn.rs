@@ -16,6 +16,7 @@ use super::sessions::Sessions;
 use super::shared::{Event, Finding, Status};
 use super::state::VoterError;
 use crate::base::{MonoMs, NodeId, Offset};
+use crate::control::metadata_log::replicated::ReplicatedLog;
 use crate::io::clock;
 use crate::io::files::replace;
 use crate::io::worker::{sleep, spawn, within};
@@ -73,15 +74,16 @@ impl Machine {
             let late = clock::now().mono.plus_ms(TICK_MS.cast_signed());
             for event in first.into_iter().chain(others).take(EVENTS_PER_TURN_MAX) {
                 self.read_clock();
-                self.take(event)?;
+                self.take(event).await?;
                 // Several large decisions in one turn would keep the others without a heartbeat.
                 if clock::now().mono > late {
                     is_behind = true;
                     break;
                 }
             }
+            self.check_history()?;
             self.read_clock();
-            // Ticks that were missed stay so: the others' messages have waited as long.
+            // Do not catch up on missed ticks: the peers' messages were delayed by the same stall, and an election would be premature.
             if self.now.mono >= next_tick {
                 next_tick = self.now.mono.plus_ms(TICK_MS.cast_signed());
                 self.tick(std::mem::take(&mut is_behind));
@@ -89,7 +91,7 @@ impl Machine {
             }
             #[cfg(feature = "sim")]
             let before = self.state.end();
-            self.conclude()?;
+            self.conclude().await?;
             #[cfg(feature = "sim")]
             super::simulated::show(super::simulated::Sight {
                 replica: &self.replica,
@@ -108,6 +110,18 @@ impl Machine {
         }
     }
 
+    /// Stops the controller before the writes of this turn, if its leader has another history.
+    fn check_history(&self) -> Result<(), VoterError> {
+        self.replica.divergence().map_or(Ok(()), |it| {
+            Err(VoterError::Diverged {
+                path: self.home.path.clone(),
+                leader: it.leader,
+                epoch: it.epoch,
+                offset: it.offset,
+            })
+        })
+    }
+
     fn read_clock(&mut self) {
         self.now = clock::now();
         if let Some(active) = &mut self.active {
@@ -115,7 +129,7 @@ impl Machine {
         }
     }
 
-    fn take(&mut self, event: Event) -> Result<(), VoterError> {
+    async fn take(&mut self, event: Event) -> Result<(), VoterError> {
         match event {
             Event::Call(call) => self.take_call(call),
             Event::Closed(connection) => {
@@ -140,6 +154,7 @@ impl Machine {
                     Ok(snapshot) => {
                         self.replica.compact(snapshot);
                         self.write()
+                            .await
                             .and_then(|()| self.files.roll())
                             .map_err(|why| self.cannot_write(why))?;
                     }
@@ -239,6 +254,7 @@ impl Machine {
     /// `is_behind` is true if events have had to wait since the last tick.
     fn tick(&mut self, is_behind: bool) {
         self.ticks += 1;
+        self.adapt_timeouts();
         self.replica.tick(self.now.wall);
         let (now, is_beat) = (self.now.mono, self.ticks.is_multiple_of(HEARTBEAT_TICKS));
         if is_beat || self.ticks < URGE_TICKS {
@@ -268,13 +284,13 @@ impl Machine {
     }
 
     /// Ends a turn. Nothing leaves the process before what it depends on is durable.
-    fn conclude(&mut self) -> Result<(), VoterError> {
+    async fn conclude(&mut self) -> Result<(), VoterError> {
         loop {
             let is_refused = self.active.as_mut().is_some_and(|it| {
                 it.office.epoch != self.replica.epoch()
                     || !self.replica.propose(it.office.take_proposal())
             });
-            self.write().map_err(|why| self.cannot_write(why))?;
+            self.write().await.map_err(|why| self.cannot_write(why))?;
             self.apply()?;
             if let Some(active) = self
                 .active
@@ -306,7 +322,7 @@ impl Machine {
     }
 
     /// Carries out the replica's effects. The batches of a turn share one sync, and the messages after them wait for it.
-    fn write(&mut self) -> io::Result<()> {
+    async fn write(&mut self) -> io::Result<()> {
         let (mut is_unsynced, mut held) = (false, Vec::new());
         if !self.is_fresh() {
             self.shared.is_fresh.store(false, Ordering::SeqCst);
@@ -315,13 +331,16 @@ impl Machine {
             if !matches!(effect, Effect::Send(_) | Effect::Append(_))
                 && std::mem::take(&mut is_unsynced)
             {
-                self.files.sync()?;
+                self.measure_syncs(1, ReplicatedLog::sync).await?;
             }
             match effect {
                 Effect::Guest(is_guest) => self.files.mark_guest(is_guest)?,
-                Effect::Ballot(ballot) => self
-                    .files
-                    .write_state(&ballot.format(self.replica.log().quorum(), &self.settled))?,
+                Effect::Ballot(ballot) => {
+                    let text = ballot.format(self.replica.log().quorum(), &self.settled);
+                    // One sync is for the file, and one for its directory.
+                    self.measure_syncs(2, |files| files.write_state(&text))
+                        .await?;
+                }
                 Effect::Install(snapshot) => self.files.install(&snapshot)?,
                 Effect::Append(batches) => {
                     self.files.write(&batches)?;
@@ -334,11 +353,11 @@ impl Machine {
             }
         }
         if is_unsynced {
-            self.files.sync()?;
+            self.measure_syncs(1, ReplicatedLog::sync).await?;
         }
         held.into_iter()
             .for_each(|it| self.send(it.to.node, Errand::Message(it)));
-        Ok(())
+        self.store_recovery_epoch()
     }
 
     pub(super) fn send(&mut self, node: NodeId, errand: Errand) {
@@ -438,6 +457,13 @@ impl Machine {
         }
         let Some(leader) = leader else {
             tracing::warn!(target: "ringlog::control::voter", "the controllers have no leader: metadata cannot change until they have elected one");
+            if self.replica.is_guest() {
+                tracing::warn!(
+                    target: "ringlog::control::voter",
+                    "this controller cannot vote before it has caught up, because its metadata log is new or was restored. If that \
+                     is true of most voters, run `ringlog quorum recover` on the controller with the newest metadata"
+                );
+            }
             return Ok(());
         };
         tracing::info!(target: "ringlog::control::voter", leader = leader.get(), epoch = self.replica.epoch().get(), "the controllers have a leader");

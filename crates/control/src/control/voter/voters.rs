@@ -19,7 +19,7 @@ use crate::protocol::messages::{AddRaftVoterRequest, RemoveRaftVoterRequest};
 use crate::quorum::limits::VOTERS_MAX;
 use crate::quorum::message::Peer;
 
-fn voter(node: NodeId, directory: TopicId, endpoints: &[Listener]) -> QuorumVoter {
+pub(super) fn voter(node: NodeId, directory: TopicId, endpoints: &[Listener]) -> QuorumVoter {
     let endpoints = endpoints.iter().map(|it| VoterEndpoint {
         name: it.name.clone(),
         host: it.host.clone(),
@@ -296,7 +296,10 @@ impl Machine {
                 .iter()
                 .filter(|it| self.is_usable(it.1) && is_current(it.1))
         };
+        // A new address is stored once it is proven: by a response that cannot be to a message sent to the old address.
+        let is_reached = |it: &Contact| it.answered > Some(it.since.plus_ms(REPLACEMENT_MS));
         let mut heard = contacts()
+            .filter(|it| is_reached(it.1))
             .map(|(node, it)| voter(*node, it.directory, &it.endpoints))
             .chain([self.as_voter()]);
         if let Some(voters) = heard.find_map(|it| moved(&voters, &it)) {

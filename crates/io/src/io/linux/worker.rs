@@ -57,6 +57,11 @@ pub async fn sleep(span: Duration) {
     .await;
 }
 
+/// Runs code that syncs files. It blocks the thread here, and lets time pass in the simulation.
+pub async fn syncing<T>(work: impl FnOnce() -> T) -> T {
+    work()
+}
+
 /// Connects to `host:port`, and leaves at once.
 pub async fn knock(address: &str, timeout: Duration) -> io::Result<()> {
     dial(address, timeout).map(drop)

@@ -84,7 +84,8 @@ impl DiskRing {
             parts.push((at, piece.clone()));
             at += piece.len_bytes() as u64;
         }
-        self.begin(fs::delay_us(), file, move |file, is_last| {
+        let sync_us = if is_durable { fs::sync_us() } else { 0 };
+        self.begin(fs::delay_us() + sync_us, file, move |file, is_last| {
             let is_done = write_some(file, &mut parts, is_last)?;
             if is_done && is_durable {
                 file.writer()?.sync_range(position..at)?;
@@ -96,7 +97,8 @@ impl DiskRing {
     /// Queues a sync of the file's data and of the metadata that is needed to read it.
     pub fn submit_fdatasync(&self, file: &Arc<SegmentFile>) -> OpId {
         let until = fs::changes();
-        self.begin(fs::delay_us(), file, move |file, _| {
+        // An operation with one step ends after half of its delay.
+        self.begin(fs::delay_us() + 2 * fs::sync_us(), file, move |file, _| {
             file.writer()?.sync_until(until).map(|()| Some(0))
         })
     }

@@ -42,6 +42,9 @@ struct Disk {
     /// True once the process has ended. It then changes nothing.
     has_ended: bool,
     trouble: Trouble,
+    /// The additional duration of each sync, and the number of syncs so far.
+    sync_us: u64,
+    syncs: u64,
     /// All writes and syncs within this directory fail, until the next process starts.
     failed: Option<PathBuf>,
 }
@@ -71,6 +74,31 @@ pub fn mount(root: &Path) {
             ..Disk::default()
         }
     });
+}
+
+/// Starts with a disk that has the files in this directory, all of them synced.
+#[doc(hidden)]
+pub fn mount_with_contents(root: &Path) -> io::Result<()> {
+    mount(root);
+    with(|disk| disk.adopt(root))?;
+    sync_file_system(root)?;
+    restart()
+}
+
+/// Makes each sync take this much longer.
+#[doc(hidden)]
+pub fn slow_syncs(sync_us: u64) {
+    with(|disk| disk.sync_us = sync_us);
+}
+
+/// The additional duration of each sync.
+pub(super) fn sync_us() -> u64 {
+    with(|disk| disk.sync_us)
+}
+
+/// The number of all syncs so far.
+pub(super) fn syncs() -> u64 {
+    with(|disk| disk.syncs)
 }
 
 /// Sets the number of changes after which the process ends, as by `kill -9` or a power cut.
@@ -292,6 +320,24 @@ impl Disk {
         Ok(self.link(path, Node::File(contents)))
     }
 
+    /// Adds everything below a directory that was filled without this module.
+    fn adopt(&mut self, directory: &Path) -> io::Result<()> {
+        let entries = fs::read_dir(directory)?.map(|it| Ok(it?.path()));
+        let mut paths: Vec<_> = entries.collect::<io::Result<_>>()?;
+        paths.sort();
+        for path in paths {
+            if path.is_dir() {
+                self.changes += 1;
+                self.link(&path, Node::Directory(Directory::default()));
+                self.adopt(&path)?;
+            } else {
+                let id = self.open(&path)?;
+                self.file(id).expect("it is a file").modified_ms = clock::now().wall.0 as u64;
+            }
+        }
+        Ok(())
+    }
+
     fn note(&mut self, id: u64, change: Change) {
         let number = self.changes;
         if let Some(contents) = self.file(id) {
@@ -302,6 +348,7 @@ impl Disk {
 
     fn sync(&mut self, id: u64, path: &Path, until: u64) -> io::Result<()> {
         self.step()?;
+        self.syncs += 1;
         let is_failing = self.is_failing(path);
         match self.nodes.get_mut(&id) {
             Some(Node::File(contents)) if is_failing => {

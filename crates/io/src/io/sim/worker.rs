@@ -32,6 +32,17 @@ pub fn spawn(_name: &str, work: impl AsyncFnOnce() + Send + 'static) -> io::Resu
     Ok(())
 }
 
+/// Runs code that syncs files, and then waits for as long as slow syncs would have taken.
+pub async fn syncing<T>(work: impl FnOnce() -> T) -> T {
+    let before = fs::syncs();
+    let done = work();
+    let slow_us = (fs::syncs() - before) * fs::sync_us();
+    if slow_us > 0 {
+        sleep(Duration::from_micros(slow_us)).await;
+    }
+    done
+}
+
 /// Runs code that does not wait.
 ///
 /// # Panics

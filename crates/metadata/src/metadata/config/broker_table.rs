@@ -46,6 +46,12 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Lets a controller become a voter by itself. Unless this is set, one that began with an empty directory does so once.");
     list "controller.quorum.bootstrap.servers" = "",
         in_effect("The addresses at which a broker asks for the cluster's controllers, as host:port.");
+    int "controller.quorum.election.timeout.ms" = "1000", at_least(0),
+        in_effect("How long an election may take before the next one begins. Unless this is set: 300 ms. Slow syncs extend it.");
+    int "controller.quorum.fetch.timeout.ms" = "2000", at_least(0),
+        in_effect("How long the active controller may be silent before it is replaced. Unless this is set: 1 s. Slow syncs extend it.");
+    int "controller.quorum.request.timeout.ms" = "2000", at_least(0),
+        in_effect("How long a controller waits for another one to accept its messages. Slow syncs extend it.");
     list "controller.quorum.voters" = "",
         in_effect("The cluster's controllers, as id@host:port. They are asked if controller.quorum.bootstrap.servers is empty.");
     int "controller.quota.window.num" = "11", at_least(1),
@@ -511,7 +517,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     string "ringlog.cluster.id",
         in_effect("The id of a new cluster, as for kafka-storage.sh. Data directories that exist keep theirs.");
     boolean "ringlog.quorum.enable" = "false",
-        in_effect("Runs the controller as part of a quorum although the settings name at most one, so that other nodes can join.");
+        in_effect("true: the only controller accepts other nodes from the start. false: it never does. Unset: it does once a node calls.");
     string "ringlog.reassign.mode" = "none", one_of(&["none", "drain", "balance"]), dynamic,
         in_effect("drain: Ringlog's controllers move all replicas off cordoned brokers. balance: they also spread replicas and leaders.");
     short "ringlog.reassign.min.replicas" = "1", at_least(1), dynamic,

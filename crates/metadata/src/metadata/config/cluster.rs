@@ -117,12 +117,11 @@ impl BrokerConfig {
         }
     }
 
-    /// Finds the address of one controller that seems to be another node's: in Kafka, this node would join that one. It is no
-    /// error, because a node can have other names, and Kafka's only controller needs no right address. Returns its index, and a text.
+    /// Finds bootstrap addresses that a single node does not join. This is no error, because a node can have other names, and
+    /// Kafka's only controller needs no correct address. Returns the index of the setting, and a warning.
     pub(super) fn other_controller(&self, pairs: &[(&str, &str)]) -> Option<(usize, String)> {
         const NAME: &str = "controller.quorum.bootstrap.servers";
         let pair = pairs.iter().rposition(|(name, _)| *name == NAME)?;
-        let address = pairs[pair].1.trim();
         if self.is_alone() && self.bootstrap_controllers.len() > 1 {
             let why = format!(
                 "{NAME} names several controllers, but controller.quorum.voters keeps this node a cluster of its own: remove \
@@ -130,20 +129,12 @@ impl BrokerConfig {
             );
             return Some((pair, why));
         }
-        let named = Listener::parse(&format!("CONTROLLER://{address}")).ok()?;
-        let of_listeners = pairs.iter().filter(|(name, _)| name.ends_with("listeners"));
-        let texts = of_listeners.flat_map(|(_, text)| text.split(','));
-        let mut own = texts.filter_map(|text| Listener::parse(text.trim()).ok());
-        let is_own_host = ["localhost", "127.0.0.1", "::1"].contains(&named.host.as_str())
-            || own.any(|it| it.host.eq_ignore_ascii_case(&named.host));
-        let is_own = is_own_host && named.port == self.controller_listener.port;
-        (self.is_alone() && !is_own).then(|| {
-            let why = format!(
-                "{NAME} is {address}, which seems to be another node, but this one is a cluster of its own: to join that \
-                 node, use process.roles=broker, or ringlog.quorum.enable=true"
-            );
-            (pair, why)
-        })
+        let address = self.uncertain_controller()?;
+        let why = format!(
+            "{NAME} is {address}, which seems to be another node. This node joins it only if it answers at the first start, and \
+             otherwise is a cluster of its own: to wait for that node, use process.roles=broker, or ringlog.quorum.enable=true"
+        );
+        Some((pair, why))
     }
 
     /// Checks what a broker needs that joins a cluster.

@@ -93,6 +93,8 @@ pub use identity::{CLUSTER_ID, is_cluster_id};
 pub use listener::listener_names;
 pub use listener::{Listener, security_protocol};
 pub use peers::{PeerSecurity, Peers};
+#[doc(hidden)]
+pub use quorum::SPLIT_CLUSTER;
 pub use security::{ListenerSecurity, Logins, SecurityProtocol};
 pub use share_settings::{
     DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, ShareGroupSettings, ShareOffsetReset,

@@ -16,11 +16,8 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     long "controller.performance.sample.period.ms" = "60000", at_least(100), internal;
     int "controller.quorum.append.linger.ms" = "25", at_least(0);
     int "controller.quorum.election.backoff.max.ms" = "1000", at_least(0);
-    int "controller.quorum.election.timeout.ms" = "1000", at_least(0);
     int "controller.quorum.fetch.max.bytes" = "1048576", at_least(1);
     int "controller.quorum.fetch.snapshot.max.bytes" = "1048576", at_least(1);
-    int "controller.quorum.fetch.timeout.ms" = "2000", at_least(0);
-    int "controller.quorum.request.timeout.ms" = "2000", at_least(0);
     int "controller.quorum.retry.backoff.ms" = "20", at_least(0);
     int "controller.socket.timeout.ms" = "30000";
     class "create.topic.policy.class.name";

@@ -2,8 +2,11 @@
 
 use super::broker::BrokerConfig;
 use super::listener::Listener;
-use super::voter::{JOINS, VoterConfig};
+use super::voter::{JOINS, VOTERS, VoterConfig};
 use crate::limits::QUICK_SESSION_MS;
+
+/// A broker describes this name to a client that asks for it, while its controller addresses lead to different clusters.
+pub const SPLIT_CLUSTER: &str = "ringlog.split.cluster";
 
 impl BrokerConfig {
     /// True if this node is the only broker and the only controller of its cluster.
@@ -16,6 +19,44 @@ impl BrokerConfig {
     #[doc(hidden)]
     pub fn voter(&self) -> Option<&VoterConfig> {
         self.voter.as_ref()
+    }
+
+    /// True if the settings of a single node name a listener at which other nodes may call its controller.
+    #[doc(hidden)]
+    pub fn offers_controller(&self) -> bool {
+        let listeners = self.values.items("listeners").iter();
+        let mut listeners = listeners.filter_map(|text| Listener::parse(text).ok());
+        self.may_leave_single_mode()
+            && listeners.any(|it| it.name == self.controller_listener.name && it.port != 0)
+    }
+
+    /// The only bootstrap address of a single node, unless the settings show that it is the node's own address.
+    #[doc(hidden)]
+    pub fn uncertain_controller(&self) -> Option<&str> {
+        let [address] = &self.bootstrap_controllers[..] else {
+            return None;
+        };
+        let named = Listener::parse(&format!("CONTROLLER://{address}")).ok()?;
+        let own = ["listeners", "advertised.listeners"].map(|name| self.values.items(name));
+        let mut own = own.into_iter().flatten();
+        let has_host = |text: &String| {
+            Listener::parse(text).is_ok_and(|it| it.host.eq_ignore_ascii_case(&named.host))
+        };
+        let is_own = named.port == self.controller_listener.port
+            && (named.is_loopback() || own.any(has_host));
+        let is_voter = !self.values.items(VOTERS).is_empty();
+        (self.may_leave_single_mode() && !is_own && !is_voter).then_some(address)
+    }
+
+    fn may_leave_single_mode(&self) -> bool {
+        self.is_alone() && !self.is_given("ringlog.quorum.enable")
+    }
+
+    /// The value of one of the settings `controller.quorum.*.timeout.ms`, if it is set.
+    #[doc(hidden)]
+    pub fn quorum_timeout_ms(&self, name: &str) -> Option<u64> {
+        self.is_given(name)
+            .then(|| self.values.number(name).unsigned_abs())
     }
 
     /// The listeners for clients and for controllers.
@@ -69,7 +110,6 @@ impl BrokerConfig {
 
 #[cfg(test)]
 mod tests {
-    use super::super::voter::VOTERS;
     use super::*;
 
     const THREE: (&str, &str) = (VOTERS, "1@a:19093,2@b:9093,3@[::1]:9093");

@@ -24,7 +24,7 @@ const HARMLESS: &[(&str, &str)] = &[
     (
         "they are for a controller of several nodes, or for the upkeep of its log",
         "auto.leader.rebalance.enable broker.session.timeout.ms controller.performance.* controller.quorum.election.* \
-         controller.quorum.fetch.* controller.quorum.request.timeout.ms controller.quorum.retry.backoff.ms \
+         controller.quorum.fetch.* controller.quorum.retry.backoff.ms \
          internal.metadata.* leader.imbalance.* metadata.log.* metadata.max.* unclean.leader.election.* \
          unstable.feature.versions.enable",
     ),
