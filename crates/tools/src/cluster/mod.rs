@@ -46,6 +46,7 @@ pub mod roster;
 pub mod routes;
 mod schema;
 pub mod sizes;
+mod split;
 pub mod status;
 pub(super) mod table;
 #[doc(hidden)]

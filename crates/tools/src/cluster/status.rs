@@ -45,7 +45,8 @@ fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandE
     let full: Vec<_> = full
         .map(|disk| format!("{} of node {}", disk.directory, disk.node))
         .collect();
-    let failures = health.failures();
+    let mut failures = super::split::failures(cluster, &server.address()?);
+    failures.extend(health.failures());
     let mut troubles = [failures.clone(), health.warnings()].concat();
     troubles.extend(
         groups
