@@ -4,6 +4,7 @@
 //! | convention | where it counts | file |
 //! | --- | --- | --- |
 //! | `CLUSTER_ID`, escapes in values | everywhere | this one |
+//! | `KAFKA_INITIAL_CONTROLLERS` | everywhere | [`bitnami`] |
 //! | listeners from the advertised ones | in Ringlog's image, or with a sign of Apache's or Confluent's | this one |
 //! | `*_FILENAME` and `*_CREDENTIALS` | everywhere, but without such a sign they override nothing | [`secrets`] |
 //! | Bitnami's users, certificates and `*_FILE` | in Ringlog's image, or with a sign of Bitnami's | [`bitnami`] |
@@ -93,6 +94,7 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     derive_listeners(draft, has_sign, is_stand_in);
     conflicts::check(draft, is_stand_in)?;
     name_cluster(draft);
+    bitnami::apply_initial_controllers(draft)?;
     if has_defaults && flags.data_dir.is_none() {
         volumes::place_data(draft, is_stand_in)?;
     }

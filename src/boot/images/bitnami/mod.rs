@@ -1,12 +1,14 @@
 //! The variables of Bitnami's image that are no settings. As there, a setting that a person gives overrides what they cause.
 
 mod certificates;
+mod controllers;
 mod users;
 
 use std::path::{Path, PathBuf};
 
 use super::draft::{Draft, JAVA_OPTIONS, read_named};
 pub(super) use certificates::{apply_certificates, client_auth};
+pub(super) use controllers::apply_initial_controllers;
 pub(super) use users::{apply_users, stale_users};
 
 const USERS: &str = "KAFKA_CLIENT_USERS";
