@@ -26,6 +26,7 @@ mod neighbours;
 mod per_core;
 mod power_cut;
 mod proxy;
+mod quorum;
 mod quotas;
 mod registry;
 mod released;

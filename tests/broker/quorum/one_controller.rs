@@ -1,0 +1,103 @@
+//! A node with the settings of Kafka's only controller runs alone until another node calls it.
+
+use std::net::{SocketAddr, TcpStream};
+
+use super::{await_stored_position, await_voters, cluster_id, health};
+use crate::common::broker::free_address;
+use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::wait_until;
+
+/// Adds a node with both roles. Returns the address of its controller listener.
+fn add_controller(cluster: &mut Cluster, id: i32) -> SocketAddr {
+    let (address, controller) = (free_address(), free_address());
+    let settings = format!(
+        "node.id={id}\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://{address},CONTROLLER://{controller}\n\
+         controller.listener.names=CONTROLLER\nlog.dirs=data\n"
+    );
+    cluster.add_as_written(id, address, &settings);
+    controller
+}
+
+#[test]
+fn brokers_join_the_only_voter() {
+    let mut cluster = Cluster::empty();
+    let voters = format!(
+        "controller.quorum.voters=1@{}",
+        add_controller(&mut cluster, 1)
+    );
+    cluster.configure(1, &voters);
+    let address = free_address();
+    let broker =
+        format!("process.roles=broker\nlisteners=PLAINTEXT://{address}\nlog.dirs=data\n{voters}\n");
+    cluster.add(2, address, &broker);
+    cluster.start(&[1]);
+    cluster.create("before", [1], "1");
+    cluster.write(1, "before", 5);
+
+    cluster.start(&[2]);
+    wait_until("both nodes to be ready", LIMIT, || {
+        cluster.log(1).matches("ringlog ready").count() == 2
+    });
+    assert_eq!(health(&cluster, 1).0, 200, "the admin address stays");
+    cluster.await_records(2, "before", 5);
+    cluster.create("t", [2, 1], "1");
+    cluster.write(2, "t", 20);
+    await_stored_position(&cluster, 2);
+
+    // The metadata log now shows the second broker, so the node needs no second start.
+    cluster.stop(1);
+    cluster.start(&[1]);
+    assert!(
+        cluster.log(1).contains(" controller="),
+        "{}",
+        cluster.log(1)
+    );
+
+    cluster.kill(&[1]);
+    cluster.swap(1, "data", "volume");
+    cluster.launch(1);
+    cluster.await_log(1, "so no new cluster is founded");
+    cluster.kill(&[1]);
+    cluster.swap(1, "data", "volume");
+    cluster.start(&[1]);
+    cluster.await_records(1, "t", 20);
+}
+
+#[test]
+fn a_controller_joins_the_node_at_its_only_bootstrap_address() {
+    let mut cluster = Cluster::empty();
+    let first = add_controller(&mut cluster, 1);
+    add_controller(&mut cluster, 2);
+    for id in [1, 2] {
+        cluster.configure(id, &format!("controller.quorum.bootstrap.servers={first}"));
+        cluster.start(&[id]);
+    }
+    assert_eq!(cluster_id(&cluster, 2), cluster_id(&cluster, 1));
+    await_voters(&cluster, 2, &[1, 2]);
+}
+
+#[test]
+fn the_listener_stays_closed_on_request_or_if_it_would_bypass_authentication() {
+    let sasl = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+                sasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
+                listener.name.plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+                required username=\"node\" password=\"secret\";";
+    for (settings, is_open) in [
+        ("", true),
+        ("ringlog.quorum.enable=false", false),
+        (sasl, false),
+    ] {
+        let mut cluster = Cluster::empty();
+        let controller = add_controller(&mut cluster, 1);
+        cluster.configure(1, settings);
+        cluster.start(&[1]);
+        assert_eq!(
+            TcpStream::connect(controller).is_ok(),
+            is_open,
+            "{settings}"
+        );
+        if settings == sasl {
+            cluster.await_log(1, "would accept unauthenticated connections");
+        }
+    }
+}

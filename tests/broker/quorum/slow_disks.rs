@@ -1,0 +1,74 @@
+//! The controllers elect a leader although their disks are slow.
+
+use std::fs;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use super::{bootstrap_servers, start_voters};
+use crate::common::broker::free_address;
+use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::metrics::Page;
+use crate::common::{deps, wait_for};
+
+/// Three nodes that are only controllers.
+fn controllers(settings: &str) -> Cluster {
+    let addresses = [(); 3].map(|()| free_address());
+    let quorum = bootstrap_servers(&addresses);
+    let mut cluster = Cluster::empty();
+    for (id, address) in (1..).zip(addresses) {
+        let own =
+            format!("process.roles=controller\nlisteners=CONTROLLER://{address}\nlog.dirs=data");
+        cluster.add(id, address, &format!("{own}\n{quorum}\n{settings}\n"));
+    }
+    cluster
+}
+
+/// Waits until one of these nodes has committed a record as the leader of three voters.
+fn await_active(cluster: &Cluster, ids: &[i32]) -> i32 {
+    wait_for("an active controller", LIMIT, || {
+        ids.iter().copied().find(|id| {
+            let page = Page::read(cluster.admin(*id));
+            page.total("ringlog_quorum_active") == 1 && page.total("ringlog_quorum_voters") == 3
+        })
+    })
+}
+
+fn others(id: i32) -> Vec<i32> {
+    (1..=3).filter(|it| *it != id).collect()
+}
+
+#[test]
+fn controllers_whose_syncs_take_700_ms_elect_a_leader() {
+    let mut cluster = controllers("");
+    let library = cluster.path(1, "slow_syncs.so");
+    let mut compiler = Command::new("cc");
+    compiler.args(["-shared", "-fPIC", "-o"]).arg(&library);
+    compiler.arg(deps::root().join("tests/broker/quorum/slow_syncs.c"));
+    assert!(compiler.status().expect("a C compiler").success());
+    for id in 1..=3 {
+        cluster.set_variable(id, "LD_PRELOAD", library.to_str().expect("a path"));
+    }
+    start_voters(&mut cluster, &[1, 2, 3]);
+    let first = await_active(&cluster, &[1, 2, 3]);
+    for id in 1..=3 {
+        fs::write(cluster.path(id, "slow"), "").expect("writable");
+    }
+    cluster.kill(&[first]);
+    await_active(&cluster, &others(first));
+    // New processes have not measured their disks yet.
+    cluster.kill(&others(first));
+    cluster.start(&[1, 2, 3]);
+    await_active(&cluster, &[1, 2, 3]);
+}
+
+#[test]
+fn a_silent_leader_keeps_its_role_for_the_fetch_timeout() {
+    let mut cluster = controllers("controller.quorum.fetch.timeout.ms=4000");
+    start_voters(&mut cluster, &[1, 2, 3]);
+    let first = await_active(&cluster, &[1, 2, 3]);
+    let frozen = Instant::now();
+    cluster.signal(first, "STOP");
+    await_active(&cluster, &others(first));
+    // A slow machine only makes this longer. Without the setting, it takes about a second.
+    assert!(frozen.elapsed() > Duration::from_secs(3));
+}
