@@ -81,6 +81,10 @@ impl Producer {
             let (mut client, epoch) = self.world.connect_since(self.place, leader_epoch).await;
             leader_epoch = epoch;
             while !self.is_done() && self.step(&mut client).await.is_ok() {
+                // Old metadata may have named the present leader, which has led the partition once before.
+                if self.is_idempotent {
+                    leader_epoch = leader_epoch.max(self.world.leader_epoch(self.place));
+                }
                 pause(self.world.think_ms()).await;
             }
             if !self.is_idempotent && random::one_in(2) {
