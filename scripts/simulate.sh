@@ -2,7 +2,7 @@
 # Runs the simulation (docs/internals/simulation.md).
 #
 #   ./scripts/simulate.sh            fixed seeds, and proofs that it finds defects: the same result on every machine
-#   ./scripts/simulate.sh MINUTES    fresh seeds for so long, a quarter each in clusters, with tiers, in storms and alone
+#   ./scripts/simulate.sh MINUTES    fresh seeds for so long, a fifth each in clusters, with tiers, in storms, with mistakes and alone
 #
 # RINGLOG_SIM names a program that was built with the feature `sim`. Without it, the script builds one.
 set -euo pipefail
@@ -61,6 +61,19 @@ tier_proofs=(
     HeirsLackProducers:3
     FailedCopiesCount:1
 )
+# The same for the mistakes of an operator.
+mistake_proofs=(
+    DivergedLogsFollow:1
+    FoundingIgnoresCalls:1
+    RecoveryDoesNotFence:1
+    TimeoutsIgnoreSyncs:1
+    EmptyReplicasLead:1
+    RolledBackReplicasLead:1
+    CrashedReplicasWait:1
+    ElectionsIgnoreLogEnds:1
+    LocalGoesUnchecked:1
+    UnknownTopicsAreDeleted:1
+)
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
     # Without optimization, the seeds take longer than the build saves.
@@ -76,11 +89,12 @@ sim() { "$RINGLOG_SIM" sim "$@"; }
 if [[ $# -gt 0 ]]; then
     [[ $1 =~ ^[1-9][0-9]*$ ]] || { echo "usage: $0 [MINUTES]" >&2; exit 2; }
     seed=$(($(date +%s) * 1000))
-    quarters() { echo "$(($1 / 4)).$(($1 % 4 * 25))"; }
-    sim --cluster --seed "$seed" --hours 0.2 --minutes "$(quarters "$1")"
-    sim --tiers --seed "$seed" --hours 0.2 --minutes "$(quarters "$1")"
-    sim --storm --seed "$seed" --hours 0.02 --minutes "$(quarters "$1")"
-    sim --seed "$seed" --hours 0.5 --minutes "$(quarters "$1")"
+    fifths() { echo "$(($1 / 5)).$(($1 % 5 * 2))"; }
+    sim --cluster --seed "$seed" --hours 0.2 --minutes "$(fifths "$1")"
+    sim --tiers --seed "$seed" --hours 0.2 --minutes "$(fifths "$1")"
+    sim --storm --seed "$seed" --hours 0.02 --minutes "$(fifths "$1")"
+    sim --mistakes --seed "$seed" --minutes "$(fifths "$1")"
+    sim --seed "$seed" --hours 0.5 --minutes "$(fifths "$1")"
     exit
 fi
 
@@ -96,6 +110,10 @@ done
 sim --tiers --seeds 4 --hours 0.1
 for proof in "${tier_proofs[@]}"; do
     sim --tiers --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.1
+done
+sim --mistakes --seeds 200
+for proof in "${mistake_proofs[@]}"; do
+    sim --mistakes --defect "${proof%:*}" --seed "${proof#*:}" --prove 200
 done
 # Only the consumers of a single node read several partitions in a session.
 for defect in UnsentRecordsRest CommitsAreNoNews; do

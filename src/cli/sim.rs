@@ -12,6 +12,7 @@ use tracing_subscriber::prelude::*;
 
 use crate::base::defects::{self, Defect};
 use crate::io::{clock, executor};
+use crate::sim::cluster::mistakes::{self, MistakePlan};
 use crate::sim::cluster::mix::Mix;
 use crate::sim::{cluster, run};
 
@@ -39,6 +40,9 @@ pub(super) struct SimArgs {
     /// Simulate a cluster with tiered storage, and a store that delays, fails and loses answers.
     #[arg(long, conflicts_with_all = ["cluster", "storm"])]
     tiers: bool,
+    /// Simulate one mistake of an operator in a cluster, and its repair. --hours has no effect.
+    #[arg(long, conflicts_with_all = ["cluster", "storm", "tiers"])]
+    mistakes: bool,
     /// A defect that the simulation should find, such as AckBeforeSync.
     #[arg(long, value_name = "NAME", value_parser = parse_defect)]
     defect: Option<Defect>,
@@ -60,10 +64,19 @@ impl SimArgs {
             .or(self.cluster.then_some(mix))
     }
 
+    /// False if the defect does no harm in a seed.
+    fn may_show(&self, seed: u64, defect: Defect) -> bool {
+        if self.mistakes {
+            return MistakePlan::draw(seed).may_show(defect);
+        }
+        self.mix(seed).is_none_or(|it| it.may_show(defect))
+    }
+
     /// The option for the kind of simulation.
     fn kind(&self) -> Option<&'static str> {
-        self.storm
-            .then_some("--storm")
+        self.mistakes
+            .then_some("--mistakes")
+            .or(self.storm.then_some("--storm"))
             .or(self.tiers.then_some("--tiers"))
             .or(self.cluster.then_some("--cluster"))
     }
@@ -118,7 +131,8 @@ fn one(args: &SimArgs) -> ExitCode {
     }
     let kind = args.kind().map(|it| format!(" {it}")).unwrap_or_default();
     let title = match args.mix(seed) {
-        Some(mix) => format!("seed {seed} with {mix}"),
+        _ if args.mistakes => format!("seed {seed} with {:?}", MistakePlan::draw(seed)),
+        Some(mix) => format!("seed {seed} with {mix:?}"),
         None => format!("seed {seed}"),
     };
     let defect = args.defect.map(|it| format!(" --defect {it:?}"));
@@ -145,10 +159,11 @@ fn one(args: &SimArgs) -> ExitCode {
         std::process::abort(); // End the process, so that no other code of the simulated broker runs.
     }));
     let summary = match args.mix(seed) {
-        Some(mix) => cluster::run::simulate_mix(mix, hours, &directory),
-        None => run::simulate(seed, hours, &directory),
+        _ if args.mistakes => mistakes::simulate(MistakePlan::draw(seed), &directory),
+        Some(mix) => format!("{:?}", cluster::run::simulate_mix(mix, hours, &directory)),
+        None => format!("{:?}", run::simulate(seed, hours, &directory)),
     };
-    println!("{title}: {summary:?}");
+    println!("{title}: {summary}");
     let _ = std::fs::remove_dir_all(&directory);
     ExitCode::SUCCESS
 }
@@ -179,10 +194,7 @@ fn command(args: &SimArgs, seed: u64, defect: Option<Defect>) -> Command {
 /// Simulates the following seeds, too. `is_enough` gets the number of seeds so far.
 fn many(args: &SimArgs, is_enough: impl Fn(u64) -> bool) -> ExitCode {
     let mut seed = args.seed;
-    println!(
-        "the first seed is {seed}, with {} simulated hours each",
-        args.hours
-    );
+    println!("the first seed is {seed}");
     while !is_enough(seed - args.seed) {
         let status = command(args, seed, args.defect).status();
         if !status.is_ok_and(|status| status.success()) {
@@ -191,8 +203,12 @@ fn many(args: &SimArgs, is_enough: impl Fn(u64) -> bool) -> ExitCode {
         seed += 1;
     }
     let count = seed - args.seed;
-    let hours = count as f64 * args.hours;
-    println!("{count} seeds ran without a failure: {hours:.1} simulated hours");
+    if args.mistakes {
+        println!("{count} seeds ran without a failure");
+    } else {
+        let hours = count as f64 * args.hours;
+        println!("{count} seeds ran without a failure: {hours:.1} simulated hours");
+    }
     ExitCode::SUCCESS
 }
 
@@ -218,8 +234,7 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
             // A seed that also fails without the defect proves nothing.
             failure(&args, seed, None).is_none().then_some((seed, why))
         };
-        let suitable =
-            (args.seed..).filter(|seed| args.mix(*seed).is_none_or(|it| it.may_show(defect)));
+        let suitable = (args.seed..).filter(|seed| args.may_show(*seed, defect));
         match suitable.take(seeds as usize).find_map(finds) {
             Some((seed, why)) => println!("{defect:?} was found by seed {seed}: {why}"),
             None => {

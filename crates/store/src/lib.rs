@@ -41,5 +41,5 @@ pub use failure::Failure;
 pub use identity::DirectoryIdentity;
 pub use jobs::{Reply, Store};
 #[cfg(feature = "sim")]
-pub use objects::{calm, contents};
+pub use objects::{calm, contents, replace_contents};
 pub use probe::{explained, probe};

@@ -12,11 +12,13 @@
 //! | how the logs of replicas are read | [`replicas`] |
 //! | what remote storage must have in the end | [`bucket`] |
 //! | what a new leader must say about earlier epochs | [`epochs`] |
+//! | a separate simulation of an operator's mistakes | [`mistakes`] |
 
 mod bucket;
 mod damage;
 pub mod epochs;
 pub mod faults;
+pub(crate) mod mistakes;
 pub(crate) mod mix;
 mod network;
 mod node;

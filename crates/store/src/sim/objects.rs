@@ -31,6 +31,11 @@ pub fn contents() -> BTreeMap<String, Bytes> {
     BUCKET.with_borrow(Clone::clone)
 }
 
+/// Lets the bucket's address lead to these objects. Returns the objects that were there.
+pub fn replace_contents(objects: BTreeMap<String, Bytes>) -> BTreeMap<String, Bytes> {
+    BUCKET.replace(objects)
+}
+
 fn has_fault(odds: u64) -> bool {
     !IS_CALM.get() && random::one_in(odds)
 }

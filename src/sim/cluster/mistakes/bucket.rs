@@ -1,0 +1,53 @@
+//! The objects of another cluster in the same bucket.
+
+use super::episode::{Episode, retry};
+use super::records::{append, read_values};
+use crate::base::TopicId;
+use crate::io::random;
+use crate::metadata::topic_name::REMOTE_LOG_METADATA;
+use crate::sim::cluster::BROKERS;
+use crate::store;
+
+impl Episode {
+    /// Copies the objects of a topic to an id that this cluster does not know, and mirrors their records into the list of remote
+    /// segments. Returns the keys of the copies.
+    pub(super) async fn share_bucket(&self, own: TopicId) -> Vec<String> {
+        let foreign = TopicId(random::bytes());
+        let mut objects = store::contents();
+        let rename = |key: &String| key.replace(&own.to_string(), &foreign.to_string());
+        let copies = objects
+            .iter()
+            .map(|(key, bytes)| (rename(key), bytes.clone()));
+        let copies = Vec::from_iter(copies.filter(|it| !objects.contains_key(&it.0)));
+        let keys = Vec::from_iter(copies.iter().map(|it| it.0.clone()));
+        assert!(!keys.is_empty(), "the topic has no remote segments");
+        objects.extend(copies);
+        store::replace_contents(objects);
+
+        let list = self
+            .image()
+            .await
+            .topic(REMOTE_LOG_METADATA)
+            .map(|it| it.id);
+        let list = list.expect("a topic is tiered");
+        let mut events = Vec::new();
+        for host in 1..=BROKERS {
+            let values = read_values(host, list).await;
+            if values.len() > events.len() {
+                events = values.into_values().collect();
+            }
+        }
+        events.retain_mut(|event| {
+            let at = event.windows(own.0.len()).position(|it| it == own.0);
+            at.inspect(|at| event[*at..][..own.0.len()].copy_from_slice(&foreign.0))
+                .is_some()
+        });
+        let events = Vec::from_iter(events.iter().map(Vec::as_slice));
+        retry("the mirrored records to be written", async || {
+            let host = random::between(1, BROKERS.into()) as u32;
+            append(host, list, &events).await
+        })
+        .await;
+        keys
+    }
+}

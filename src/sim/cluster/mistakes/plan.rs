@@ -1,0 +1,193 @@
+//! The cluster and the mistake of one seed.
+
+use crate::base::defects::Defect;
+use crate::io::random;
+use crate::sim::cluster::BROKERS;
+use crate::sim::cluster::mix::{Ingredient, Mix};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Mistake {
+    /// The nodes start on empty mount points. Their volumes return later.
+    Unmounted,
+    /// The volumes are lost for good.
+    Wiped,
+    /// The operator takes unmounted volumes for lost, and recovers the quorum. Then they return.
+    RecoveredTooEarly,
+    /// The volumes are replaced by older snapshots.
+    RolledBack,
+    /// Copies of the volumes start on other hosts, beside the originals.
+    Cloned,
+    /// Each sync takes 0.7 seconds, and the active controller crashes.
+    SlowSyncs,
+    /// The address of the bucket leads to an empty one for a while.
+    WrongBucket,
+    /// Another cluster uses the same prefix, and its list of segments is mirrored into this one.
+    SharedBucket,
+}
+
+/// Mistakes with more cases appear several times.
+const MISTAKES: [Mistake; 12] = [
+    Mistake::Unmounted,
+    Mistake::Unmounted,
+    Mistake::Wiped,
+    Mistake::Wiped,
+    Mistake::RecoveredTooEarly,
+    Mistake::RolledBack,
+    Mistake::RolledBack,
+    Mistake::RolledBack,
+    Mistake::Cloned,
+    Mistake::SlowSyncs,
+    Mistake::WrongBucket,
+    Mistake::SharedBucket,
+];
+
+/// What happens to the other nodes at the moment of the mistake.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Bystanders {
+    /// They keep running, and the affected nodes are stopped cleanly.
+    SeeStop,
+    /// They keep running, and the affected nodes are killed.
+    SeeCrash,
+    /// They crash too, and return together with the affected nodes.
+    Crash,
+    /// They crash too, and return much later.
+    ReturnLate,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct MistakePlan {
+    pub(super) mix: Mix,
+    pub(super) mistake: Mistake,
+    /// The hosts that the mistake hits.
+    pub(super) affected: Vec<u32>,
+    pub(super) bystanders: Bystanders,
+    /// True if the settings name the id of the cluster, so that a second cluster would have the same one.
+    pub(super) names_cluster_id: bool,
+    /// True if the affected nodes have restarted since their snapshots were taken.
+    pub(super) restarts_after_snapshot: bool,
+}
+
+impl MistakePlan {
+    /// Starts the random numbers of a seed. The plan takes the first ones, so no change of the broker changes it.
+    pub(crate) fn draw(seed: u64) -> MistakePlan {
+        let layout = Mix::draw(seed).only_layout();
+        let mistake = MISTAKES[random::below(MISTAKES.len() as u64) as usize];
+        let has_bucket = matches!(mistake, Mistake::WrongBucket | Mistake::SharedBucket);
+        let mix = if has_bucket || random::one_in(5) {
+            layout.with_tiers()
+        } else {
+            layout
+        };
+        let hosts = mix.hosts();
+        let mut affected = Vec::new();
+        while affected.is_empty() {
+            // Whole groups of nodes are likely victims: all controllers often share one kind of volume.
+            let group = [&hosts, &mix.controllers()][random::below(2) as usize].clone();
+            let percent = [35, 65, 100][random::below(3) as usize];
+            affected.extend(group.into_iter().filter(|_| random::below(100) < percent));
+        }
+        let bystanders = [
+            Bystanders::SeeStop,
+            Bystanders::SeeCrash,
+            Bystanders::Crash,
+            Bystanders::ReturnLate,
+        ];
+        MistakePlan {
+            mix,
+            mistake,
+            affected,
+            bystanders: bystanders[random::below(4) as usize],
+            names_cluster_id: random::one_in(2),
+            restarts_after_snapshot: random::one_in(2),
+        }
+    }
+
+    /// False if the defect does no harm in this plan.
+    pub(crate) fn may_show(&self, defect: Defect) -> bool {
+        match defect {
+            Defect::FoundingIgnoresCalls => self.empties_volumes() && self.hits_most_voters(),
+            Defect::DivergedLogsFollow => self.may_fork(),
+            Defect::RecoveryDoesNotFence => self.mistake == Mistake::RecoveredTooEarly,
+            Defect::TimeoutsIgnoreSyncs => self.mistake == Mistake::SlowSyncs,
+            Defect::EmptyReplicasLead => self.empties_volumes(),
+            Defect::RolledBackReplicasLead => {
+                self.mistake == Mistake::RolledBack && self.restarts_after_snapshot
+            }
+            Defect::CrashedReplicasWait => {
+                self.mistake == Mistake::Wiped && self.bystanders == Bystanders::Crash
+            }
+            Defect::ElectionsIgnoreLogEnds => self.mistake == Mistake::RolledBack,
+            Defect::LocalGoesUnchecked => self.mistake == Mistake::WrongBucket,
+            Defect::UnknownTopicsAreDeleted => self.mistake == Mistake::SharedBucket,
+            _ => true,
+        }
+    }
+
+    pub(super) fn has_tiers(&self) -> bool {
+        self.mix.has(Ingredient::Tiers)
+    }
+
+    pub(super) fn is_affected(&self, host: u32) -> bool {
+        self.affected.contains(&host)
+    }
+
+    /// The hosts whose volumes stay as they are.
+    pub(super) fn intact_hosts(&self) -> Vec<u32> {
+        let hosts = self.mix.hosts().into_iter();
+        let is_intact = |host: &u32| !self.replaces_volumes() || !self.is_affected(*host);
+        hosts.filter(is_intact).collect()
+    }
+
+    pub(super) fn intact_brokers(&self) -> Vec<u32> {
+        let hosts = self.intact_hosts().into_iter();
+        hosts.filter(|it| *it <= BROKERS).collect()
+    }
+
+    pub(super) fn intact_controllers(&self) -> Vec<u32> {
+        let mut controllers = self.mix.controllers();
+        controllers.retain(|it| self.intact_hosts().contains(it));
+        controllers
+    }
+
+    pub(super) fn empties_volumes(&self) -> bool {
+        matches!(
+            self.mistake,
+            Mistake::Unmounted | Mistake::Wiped | Mistake::RecoveredTooEarly
+        )
+    }
+
+    pub(super) fn replaces_volumes(&self) -> bool {
+        self.empties_volumes() || self.mistake == Mistake::RolledBack
+    }
+
+    /// True if the intact voters are no majority.
+    pub(super) fn hits_most_voters(&self) -> bool {
+        2 * self.intact_controllers().len() <= self.mix.controllers().len()
+    }
+
+    /// True if the affected controllers cannot know that they begin another history. The intact nodes must then stay out of it.
+    pub(super) fn may_fork(&self) -> bool {
+        let is_unwitnessed =
+            self.intact_hosts().is_empty() || self.bystanders == Bystanders::ReturnLate;
+        let first_voters = &self.mix.controllers()[..3];
+        match self.mistake {
+            Mistake::RolledBack => self.hits_most_voters(),
+            _ => {
+                self.empties_volumes()
+                    && is_unwitnessed
+                    && first_voters.iter().all(|it| self.is_affected(*it))
+            }
+        }
+    }
+
+    /// True if a partition on these brokers may go on from an old state. A snapshot from the process that was running at the
+    /// mistake looks like the volume after a crash, so only a newer replica that is up can contradict it.
+    pub(super) fn may_rewind(&self, replicas: &[u32]) -> bool {
+        let has_newer_replica = replicas.iter().any(|it| !self.is_affected(*it));
+        let is_contradicted = has_newer_replica && self.bystanders != Bystanders::ReturnLate;
+        self.mistake == Mistake::RolledBack
+            && replicas.iter().any(|it| self.is_affected(*it))
+            && !self.restarts_after_snapshot
+            && !is_contradicted
+    }
+}

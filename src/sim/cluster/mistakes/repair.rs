@@ -1,0 +1,161 @@
+//! Puts a mistake right as docs/on-call.md describes, and checks that the cluster then serves all acknowledged records.
+
+use std::time::Duration;
+
+use super::episode::{Aside, Episode, Outcome, retry};
+use super::hosts::CLONE_HOSTS;
+use super::plan::Mistake;
+use crate::io::alarm::sleep;
+use crate::protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
+use crate::sim::cluster::operator::{UNCLEAN, any_broker};
+use crate::store;
+
+impl Episode {
+    pub(super) async fn repair(&self, aside: Aside) -> Outcome {
+        let plan = &self.plan;
+        let has_survivor = !plan.intact_controllers().is_empty();
+        let has_forked = self.quorum.borrow().has_forked;
+        match plan.mistake {
+            Mistake::Wiped | Mistake::RolledBack if has_forked => return Outcome::Kept,
+            Mistake::Wiped if !has_survivor => return Outcome::Kept,
+            Mistake::Wiped => {
+                if plan.hits_most_voters() {
+                    self.recover_quorum().await;
+                }
+                if !self.accept_losses().await {
+                    return Outcome::Kept;
+                }
+            }
+            Mistake::RolledBack => {
+                // Voters that learn of their loss from a leader give up their votes.
+                if plan.hits_most_voters() && self.quorum.borrow().active().is_none() {
+                    self.recover_quorum().await;
+                }
+                if !self.accept_losses().await {
+                    return Outcome::Kept;
+                }
+            }
+            Mistake::RecoveredTooEarly
+                if plan.hits_most_voters() && has_survivor && !has_forked =>
+            {
+                self.recover_quorum().await;
+                self.return_volumes(aside);
+                sleep(Duration::from_secs(20)).await;
+                self.check_one_cluster();
+                self.rejoin_stopped_nodes();
+            }
+            Mistake::Unmounted | Mistake::RecoveredTooEarly => self.return_volumes(aside),
+            Mistake::Cloned => {
+                for host in &plan.affected {
+                    self.hosts.kill(CLONE_HOSTS + host);
+                }
+            }
+            Mistake::SlowSyncs => {
+                assert!(
+                    self.later_writes.get() > 0,
+                    "no write succeeds with slow syncs"
+                );
+                for host in &plan.affected {
+                    self.hosts.slow_down(*host, 0);
+                }
+            }
+            Mistake::WrongBucket => {
+                // Copies may have gone to the wrong bucket, from which the operator brings them.
+                let mut objects = aside.objects;
+                objects.extend(store::contents());
+                store::replace_contents(objects);
+            }
+            Mistake::SharedBucket => {
+                let objects = store::contents();
+                let deleted = aside
+                    .foreign_keys
+                    .iter()
+                    .find(|it| !objects.contains_key(*it));
+                assert!(
+                    deleted.is_none(),
+                    "the object {deleted:?} of another cluster was deleted"
+                );
+            }
+        }
+        self.await_health().await;
+        for topic in self.topics() {
+            self.write(&topic).await;
+            let what = format!("all acknowledged records of {}", topic.name);
+            retry(&what, async || {
+                topic.read(any_broker(), || true).await.then_some(())
+            })
+            .await;
+        }
+        self.check_one_cluster();
+        Outcome::Served
+    }
+
+    /// Mounts the real volumes again, and starts the nodes that have stopped.
+    fn return_volumes(&self, aside: Aside) {
+        for host in aside.volumes.keys() {
+            self.hosts.kill(*host);
+        }
+        for (host, volume) in aside.volumes {
+            self.restart_on(host, volume);
+        }
+        for host in self.plan.intact_hosts() {
+            if !self.hosts.is_running(host) {
+                self.hosts.start(host);
+            }
+        }
+    }
+
+    /// Recovers from the intact controller with the newest log, as the command demands.
+    async fn recover_quorum(&self) {
+        let survivors = self.plan.intact_controllers().into_iter();
+        let newest = survivors.max_by_key(|it| self.quorum.borrow().log_end(*it));
+        let survivor = newest.expect("a controller is intact");
+        self.hosts.kill(survivor);
+        self.hosts.recover_quorum(survivor);
+        self.hosts.start(survivor);
+        self.image().await;
+    }
+
+    /// An old voter may have committed a record before it has heard of the recovery. It then stops, and must give up its log.
+    fn rejoin_stopped_nodes(&self) {
+        for host in &self.plan.affected {
+            if !self.hosts.is_running(*host) {
+                self.hosts.give_up_metadata(*host);
+                self.quorum.borrow_mut().forget(*host);
+                self.hosts.start(*host);
+            }
+        }
+    }
+
+    /// Elects a leader for each topic whose replicas were all affected. Any other topic must return by itself. Returns false if
+    /// that loses the list of remote segments, or if a partition may have gone on from an old state.
+    async fn accept_losses(&self) -> bool {
+        let plan = &self.plan;
+        let topics = self.topics();
+        let is_lost = |replicas: &[u32]| replicas.iter().all(|it| plan.is_affected(*it));
+        let may_lose_list = plan.has_tiers() && plan.intact_brokers().is_empty();
+        if may_lose_list || topics.iter().any(|it| plan.may_rewind(&it.replicas)) {
+            return false;
+        }
+        for topic in topics.iter().filter(|it| is_lost(&it.replicas)) {
+            topic.give_up();
+            let request = ElectLeadersRequest {
+                election_type: UNCLEAN,
+                topic_partitions: Some(vec![TopicPartitions {
+                    topic: topic.name,
+                    partitions: vec![0],
+                }]),
+                ..Default::default()
+            };
+            retry("an unclean election", async || {
+                self.ask_controller(&request).await;
+                let image = self.image().await;
+                let partition = &image.topic_by_id(topic.id)?.partitions[0];
+                let leader = u32::try_from(partition.leader.get()).ok()?;
+                topic.write(leader, || true).await.then_some(())
+            })
+            .await;
+        }
+        true
+    }
+}
