@@ -3,8 +3,8 @@
 use std::path::Path;
 
 /// The APIs that only controllers serve.
-pub(crate) const OF_CONTROLLERS: [i16; 14] = [
-    52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 30_000, 30_001,
+pub(crate) const OF_CONTROLLERS: [i16; 15] = [
+    52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 30_000, 30_001, 30_010,
 ];
 
 /// One file of the schema.
