@@ -15,6 +15,7 @@ pub(crate) mod join;
 pub(crate) mod next_step;
 mod parallel;
 pub(crate) mod preview;
+mod producer_ids;
 pub(crate) mod quorum;
 pub mod recover;
 pub(crate) mod remote;
@@ -383,7 +384,9 @@ pub fn load(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
         // Only early releases of Ringlog have misplaced groups. The search for them is slow with many groups.
         recover::groups::note_placed(&log_dirs).map_err(BootError::Recovery)?;
     }
-    load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)
+    let mut loaded = load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)?;
+    producer_ids::skip_used(&mut loaded)?;
+    Ok(loaded)
 }
 
 fn warn_of_indirect(data_dirs: &DataDirs) {

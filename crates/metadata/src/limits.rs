@@ -22,6 +22,10 @@ pub const DEFAULT_PARTITIONS_MAX: usize = PARTITIONS_PER_REQUEST_MAX - 100;
 /// Producer ids in one block of the metadata log. A restart loses the rest of a block.
 pub const PRODUCER_ID_BLOCK: i64 = 1000;
 
+/// The producer ids that are skipped after a loss of metadata. The lost records may have handed out a million blocks.
+#[doc(hidden)]
+pub const PRODUCER_ID_LEAP: i64 = 1_000_000_000;
+
 /// How long the use of a quota is remembered after a client has left. Kafka remembers it as long.
 pub const QUOTA_BUCKET_IDLE_MS: u64 = 3_600_000;
 

@@ -7,6 +7,7 @@ use crate::common::broker::Kind;
 use crate::common::files::{copy_dir, with_extension};
 use crate::common::wire::{EARLIEST, LATEST, batch};
 use crate::common::{Broker, Options, groups, journal, topics};
+use crate::released::ringlog;
 
 const METADATA_LOG: &str = "__cluster_metadata-0";
 
@@ -204,4 +205,14 @@ fn a_known_partition_continues_with_old_metadata() {
     produce(&broker, "early", "real", 2);
     broker.kill_and_restart();
     assert_records(&broker, "early", 0..8, "real");
+}
+
+#[test]
+fn new_producers_are_not_taken_for_earlier_ones() {
+    let (mut broker, old) = start_with_copy();
+    ringlog(&broker, "produce early", "real\n");
+    broker.terminate("TERM");
+    old.start(&mut broker);
+    ringlog(&broker, "produce early", "real\n");
+    assert_records(&broker, "early", 0..2, "real");
 }

@@ -6,6 +6,8 @@ use super::{
     await_voters, bootstrap_servers, combined_nodes, segments, start_voters, static_voters,
 };
 use crate::common::cluster::Cluster;
+use crate::common::transactions::new_producer;
+use crate::common::wire::Connection;
 
 const PLAN: &str = "quorum recover --config server.properties";
 const RECOVER: &str = "quorum recover --config server.properties --yes";
@@ -54,6 +56,9 @@ fn one_command_recovers_the_cluster_from_the_surviving_node() {
         for id in [1, 2] {
             cluster.await_log(id, "ringlog ready");
         }
+        // The lost voters may have handed out more ids than the survivor knows.
+        let producer = new_producer(&mut Connection::open(cluster.address(3)), None);
+        assert!(producer.producer_id.0 >= 1_000_000_000);
         await_voters(&cluster, 1, &[1, 2, 3]);
         cluster.await_isr(1, "t", 3);
         cluster.kill(&[3]);

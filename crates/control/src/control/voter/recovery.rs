@@ -1,7 +1,8 @@
 //! Recovers a quorum that has lost most of its voters, by making one surviving controller the only voter.
 //!
-//! The recovery only appends to the log: a new epoch, and the changes of the voters. Each controller then learns that epoch from
-//! the others, and stores it. A controller whose log lacks it gives up its vote, so the old voters cannot elect a second leader.
+//! The recovery only appends to the log: a new epoch, the changes of the voters, and unused producer ids. Each controller then
+//! learns that epoch from the others, and stores it. A controller whose log lacks it gives up its vote, so the old voters cannot
+//! elect a second leader.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -24,7 +25,7 @@ use crate::io::clock;
 use crate::kraft::{Ballot, Batch, BatchPosition, Quorum, SnapshotName, Stamp, leader_change};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
-use crate::metadata::controller::NAMED_VOTERS_SINCE;
+use crate::metadata::controller::{NAMED_VOTERS_SINCE, skip_producer_ids};
 use crate::protocol::messages::ApiVersionsResponse;
 use crate::protocol::messages::quorum_records::QuorumVoter;
 use crate::quorum::limits::RECOVERY_EPOCH_LEAP;
@@ -201,6 +202,8 @@ impl Survivor {
                 batches.push(Batch::Control(quorum.records().split_off(skipped)));
             }
         }
+        let skip = skip_producer_ids(&self.image, self.image.next_producer_id());
+        batches.push(Batch::Records(vec![skip]));
         let mut stamp = Stamp {
             base: self.log_end().end,
             epoch,
@@ -208,7 +211,8 @@ impl Survivor {
         };
         let mut stored = Vec::new();
         for batch in &batches {
-            let encoded = Stored::encode(batch, stamp, 0).map_err(io::Error::other)?;
+            let encoded = Stored::encode(batch, stamp, self.image.metadata_version())
+                .map_err(io::Error::other)?;
             stamp.base = encoded.end;
             stored.push(encoded);
         }

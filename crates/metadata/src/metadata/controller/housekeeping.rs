@@ -3,7 +3,8 @@
 use super::create_topics::{CreateTopic, create_topics};
 use super::{ApiError, Mutations, Outcome};
 use crate::base::{ProducerId, TopicId};
-use crate::limits::PRODUCER_ID_BLOCK;
+use crate::kraft::Record;
+use crate::limits::{PRODUCER_ID_BLOCK, PRODUCER_ID_LEAP};
 use crate::metadata::config::remote::MetadataTopic;
 use crate::metadata::image::ClusterImage;
 use crate::metadata::topic_name;
@@ -228,4 +229,12 @@ pub fn allocate_producer_ids(image: &ClusterImage) -> Option<Outcome<ProducerIdB
         },
         records: vec![image.producer_ids(next)],
     })
+}
+
+/// The record that moves the next producer id far beyond `used`, after metadata was lost. A new producer with the id of an earlier one
+/// would have its first batches acknowledged as duplicates, and never stored.
+#[doc(hidden)]
+pub fn skip_producer_ids(image: &ClusterImage, used: ProducerId) -> Record {
+    let last = used.max(image.next_producer_id()).get();
+    image.producer_ids(ProducerId(last.saturating_add(PRODUCER_ID_LEAP)))
 }

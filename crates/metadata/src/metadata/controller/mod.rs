@@ -48,7 +48,7 @@ pub use delete_topics::{DeleteTopic, DeletedTopic, delete_topics};
 pub use describe_configs::describe_configs;
 pub use housekeeping::{
     AutoCreated, ProducerIdBlock, allocate_producer_ids, auto_create, create_internal_topic,
-    internal_topic, missing_topics,
+    internal_topic, missing_topics, skip_producer_ids,
 };
 pub use loggers::check_loggers;
 pub use mutations::Mutations;
