@@ -50,6 +50,8 @@ struct State {
 struct Record {
     owner: Located,
     store: Located,
+    /// The address of an earlier store that may still have the copies, because no copy or confirmation has proven the present one.
+    former_store: String,
 }
 
 impl Ownership {
@@ -103,7 +105,11 @@ impl Ownership {
         // A file in the mount point of an unmounted data directory would stop the next start.
         file.with_file_name(META_PROPERTIES).metadata()?;
         let record = self.state().current.clone();
-        let text = json!({ "owner": record.owner.to_json(), "store": record.store.to_json() });
+        let text = json!({
+            "owner": record.owner.to_json(),
+            "store": record.store.to_json(),
+            "former_store": record.former_store,
+        });
         replace(file, format!("{text:#}\n").as_bytes())?;
         self.state().saved = record;
         Ok(())
@@ -171,10 +177,23 @@ impl Ownership {
         }
     }
 
-    pub(crate) fn accept_store(&self, found: Option<&DirectoryIdentity>) {
+    /// `is_proven` is true if the store has a recorded copy, or the operator has confirmed it.
+    pub(crate) fn accept_store(&self, found: Option<&DirectoryIdentity>, is_proven: bool) {
         let mut state = self.state();
-        state.current.store = self.store(found);
         state.has_seen_store = true;
+        let record = &mut state.current;
+        let left = std::mem::replace(&mut record.store, self.store(found));
+        if record.former_store.is_empty() {
+            record.former_store = left.address;
+        }
+        if is_proven || record.former_store == self.store_address {
+            record.former_store.clear();
+        }
+    }
+
+    /// True if the address of the store has changed without proof, so that copies may be in the earlier one.
+    pub(crate) fn has_former_store(&self) -> bool {
+        !self.state().current.former_store.is_empty()
     }
 
     /// The code with which the operator confirms this store.
@@ -245,6 +264,7 @@ impl Record {
         Ok(Some(Record {
             owner: Located::from_json(&json["owner"]),
             store: Located::from_json(&json["store"]),
+            former_store: json["former_store"].as_str().unwrap_or_default().to_owned(),
         }))
     }
 }

@@ -83,8 +83,21 @@ impl Tiering {
                 return Err(trouble);
             }
         }
-        ownership.accept_store(found);
+        let is_proven = self.is_confirmed(found) || !self.samples().is_empty();
+        ownership.accept_store(found, is_proven);
         Ok(())
+    }
+
+    /// Fails if the absence of an object in this store proves nothing. With a lost index, a mistyped address looks like a new store.
+    pub(super) async fn check_only_store(&self) -> Step {
+        if !self.remote.node.ownership.has_former_store() {
+            return Ok(());
+        }
+        let found = self.identify_store().await?;
+        if self.is_confirmed(found.as_ref()) {
+            return Ok(());
+        }
+        Err(self.wrong_store(found.as_ref()))
     }
 
     /// An unknown store must have a recorded copy. If none is recorded, it must not be the remains of an unmounted one.

@@ -38,6 +38,7 @@ impl Tiering {
         if let Some(offset) = checked {
             self.check_no_copy_before(hosted, offset)?;
             self.check_nothing_before(hosted, offset).await?;
+            self.check_only_store().await?;
             self.prove_leadership(hosted, epoch).await?;
         }
         if let Some(offset) = first().filter(|it| Some(*it) == checked) {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::filled;
+use super::{filled, let_rounds_pass};
 use crate::common::broker::Kind;
 use crate::common::codes::CORRUPT_MESSAGE;
 use crate::common::tiered::{TOPIC, objects, time_of};
@@ -176,4 +176,23 @@ fn segments_are_left_out_once_producers_have_reused_their_offsets() {
         "",
     );
     assert_eq!(connection.list_offset("old", 0, LATEST), 50);
+}
+
+#[test]
+fn a_mistyped_store_does_not_end_the_segments_of_a_lost_index() {
+    let (mut broker, store) = filled(Options::default());
+    lose_index(&mut broker);
+    let url = |path: &Path| format!("file://{}", path.display());
+    broker.configure("ringlog.remote.url", &url(&store.with_file_name("typo")));
+    broker.restart();
+    broker.await_log(&["is not the store that this broker has used"]);
+    broker.stop_and_restart();
+    let_rounds_pass();
+    broker.terminate("TERM");
+    broker.configure("ringlog.remote.url", &url(&store));
+    broker.restart();
+    let (exit, _, said) = reindex(&broker, &store, &["--yes"]);
+    assert_eq!(exit, 0, "{said}");
+    let numbers = broker.connect().read_numbers(0, false);
+    assert_eq!(numbers, Vec::from_iter(0..55));
 }
