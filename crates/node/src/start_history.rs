@@ -9,7 +9,7 @@ use std::path::Path;
 use crate::base::TopicId;
 use crate::io::files::{remove_file, replace};
 use crate::limits::STARTS_REMEMBERED_MAX;
-use crate::metadata::is_own_incarnation;
+use crate::metadata::records_starts;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
 /// The broker epoch as 8 bytes, big-endian, followed by the incarnation ids. Kafka ignores the file.
@@ -58,7 +58,7 @@ impl StartHistory {
 
     /// True if the registered process has used a directory with this id, but not this copy of it.
     pub fn misses(&self, directory: TopicId, registration: &RegisterBrokerRecord) -> bool {
-        is_own_incarnation(registration.incarnation_id)
+        records_starts(registration.incarnation_id)
             && registration.log_dirs.contains(&directory)
             && registration.broker_epoch > self.known_epoch
             && !self.has(registration)
@@ -105,6 +105,11 @@ mod tests {
             // The directory was not mounted, or Kafka has used it.
             (registration(process(4), 20, other), false),
             (registration(other, 20, directory), false),
+            // An earlier release has used it, and has not recorded its start.
+            (
+                registration(TopicId(*b"ringlog+1!q12345"), 20, directory),
+                false,
+            ),
         ] {
             let is_old = history.misses(directory, &registered);
             assert_eq!(is_old, expected, "{registered:?}");

@@ -20,7 +20,7 @@ use crate::shard::storage::files::has_records;
 /// Marks the data directories that have missed the broker's last process. `clean_epoch` is the broker epoch of a clean shutdown.
 pub(crate) fn note_rolled_back(log_dirs: &LogDirs, image: &ClusterImage, clean_epoch: Option<i64>) {
     let registration = image.registration(image.settings().node_id);
-    // Earlier releases keep no history, but their clean shutdown shows that the directories are current.
+    // A clean shutdown of the registered process shows that the directories are current.
     let Some(registration) = registration.filter(|it| Some(it.broker_epoch) != clean_epoch) else {
         return;
     };

@@ -20,9 +20,14 @@ const OWN_INCARNATIONS: &[u8] = b"ringlog";
 /// The longer start of those that serve streams of records. Without it, the rest of the id is random.
 const STREAMING_INCARNATIONS: &[u8] = b"ringlog+1";
 
+/// The mark of processes that record their starts in their data directories, and its position after the longest start.
+const HISTORY_MARK: &[u8] = b"#h";
+const HISTORY_MARK_AT: usize = QUICK_INCARNATIONS.len();
+
 /// The id with which this process registers. It shows other brokers that this one is Ringlog.
 pub fn own_incarnation(mut random: TopicId) -> TopicId {
     random.0[..STREAMING_INCARNATIONS.len()].copy_from_slice(STREAMING_INCARNATIONS);
+    random.0[HISTORY_MARK_AT..][..HISTORY_MARK.len()].copy_from_slice(HISTORY_MARK);
     random
 }
 
@@ -30,9 +35,16 @@ pub fn own_incarnation(mut random: TopicId) -> TopicId {
 const QUICK_INCARNATIONS: &[u8] = b"ringlog+1!q";
 
 /// The same for a process that accepts a short session.
-pub fn quick_incarnation(mut random: TopicId) -> TopicId {
-    random.0[..QUICK_INCARNATIONS.len()].copy_from_slice(QUICK_INCARNATIONS);
-    random
+pub fn quick_incarnation(random: TopicId) -> TopicId {
+    let mut incarnation = own_incarnation(random);
+    incarnation.0[..QUICK_INCARNATIONS.len()].copy_from_slice(QUICK_INCARNATIONS);
+    incarnation
+}
+
+/// True if the process with this id has recorded its start. Earlier releases and Kafka do not.
+#[doc(hidden)]
+pub fn records_starts(incarnation: TopicId) -> bool {
+    is_own_incarnation(incarnation) && incarnation.0[HISTORY_MARK_AT..].starts_with(HISTORY_MARK)
 }
 
 /// True if the process with this id is Ringlog.

@@ -48,7 +48,9 @@ pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PL
 pub use log_end::{LogEnd, most_complete};
 pub use membership::own_incarnation;
 #[doc(hidden)]
-pub use membership::{compares_logs, is_own_incarnation, is_quick, is_ringlog, quick_incarnation};
+pub use membership::{
+    compares_logs, is_own_incarnation, is_quick, is_ringlog, quick_incarnation, records_starts,
+};
 pub use nodes::{Node, Place};
 pub use reconcile::{Change, Step, plan};
 pub use route::{Elsewhere, Route};
