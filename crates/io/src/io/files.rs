@@ -274,6 +274,9 @@ pub fn lock_holder(file: &File) -> io::Result<Option<LockHolder>> {
 /// True if a process has the file open for writing. False if the file system cannot tell.
 pub fn has_writer(path: &Path) -> io::Result<bool> {
     let file = File::open(path)?;
+    if is_on_network(&file)? {
+        return Ok(false);
+    }
     let fd = file.as_raw_fd();
     // The kernel grants this lease only if the file has no writer. If one opens it before the lease ends, the process
     // gets a signal, so choose one that does nothing. SAFETY: these calls take no pointers, and the descriptor is open.
@@ -285,6 +288,19 @@ pub fn has_writer(path: &Path) -> io::Result<bool> {
     // SAFETY: as above.
     unsafe { libc::fcntl(fd, libc::F_SETLEASE, libc::F_UNLCK) };
     Ok(granted != 0 && refusal.kind() == io::ErrorKind::WouldBlock)
+}
+
+/// NFS and SMB also refuse a lease if the server has not delegated the file to this host.
+fn is_on_network(file: &File) -> io::Result<bool> {
+    /// The magic numbers of NFS, CIFS and SMB2 in statfs(2).
+    const NETWORK_FILE_SYSTEMS: [u32; 3] = [0x6969, 0xff53_4d42, 0xfe53_4d42];
+    // SAFETY: a statfs consists of integers, for which zero is valid.
+    let mut stats: libc::statfs = unsafe { std::mem::zeroed() };
+    // SAFETY: the descriptor is open, and `stats` may be written.
+    if unsafe { libc::fstatfs(file.as_raw_fd(), &raw mut stats) } != 0 {
+        return Err(io::Error::last_os_error());
+    }
+    Ok(NETWORK_FILE_SYSTEMS.contains(&(stats.f_type as u32)))
 }
 
 /// Locks the whole file for writing.
