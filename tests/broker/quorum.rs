@@ -14,8 +14,8 @@ use std::path::PathBuf;
 use crate::common::broker::free_address;
 use crate::common::cluster::{Cluster, LIMIT};
 use crate::common::files::all_below;
-use crate::common::metrics::answer;
-use crate::common::wait_until;
+use crate::common::metrics::{Page, answer};
+use crate::common::{wait_for, wait_until};
 
 /// Adds nodes with both roles, from id 1 on. `quorum` gets their controller addresses, and returns the line that names the voters.
 fn combined_nodes(count: usize, quorum: fn(&[SocketAddr]) -> String) -> (Cluster, Vec<SocketAddr>) {
@@ -103,4 +103,18 @@ fn segments(cluster: &Cluster, id: i32) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = all_below(&cluster.path(id, "data"), |path| fs::read(path));
     files.retain(|path, _| path.extension().is_some_and(|it| it == "log"));
     files
+}
+
+/// Waits until one of these nodes has committed a record as the leader of three voters.
+fn await_active(cluster: &Cluster, ids: &[i32]) -> i32 {
+    wait_for("an active controller", LIMIT, || {
+        ids.iter().copied().find(|id| {
+            let page = Page::read(cluster.admin(*id));
+            page.total("ringlog_quorum_active") == 1 && page.total("ringlog_quorum_voters") == 3
+        })
+    })
+}
+
+fn others(id: i32) -> Vec<i32> {
+    (1..=3).filter(|it| *it != id).collect()
 }

@@ -1,11 +1,12 @@
 //! Empty controllers found no cluster beside an existing one.
 
 use super::{
-    await_quorum, await_stored_position, await_voters, bootstrap_servers, cluster_id,
-    combined_nodes, health, start_voters, static_voters,
+    await_active, await_quorum, await_stored_position, await_voters, bootstrap_servers, cluster_id,
+    combined_nodes, health, others, start_voters, static_voters,
 };
 use crate::common::broker::free_address;
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
+use crate::common::files::copy_dir;
 use crate::common::wait_until;
 
 #[test]
@@ -151,4 +152,27 @@ fn changed_static_voters_get_advice_for_a_cluster() {
     cluster.configure(1, &static_voters(&controllers));
     cluster.launch(1);
     cluster.await_failure(1, "raise kraft.version to 1");
+}
+
+#[test]
+fn followers_refuse_the_clone_of_a_follower() {
+    let (mut cluster, controllers) = combined_nodes(3, bootstrap_servers);
+    start_voters(&mut cluster, &[1, 2, 3]);
+    let original = others(await_active(&cluster, &[1, 2, 3]))[0];
+    let (address, controller) = (free_address(), free_address());
+    let settings = format!(
+        "node.id={original}\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://{address},CONTROLLER://{controller}\n\
+         log.dirs=data\n{}\n",
+        bootstrap_servers(&controllers)
+    );
+    cluster.add(4, address, &settings);
+    cluster.stop(original);
+    copy_dir(&cluster.path(original, "data"), &cluster.path(4, "data"));
+    start_voters(&mut cluster, &[original]);
+    // The calls of its start protect a voter for two seconds.
+    std::thread::sleep(std::time::Duration::from_secs(3));
+    cluster.launch(4);
+    for id in others(original) {
+        cluster.await_log(id, "two controllers have the same node.id");
+    }
 }

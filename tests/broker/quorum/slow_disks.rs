@@ -4,11 +4,10 @@ use std::fs;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use super::{bootstrap_servers, start_voters};
+use super::{await_active, bootstrap_servers, others, start_voters};
 use crate::common::broker::free_address;
-use crate::common::cluster::{Cluster, LIMIT};
-use crate::common::metrics::Page;
-use crate::common::{deps, wait_for};
+use crate::common::cluster::Cluster;
+use crate::common::deps;
 
 /// Three nodes that are only controllers.
 fn controllers(settings: &str) -> Cluster {
@@ -21,20 +20,6 @@ fn controllers(settings: &str) -> Cluster {
         cluster.add(id, address, &format!("{own}\n{quorum}\n{settings}\n"));
     }
     cluster
-}
-
-/// Waits until one of these nodes has committed a record as the leader of three voters.
-fn await_active(cluster: &Cluster, ids: &[i32]) -> i32 {
-    wait_for("an active controller", LIMIT, || {
-        ids.iter().copied().find(|id| {
-            let page = Page::read(cluster.admin(*id));
-            page.total("ringlog_quorum_active") == 1 && page.total("ringlog_quorum_voters") == 3
-        })
-    })
-}
-
-fn others(id: i32) -> Vec<i32> {
-    (1..=3).filter(|it| *it != id).collect()
 }
 
 #[test]

@@ -101,6 +101,12 @@ impl Replica {
         is_needed.then(|| Message::plain(Kind::Join, self.identity(), self.identity()))
     }
 
+    /// The message with which a voter that follows shows the other followers that it lives.
+    pub fn greeting(&self) -> Option<Message> {
+        let follows = self.is_voter() && self.leader().is_some() && !self.leads();
+        follows.then(|| Message::plain(Kind::State, self.identity(), self.identity()))
+    }
+
     /// True if a guest waits for any new record.
     pub fn wants_record(&self) -> bool {
         let waits = |it: &Visitor| it.peer.visit != 0 && it.marker > self.log().end();

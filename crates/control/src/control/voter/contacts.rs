@@ -23,15 +23,21 @@ impl Machine {
         let mut messages = Vec::from_iter(request.messages.iter().filter_map(Message::from_wire));
         let state = messages.iter().find_map(SenderState::of);
         let state = state.unwrap_or(SenderState::UNREPORTED);
+        // The message with the state has no directory, so it does not identify its sender.
+        let sender = messages.last().map(|it| it.from);
+        let sender = sender.filter(|it| !it.directory.is_zero());
         messages.retain(|it| it.kind != Kind::State);
         let named = request.listeners.iter();
         let endpoints = Vec::from_iter(named.map(|it| endpoint(it.name, it.host, it.port)));
         if !self.take_recovery_epoch(state.recovery_epoch, &endpoints) {
             return Api::Quorum.bare(asked, ErrorCode::None);
         }
-        if let Some(sender) = messages.last().map(|it| it.from) {
+        if let Some(sender) = sender {
             if let Some(first) = self.twin_of(sender, &endpoints) {
-                if self.refusals.admit(self.now.mono).is_some() {
+                // A voter that has moved is refused for a moment, too.
+                let contact = self.contacts.get(&sender.node);
+                let has_left = contact.is_some_and(|it| it.connection.is_none());
+                if !has_left && self.refusals.admit(self.now.mono).is_some() {
                     let (node, second) =
                         (sender.node.get(), endpoints.first().map(Listener::address));
                     tracing::warn!(target: "ringlog::control::voter", node, first, second, "two controllers have the same node.id: give each its own");
@@ -66,16 +72,19 @@ impl Machine {
     /// is the voter. Otherwise the first one stays.
     fn twin_of(&self, sender: Peer, endpoints: &[Listener]) -> Option<String> {
         let own = endpoints.first()?;
+        let is_stated = |endpoint: &Listener| {
+            let mut stated = self.stated_endpoints(sender.node);
+            stated.any(|it| it == *endpoint)
+        };
         let other = match sender.node == self.shared.node() {
             true => self.shared.endpoints.first(),
-            false if self.stated_endpoints(sender.node).any(|it| it == *own) => None,
+            false if is_stated(own) => None,
             false => self
                 .contacts
                 .get(&sender.node)
-                .filter(|it| {
-                    it.connection.is_some() && self.now.mono < it.heard.plus_ms(REPLACEMENT_MS)
-                })
-                .filter(|it| it.is_ringlog)
+                .filter(|it| it.is_ringlog && self.now.mono < it.heard.plus_ms(REPLACEMENT_MS))
+                // A connection may end although its process lives.
+                .filter(|it| it.connection.is_some() || it.endpoints.iter().any(is_stated))
                 .and_then(|it| it.endpoints.first()),
         };
         other.filter(|it| *it != own).map(Listener::address)
@@ -176,6 +185,27 @@ impl Machine {
         };
         for address in addresses {
             self.links.send(address, Errand::Message(join.clone()));
+        }
+    }
+
+    /// Followers have nothing else to say to each other. Without this, one of them would take a clone of another for the voter, and
+    /// could be elected with its vote.
+    pub(super) fn greet_followers(&mut self) {
+        let (Some(greeting), Some(leader)) = (self.replica.greeting(), self.replica.leader())
+        else {
+            return;
+        };
+        if !self.contacts.get(&leader).is_some_and(|it| it.is_ringlog) {
+            return;
+        }
+        let others = self.replica.voters().into_iter().map(|it| it.node);
+        for node in others.filter(|it| ![leader, self.shared.node()].contains(it)) {
+            let listener = &self.shared.endpoints[0].name;
+            let stated = self.stated_endpoints(node);
+            if let Some(endpoint) = stated.min_by_key(|it| it.name != *listener) {
+                let errand = Errand::Message(greeting.clone());
+                self.links.send(endpoint.address(), errand);
+            }
         }
     }
 

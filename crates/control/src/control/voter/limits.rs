@@ -56,6 +56,9 @@ pub(super) const SWEEP_MS: i64 = 60_000;
 /// How long a voter's directory must have been silent before a new one with its node id replaces it.
 pub(super) const REPLACEMENT_MS: i64 = 2_000;
 
+/// The time between two greetings of a follower to the other followers. Several fit into [`REPLACEMENT_MS`].
+pub(super) const GREETING_TICKS: usize = 10;
+
 /// How long the last words of a controller are a reason to change the voters. Each answers the leader several times in this time.
 pub(super) const CONTACT_CURRENT_MS: i64 = REPLACEMENT_MS / 2;
 

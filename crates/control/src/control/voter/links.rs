@@ -153,7 +153,7 @@ impl Link {
             if errands.recv_many(&mut all, LINK_QUEUE_MAX).await == 0 {
                 return;
             }
-            // A connection between two followers is unused until an election, and may have ended long ago.
+            // The connection may have been unused for a long time, and have ended long ago.
             let was_open = self.connection.is_some();
             let mut sent = self.deliver(&all).await;
             if was_open

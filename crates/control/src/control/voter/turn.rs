@@ -8,7 +8,9 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::balance::warn_of_min_insync;
 use super::chores::Chores;
-use super::limits::{CONTACT_MS_MAX, EVENTS_PER_TURN_MAX, HAND_OVER_MS_MAX, SHORTAGE_PAUSE_MS};
+use super::limits::{
+    CONTACT_MS_MAX, EVENTS_PER_TURN_MAX, GREETING_TICKS, HAND_OVER_MS_MAX, SHORTAGE_PAUSE_MS,
+};
 use super::links::Errand;
 use super::machine::{Active, Machine};
 use super::office::Office;
@@ -268,6 +270,9 @@ impl Machine {
             self.announce();
             self.inquire();
             report(self.register());
+        }
+        if self.ticks.is_multiple_of(GREETING_TICKS) {
+            self.greet_followers();
         }
         report(self.tend_voters());
         let Some(Active {
