@@ -73,13 +73,13 @@ impl Standby {
         if has_metadata_log(DataPaths::of(&self.config).metadata()) {
             return false;
         }
-        let voter = self.voter.as_ref();
         if let Some(address) = &self.uncertain_address
-            && block_on(standby::is_other_controller(address, &self.config, voter))
+            && block_on(standby::is_other_controller(address, &self.config))
         {
             tracing::info!(target: "ringlog::boot", address, "another controller answers at the bootstrap address: joining its cluster");
             return true;
         }
+        let voter = self.voter.as_ref();
         let caller = voter.and_then(|it| block_on(it.await_living_caller()));
         if let Some(caller) = &caller {
             tracing::warn!(target: "ringlog::boot", caller, "the data directory is empty, but a node of an existing cluster calls");

@@ -101,3 +101,17 @@ fn the_listener_stays_closed_on_request_or_if_it_would_bypass_authentication() {
         }
     }
 }
+
+#[test]
+fn a_single_node_from_a_copied_file_stays_alone() {
+    let mut cluster = Cluster::empty();
+    let first = add_controller(&mut cluster, 1);
+    add_controller(&mut cluster, 2);
+    cluster.configure(2, "node.id=1");
+    for id in [1, 2] {
+        cluster.configure(id, &format!("controller.quorum.bootstrap.servers={first}"));
+        cluster.start(&[id]);
+    }
+    assert_ne!(cluster_id(&cluster, 2), cluster_id(&cluster, 1));
+    assert!(!cluster.log(1).contains("wants to join"));
+}

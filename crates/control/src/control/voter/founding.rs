@@ -27,8 +27,8 @@ use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
 /// What another controller says of itself.
 #[derive(Clone, Default)]
 pub(super) struct Hello {
-    node: i32,
-    pub incarnation: TopicId,
+    pub node: i32,
+    incarnation: TopicId,
     is_me: bool,
     cluster_id: Option<String>,
     is_fresh: bool,

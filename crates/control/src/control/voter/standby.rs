@@ -124,19 +124,16 @@ fn judge(shared: &Shared, asked: &Asked) -> Verdict {
     }
 }
 
-/// True if another controller answers at an address that may be this node's own. `own` is this node's listener, if it has one.
-pub async fn is_other_controller(
-    address: &str,
-    config: &BrokerConfig,
-    own: Option<&Voter>,
-) -> bool {
+/// True if a controller with another id answers at an address that may be this node's own.
+pub async fn is_other_controller(address: &str, config: &BrokerConfig) -> bool {
     let name = format!("controller-{}", config.node_id);
     let end = clock::now().mono.plus_ms(FOUNDING_LISTEN_MS);
     while clock::now().mono < end {
         if let Ok(mut connection) = log_in(address, &name, config).await
             && let Ok(hello) = ask_hello(&mut connection, config.node_id).await
         {
-            return own.is_none_or(|it| it.shared.incarnation != hello.incarnation);
+            // Two single nodes from copies of one file have the same id, and cannot be in one cluster.
+            return hello.node != config.node_id.get();
         }
         sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
     }

@@ -41,7 +41,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     long "connections.max.reauth.ms" = "0",
         in_effect("The time after which a client must log in again. 0: never.");
     list "controller.listener.names", distinct,
-        in_effect("Listeners for controllers only. A single node does not open them.");
+        in_effect("Listeners for controllers only. A single node opens the first one, unless ringlog.quorum.enable is false.");
     boolean "controller.quorum.auto.join.enable" = "false",
         in_effect("Lets a controller become a voter by itself. Unless this is set, one that began with an empty directory does so once.");
     list "controller.quorum.bootstrap.servers" = "",
