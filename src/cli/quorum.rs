@@ -14,7 +14,7 @@ use super::{CliError, ServeArgs, serve};
 use crate::base::text::escaped;
 use crate::base::{NodeId, Offset};
 use crate::boot::BootError;
-use crate::boot::data_dir::read_meta;
+use crate::boot::data_dir::{DataDirError, read_meta};
 use crate::boot::data_dirs::{DataDirs, DataPaths};
 use crate::boot::recover::METADATA_DIRECTORY;
 use crate::control::member::link::versions_request;
@@ -103,7 +103,13 @@ pub(super) fn run(command: &QuorumCommand) -> Result<ExitCode, CliError> {
     let meta = meta.ok_or_else(|| RecoverError::from(SurvivorError::Empty(folder.clone())))?;
     // The lock comes before the plan, so that the log cannot change between them.
     let lock = || DataDirs::open_in(&paths, config.node_id, || meta.cluster_id.clone(), fresh_id);
-    let locked = args.yes.then(lock).transpose().map_err(BootError::from)?;
+    let locked = match args.yes.then(lock).transpose() {
+        Err(DataDirError::Locked { .. }) => {
+            let why = "the data directory is in use, so stop this node first";
+            return Err(RecoverError::Refused(why.to_owned()).into());
+        }
+        locked => locked.map_err(BootError::from)?,
+    };
     let survivor =
         Survivor::read(&config, &folder, &meta.cluster_id).map_err(RecoverError::from)?;
     let plan = Plan::make(&config, survivor);

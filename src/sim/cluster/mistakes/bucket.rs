@@ -1,7 +1,8 @@
 //! The objects of another cluster in the same bucket.
 
-use super::episode::{Episode, retry};
+use super::episode::Episode;
 use super::records::{append, read_values};
+use super::waits::retry;
 use crate::base::TopicId;
 use crate::io::random;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;

@@ -13,6 +13,7 @@ use super::hosts::{CLONE_HOSTS, Hosts, Volume};
 use super::plan::{Bystanders, Mistake, MistakePlan};
 use super::quorum::QuorumWatch;
 use super::records::{Topic, call, find_in_bytes, find_in_files};
+use super::waits::{retry, wait_until};
 use crate::base::NodeId;
 use crate::control::voter::simulated::watch;
 use crate::io::alarm::sleep;
@@ -25,9 +26,6 @@ use crate::sim::cluster::operator::{any_broker, beginning_with, creation};
 use crate::sim::cluster::{BROKERS, controller_port_of};
 use crate::sim::world::SECOND_US;
 use crate::store;
-
-/// The time within which everything must happen that a healthy cluster does by itself.
-const PATIENCE_US: u64 = 180 * SECOND_US;
 
 /// How long clients keep trying after a mistake. A broker needs up to half of it to give up its controllers.
 const EXPOSURE_US: u64 = 30 * SECOND_US;
@@ -377,23 +375,4 @@ impl Episode {
         })
         .await;
     }
-}
-
-/// Repeats a step until it has a result.
-///
-/// # Panics
-/// If that takes longer than a healthy cluster needs.
-pub(super) async fn retry<T>(what: &str, step: impl AsyncFn() -> Option<T>) -> T {
-    let deadline_us = clock::mono_us() + PATIENCE_US;
-    loop {
-        if let Some(result) = step().await {
-            return result;
-        }
-        assert!(clock::mono_us() < deadline_us, "waited in vain for {what}");
-        pause(300).await;
-    }
-}
-
-pub(super) async fn wait_until(what: &str, holds: impl Fn() -> bool) {
-    retry(what, async || holds().then_some(())).await;
 }

@@ -6,14 +6,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use super::episode::wait_until;
 use super::plan::MistakePlan;
+use super::waits::wait_until;
 use crate::boot::data_dir::read_meta;
 use crate::boot::recover::METADATA_DIRECTORY;
-use crate::control::member::position::PositionFile;
 use crate::control::voter::recovery::Survivor;
 use crate::io::executor::{self, Process};
-use crate::io::files::{remove_directory, remove_file};
 use crate::io::fs as disk;
 use crate::sim::cluster::mix::Mix;
 use crate::sim::cluster::node::{self, DATA_DIRS, Plan, Progress};
@@ -145,17 +143,6 @@ impl Hosts {
         let mount = || disk::mount_with_contents(&mount_point);
         executor::within(Process { host, life: 0 }, mount).expect("the simulated disk works");
         previous
-    }
-
-    /// Follows the advice of a node whose metadata has diverged.
-    pub(super) fn give_up_metadata(&self, host: u32) {
-        let data_dir = self.plan(host).data_dir;
-        executor::within(Process { host, life: 0 }, || {
-            let position = PositionFile::find(std::slice::from_ref(&data_dir));
-            remove_file(&position.path)?;
-            remove_directory(&data_dir.join(METADATA_DIRECTORY))
-        })
-        .expect("the simulated disk works");
     }
 
     /// Does what `ringlog quorum recover --yes` does on a stopped controller.

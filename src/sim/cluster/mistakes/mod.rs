@@ -19,6 +19,7 @@ mod plan;
 mod quorum;
 mod records;
 mod repair;
+mod waits;
 
 use std::cell::Cell;
 use std::path::Path;

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use super::episode::{Aside, Episode, Outcome, retry};
+use super::episode::{Aside, Episode, Outcome};
 use super::hosts::CLONE_HOSTS;
 use super::plan::Mistake;
+use super::waits::retry;
 use crate::io::alarm::sleep;
 use crate::protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
+use crate::sim::cluster::BROKERS;
 use crate::sim::cluster::operator::{UNCLEAN, any_broker};
 use crate::store;
 
@@ -22,7 +24,7 @@ impl Episode {
                 if plan.hits_most_voters() {
                     self.recover_quorum().await;
                 }
-                if !self.accept_losses().await {
+                if !self.accept_losses(&plan.affected).await {
                     return Outcome::Kept;
                 }
             }
@@ -30,8 +32,9 @@ impl Episode {
                 // Voters that learn of their loss from a leader give up their votes.
                 if plan.hits_most_voters() && self.quorum.borrow().active().is_none() {
                     self.recover_quorum().await;
+                    self.rejoin_stopped_nodes();
                 }
-                if !self.accept_losses().await {
+                if !self.accept_losses(&plan.affected).await {
                     return Outcome::Kept;
                 }
             }
@@ -42,7 +45,9 @@ impl Episode {
                 self.return_volumes(aside);
                 sleep(Duration::from_secs(20)).await;
                 self.check_one_cluster();
-                self.rejoin_stopped_nodes();
+                if !self.accept_losses(&self.rejoin_stopped_nodes()).await {
+                    return Outcome::Kept;
+                }
             }
             Mistake::Unmounted | Mistake::RecoveredTooEarly => self.return_volumes(aside),
             Mistake::Cloned => {
@@ -116,24 +121,24 @@ impl Episode {
         self.image().await;
     }
 
-    /// An old voter may have committed a record before it has heard of the recovery. It then stops, and must give up its log.
-    fn rejoin_stopped_nodes(&self) {
-        for host in &self.plan.affected {
-            if !self.hosts.is_running(*host) {
-                self.hosts.give_up_metadata(*host);
-                self.quorum.borrow_mut().forget(*host);
-                self.hosts.start(*host);
-            }
+    /// A returning or restored voter may have committed a record that the survivor lacks. It then stops, and the operator moves its
+    /// data directory away. Returns those hosts.
+    fn rejoin_stopped_nodes(&self) -> Vec<u32> {
+        let mut stopped = self.plan.affected.clone();
+        stopped.retain(|it| !self.hosts.is_running(*it));
+        for host in &stopped {
+            self.restart_on(*host, self.hosts.empty_volume());
         }
+        stopped
     }
 
-    /// Elects a leader for each topic whose replicas were all affected. Any other topic must return by itself. Returns false if
+    /// Elects a leader for each topic whose replicas were all on these hosts. Any other topic must return by itself. Returns false if
     /// that loses the list of remote segments, or if a partition may have gone on from an old state.
-    async fn accept_losses(&self) -> bool {
+    async fn accept_losses(&self, lost: &[u32]) -> bool {
         let plan = &self.plan;
         let topics = self.topics();
-        let is_lost = |replicas: &[u32]| replicas.iter().all(|it| plan.is_affected(*it));
-        let may_lose_list = plan.has_tiers() && plan.intact_brokers().is_empty();
+        let is_lost = |replicas: &[u32]| replicas.iter().all(|it| lost.contains(it));
+        let may_lose_list = plan.has_tiers() && is_lost(&Vec::from_iter(1..=BROKERS));
         if may_lose_list || topics.iter().any(|it| plan.may_rewind(&it.replicas)) {
             return false;
         }

@@ -65,10 +65,10 @@ pub enum MemberError {
     Disks,
     #[doc(hidden)]
     #[error(
-        "the metadata has diverged: the controller at {address} lacks changes that this broker has applied, up to offset {offset}. \
-         The controllers seem to run on empty or old volumes, so this broker stops and keeps its partitions as they are. Start the \
-         controllers on their own volumes, or see docs/on-call.md. To give up these changes instead, remove {}, and on a controller \
-         also move the folder __cluster_metadata-0 out of the data directory",
+        "the metadata has diverged: the controller at {address} lacks changes that this broker has applied, up to offset {offset} \
+         according to {}. The controllers seem to run on empty or old volumes, so this broker stops and keeps its partitions as they \
+         are. Start the controllers on their own volumes, or see docs/on-call.md. To give up this node's changes and records instead, \
+         move all its data directories away",
         file.display()
     )]
     Diverged {

@@ -52,8 +52,8 @@ pub enum VoterError {
     #[error(
         "the metadata has diverged: node {leader} leads the controllers in epoch {epoch}, but lacks changes that {} has committed, at \
          or before offset {offset}. The other controllers seem to run on empty or old volumes, so this node stops and keeps its \
-         files as they are. See docs/on-call.md to decide which state to keep. To give up this node's changes, move that folder out \
-         of the data directory, and remove the file ringlog-metadata-position if a data directory has it",
+         files as they are. See docs/on-call.md to decide which state to keep. To give up this node's changes and records, move all \
+         its data directories away",
         path.display()
     )]
     Diverged {
