@@ -93,10 +93,22 @@ impl Hosted {
 
     /// The end of the log, for an election. `None` if the replica is offline.
     pub(crate) fn log_end(&self) -> Option<LogEnd> {
+        self.end_at(self.state.borrow().log().log_end_offset())
+    }
+
+    /// The same for the records that outlast a power cut. On a full disk, the later ones are only in memory.
+    pub(crate) fn durable_log_end(&self) -> Option<LogEnd> {
+        self.end_at(self.state.borrow().writes().durable_offset())
+    }
+
+    fn end_at(&self, end: Offset) -> Option<LogEnd> {
         let state = self.state.borrow();
-        let (end, epochs) = (state.log().log_end_offset(), state.log().epochs());
+        let epochs = state.log().epochs();
         // Once all records are deleted, only the newest epoch is left.
-        let epoch = epochs.epoch_for(end.plus(-1)).or_else(|| epochs.latest());
+        let newest = epochs
+            .latest()
+            .filter(|_| end == state.log().log_end_offset());
+        let epoch = epochs.epoch_for(end.plus(-1)).or(newest);
         state.unavailable().is_none().then(|| LogEnd {
             epoch: epoch.filter(|_| end > Offset::ZERO).map(LeaderEpoch::get),
             offset: end.get(),

@@ -26,7 +26,12 @@ impl Replication {
             _ => return None,
         };
         let hosted = self.partitions.get(step.id())?;
-        let end = hosted.log_end();
+        let is_synced = step.topic.config.durability == Durability::Fsync;
+        let end = if is_synced {
+            hosted.durable_log_end()
+        } else {
+            hosted.log_end()
+        };
         Some(ReplicaLogEnd {
             topic_id: step.topic.id,
             partition: step.partition.get(),
@@ -34,7 +39,7 @@ impl Replication {
             last_epoch: end.and_then(|it| it.epoch).unwrap_or(-1),
             end_offset: end.map_or(-1, |it| it.offset),
             directory: hosted.log_dir().id,
-            is_synced: step.topic.config.durability == Durability::Fsync,
+            is_synced,
             is_damaged: hosted.redo().is_some(),
         })
     }
