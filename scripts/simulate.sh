@@ -10,12 +10,12 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:62
+    StaleAbortsCount:71
     OrphansCount:44
-    RepairKeepsPrefix:178
+    RepairKeepsPrefix:211
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:123
-    TruncationKeepsEntries:9
+    CutKeepsProducers:147
+    TruncationKeepsEntries:10
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:4
     JournalLeavesGap:2
@@ -31,7 +31,7 @@ proofs=(
     ReplayCreatesNoFiles:140
     ReplayRestoresRemoved:152
     DeletionKeepsFirstEntries:28
-    TakenNameLosesRecords:152
+    TakenNameLosesRecords:169
     TrimBeforeFiles:13
     HandoverKeepsEntries:4
     DurableWriteCoversAll:2
@@ -50,29 +50,29 @@ proofs=(
 storm_proofs=(
     MetadataIsNotSynced:1
     AnswersBeforeCommit:2
-    EmptyNodesFoundAlone:281
-    AnyReplicaIsElected:4
+    EmptyNodesFoundAlone:337
+    AnyReplicaIsElected:7
     EveryLeaverIsEligible:2
-    StaleProposalsCount:2122
+    StaleProposalsCount:809
 )
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:1
-    HeirsLackProducers:3
+    HeirsLackProducers:7
     FailedCopiesCount:1
 )
 # The same for the mistakes of an operator.
 mistake_proofs=(
-    DivergedLogsFollow:1
-    FoundingIgnoresCalls:1
-    RecoveryDoesNotFence:1
-    TimeoutsIgnoreSyncs:1
-    EmptyReplicasLead:1
-    RolledBackReplicasLead:1
-    CrashedReplicasWait:1
+    DivergedLogsFollow:30
+    FoundingIgnoresCalls:2
+    RecoveryDoesNotFence:96
+    TimeoutsIgnoreSyncs:32
+    EmptyReplicasLead:39
+    RolledBackReplicasLead:111
+    CrashedReplicasWait:45
     ElectionsIgnoreLogEnds:1
-    LocalGoesUnchecked:1
-    UnknownTopicsAreDeleted:1
+    LocalGoesUnchecked:12
+    UnknownTopicsAreDeleted:7
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then

@@ -50,10 +50,10 @@ pub(crate) fn note(data_dir: &Path, mut all: Vec<PathBuf>) -> io::Result<Vec<Pat
 
 /// Renames those whose topics exist, and then [restores](restore_all) the other stray directories whose partitions do.
 pub(crate) fn name_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<(), PlaceError> {
-    for log_dir in log_dirs
-        .iter()
-        .filter(|_| !has(Defect::TakenNameLosesRecords))
-    {
+    if has(Defect::TakenNameLosesRecords) {
+        return Ok(());
+    }
+    for log_dir in log_dirs.iter() {
         let unreadable = |why| {
             let path = log_dir.path.clone();
             PlaceError::Unreadable { path, why }
