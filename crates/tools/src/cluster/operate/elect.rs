@@ -4,20 +4,13 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use super::leadership::{elect, has_other_leader};
 use super::unclean;
-use crate::cluster::nodes::{Cluster, Partition, Place};
-use crate::cluster::routes::by_topic;
+use crate::cluster::nodes::Cluster;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::topic::narrow;
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
-use crate::net::client::{ClientError, check_with};
-use crate::protocol::messages::elect_leaders::TopicPartitions;
-use crate::protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
-use crate::protocol::{ApiKey, ErrorCode};
-
-/// Kafka's controller refuses a request that needs more than 10,000 records.
-pub(super) const PARTITIONS_PER_REQUEST: usize = 1000;
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct ElectArgs {
@@ -38,14 +31,6 @@ pub(super) struct ElectArgs {
     /// Make the change. Without this, the command only shows its plan.
     #[arg(long)]
     yes: bool,
-}
-
-/// True if the preferred leader could lead, but does not.
-pub(super) fn has_other_leader(partition: &Partition) -> bool {
-    let preferred = partition.replicas.first();
-    preferred.is_some_and(|it| {
-        partition.leader >= 0 && *it != partition.leader && partition.isr.contains(it)
-    })
 }
 
 pub(super) fn run(
@@ -87,40 +72,4 @@ pub(super) fn run(
     }
     elect(cluster, &places, false)?;
     Ok(ExitCode::SUCCESS)
-}
-
-/// Holds all elections, even if one fails.
-pub(super) fn elect(
-    cluster: &mut Cluster,
-    places: &[Place],
-    is_unclean: bool,
-) -> Result<(), ClientError> {
-    let mut places = Vec::from_iter(places.iter().map(|it| (it.0.as_str(), it.1)));
-    places.sort_unstable();
-    let mut result = Ok(());
-    for places in places.chunks(PARTITIONS_PER_REQUEST) {
-        let request = ElectLeadersRequest {
-            election_type: is_unclean.into(),
-            topic_partitions: Some(
-                by_topic(places)
-                    .map(|(topic, partitions)| TopicPartitions { topic, partitions })
-                    .collect(),
-            ),
-            timeout_ms: cluster.timeout_ms(),
-        };
-        let answer = cluster.ask(ApiKey::ElectLeaders, &request)?;
-        let response: ElectLeadersResponse<'_> = answer.read()?;
-        check_with(response.error_code, None, || "electing leaders".to_owned())?;
-        for topic in &response.replica_election_results {
-            for it in topic
-                .partition_result
-                .iter()
-                .filter(|it| it.error_code != ErrorCode::ElectionNotNeeded.code())
-            {
-                let what = || format!("electing a leader for {}-{}", topic.topic, it.partition_id);
-                result = result.and(check_with(it.error_code, it.error_message, what));
-            }
-        }
-    }
-    result
 }

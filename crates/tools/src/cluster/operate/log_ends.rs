@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::elect::PARTITIONS_PER_REQUEST;
+use super::leadership::PARTITIONS_PER_REQUEST;
 use crate::cluster::nodes::{Cluster, LATEST, Place};
 use crate::cluster::routes::by_topic;
 use crate::metadata::LogEnd;

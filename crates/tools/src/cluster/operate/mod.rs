@@ -5,10 +5,11 @@
 //! | the table of nodes, and the wait for them | [`overview`], [`versions`], [`wait`] |
 //! | where replicas should go, and how they get there | [`layout`], [`moves`], [`progress`], [`throttles`] |
 //! | the index of tiered storage | [`reindex`] |
-//! | elections, and changes of brokers and voters | [`elect`], [`unclean`], [`log_ends`], [`members`] |
+//! | elections, and changes of brokers and voters | [`elect`], [`unclean`], [`leadership`], [`log_ends`], [`members`] |
 
 mod elect;
 mod layout;
+mod leadership;
 mod log_ends;
 mod members;
 mod moves;

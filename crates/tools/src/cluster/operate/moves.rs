@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use super::elect::{self, PARTITIONS_PER_REQUEST};
 use super::layout::{Goal, Layout, Targets};
+use super::leadership::{self, PARTITIONS_PER_REQUEST};
 use super::progress::{self, Moving, under_way};
 use super::throttles;
 use crate::cluster::config::{Resource, store};
@@ -376,7 +376,7 @@ fn check_result(
             match topics.get(name).and_then(|it| it.partition(*index)) {
                 None => {}
                 Some(now) if now.replicas == **wanted => {
-                    misled.extend(elect::has_other_leader(now).then(|| (*place).clone()))
+                    misled.extend(leadership::has_other_leader(now).then(|| (*place).clone()))
                 }
                 _ => {
                     return Err(ClientError::NotYet {
@@ -391,7 +391,7 @@ fn check_result(
     });
     cluster.set_patience(patience);
     // The controllers do that later if it fails now.
-    let _ = elect::elect(cluster, &misled?, false);
+    let _ = leadership::elect(cluster, &misled?, false);
     Ok(())
 }
 

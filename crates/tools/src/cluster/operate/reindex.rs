@@ -1,6 +1,6 @@
 //! `ringlog cluster reindex`: writes the records that `__remote_log_metadata` has lost, from the manifests in the bucket.
 //!
-//! The command only appends to that topic. But brokers delete an indexed segment that their log does not need, so [`survey`] accepts
+//! The command only appends to that topic. But brokers delete an indexed segment that their log does not need, so [`survey()`] accepts
 //! only segments that belong to the log as it is now.
 
 mod survey;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-use super::elect::elect;
+use super::leadership::elect;
 use super::log_ends::{ReplicaLog, read_logs};
 use super::moves::reassign;
 use super::progress::under_way;
