@@ -32,6 +32,6 @@ pub(super) fn skip_used(loaded: &mut Loaded) -> Result<(), BootError> {
     );
     let records = vec![skip_producer_ids(&loaded.image, highest)];
     loaded.image = Arc::new(loaded.image.apply(&records)?);
-    log.append(&[records], clock::now().wall)?;
+    log.append_for_start(records, clock::now().wall)?;
     Ok(())
 }

@@ -128,6 +128,16 @@ impl MetadataLog {
         Ok(self.next_offset)
     }
 
+    /// Appends one change without which the broker cannot start. On a full disk, it uses the reserved space.
+    #[doc(hidden)]
+    pub fn append_for_start(
+        &mut self,
+        records: Vec<Record>,
+        now: TimestampMs,
+    ) -> Result<(), MetadataLogError> {
+        self.write(&[Batch::Records(records)], true, now)
+    }
+
     fn write(
         &mut self,
         batches: &[Batch],
