@@ -5,7 +5,7 @@
 //! | the jobs that shards give it, and its threads | [`jobs`], [`lane`] |
 //! | how a segment is copied, loaded and deleted | [`transfers`], [`pace`] |
 //! | buckets and directories | [`objects`], [`clouds`], [`http`] |
-//! | how a directory is told from its copy, or from an empty mount point | [`identity`] |
+//! | how to distinguish a directory from its copy, or from an empty mount point | [`identity`] |
 //! | `ringlog check` | [`mod@probe`] |
 //!
 //! With the feature `sim`, the folder `sim` has the twins of [`lane`] and [`objects`].

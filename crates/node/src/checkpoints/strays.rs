@@ -36,7 +36,7 @@ impl Checkpoints {
         }
     }
 
-    /// Replaces all offsets under the names of these partitions, durably. The present ones may be those of another topic with
+    /// Replaces all offsets under the names of these partitions, durably. The present ones may belong to another topic with
     /// the same name. Recovery then scans the logs, because they have no recovery point. For the start only.
     #[doc(hidden)]
     pub fn restore(&self, partitions: &[RestoredOffsets<'_>]) -> io::Result<()> {
@@ -65,7 +65,7 @@ impl Checkpoints {
         update(CLEANER_OFFSETS, &mut kept.cleaner, |it| it.compacted)
     }
 
-    /// False if the recovery points and high watermarks under this name are known to be those of another topic.
+    /// False if the recovery points and high watermarks under this name are known to belong to another topic.
     pub(super) fn may_be_about(&self, name: &str, topic: TopicId) -> bool {
         self.topics.get(name).is_none_or(|known| *known == topic)
     }

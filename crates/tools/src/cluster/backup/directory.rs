@@ -54,7 +54,7 @@ pub(super) fn open(
 /// The folders in use, grouped by the names that some file systems take for the same.
 pub(super) struct Folders(BTreeMap<String, BTreeSet<String>>);
 
-/// The disks of macOS and Windows ignore case, and those of Windows also dots at the end.
+/// The disks of macOS and Windows ignore case, and Windows also ignores trailing dots.
 fn folded(folder: &str) -> String {
     folder.trim_end_matches('.').to_ascii_lowercase()
 }

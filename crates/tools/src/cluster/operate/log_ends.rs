@@ -169,7 +169,7 @@ fn from_ringlog(answer: &ListOffsetsPartitionResponse) -> Option<KnownLog> {
     })
 }
 
-/// The epoch in Kafka's answer is that of the partition, not that of the last record.
+/// Kafka's answer has the partition's epoch, not the last record's epoch.
 fn from_kafka(answer: &ListOffsetsPartitionResponse) -> Option<KnownLog> {
     (answer.offset >= 0).then(|| KnownLog {
         end: LogEnd::new(-1, answer.offset),
