@@ -291,8 +291,11 @@ fn objects_without_a_record_go_unless_they_may_be_the_last_copy() {
             std::fs::read(path).expect("an object"),
         )
     };
-    // One is whole, one has only its manifest, and one only its records.
-    let twins = Vec::from_iter([0, 1, 2, 5, 7].map(|at| twin(&all[at])));
+    // A whole segment stays, and so do records without a manifest, which may differ from the log's records at these offsets.
+    // A manifest without records goes, and so do records below the log start.
+    let mut twins = Vec::from_iter([0, 1, 2, 7, 5].map(|at| twin(&all[at])));
+    let expired = all[0].with_file_name(format!("{:020}-{}.log", 1, "Q".repeat(22)));
+    twins.push((expired, b"records".to_vec()));
     assert_eq!(
         topics::delete_records(&mut broker.connect(), TOPIC, 10),
         (0, 10)
@@ -303,7 +306,7 @@ fn objects_without_a_record_go_unless_they_may_be_the_last_copy() {
         std::fs::write(path, bytes).expect("writable");
     }
     broker.restart();
-    let kept = twins[..3]
+    let kept = twins[..4]
         .iter()
         .map(|it| &it.0)
         .chain(&all[3..])

@@ -104,6 +104,11 @@ defects! {
     ElectionsIgnoreLogEnds: "An election after a crash takes the first replica, not the most complete log.";
     LocalGoesUnchecked: "A local segment is deleted without a check that its copy is still in the store.";
     UnknownTopicsAreDeleted: "The remote segments of a topic that the metadata does not know are deleted.";
+    UnrecordedUploadsAreDeleted: "An upload without a manifest is deleted although no record says that it was abandoned.";
+    ClonesDeleteObjects: "A copy of a data directory deletes the remote objects of its original.";
+    DeposedLeadersDelete: "A leader applies remote retention without asking the controller whether it still leads.";
+    StraysAreNotRestored: "A stray directory stays aside although the metadata has its partition again.";
+    FollowersDoNotGreet: "Controllers that follow do not call each other, so they take a clone for the voter.";
 }
 
 impl Defect {

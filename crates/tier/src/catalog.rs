@@ -1,10 +1,12 @@
 //! The remote segments of all partitions, as far as a node has read `__remote_log_metadata`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use crate::base::{Offset, TopicPartition};
-use crate::event::{Event, Page};
+use crate::event::{Event, Page, State};
+use crate::limits::ABANDONED_COPIES_MAX;
 use crate::remote_log::RemoteLog;
+use crate::segment::SegmentId;
 
 /// A partition of `__remote_log_metadata`. The topic may be deleted and created again.
 pub type Ledger = TopicPartition;
@@ -14,6 +16,8 @@ pub struct Catalog {
     partitions: BTreeMap<TopicPartition, RemoteLog>,
     /// The next offset to read.
     positions: BTreeMap<Ledger, Offset>,
+    /// The newest copies that were deleted before they had finished. Their objects may still arrive afterwards.
+    abandoned: VecDeque<SegmentId>,
     has_unreadable: bool,
 }
 
@@ -66,6 +70,10 @@ impl Catalog {
                 custom,
             } => {
                 if let Some(log) = self.partitions.get_mut(&partition) {
+                    if state == State::Deleting && log.state(id) == Some(State::Copying) {
+                        self.abandoned.truncate(ABANDONED_COPIES_MAX - 1);
+                        self.abandoned.push_front(id);
+                    }
                     log.change(id, state, custom);
                     if log.is_empty() {
                         self.partitions.remove(&partition);
@@ -73,6 +81,11 @@ impl Catalog {
                 }
             }
         }
+    }
+
+    /// True if a record has ordered the deletion of this copy before it was finished.
+    pub fn is_abandoned(&self, id: SegmentId) -> bool {
+        self.abandoned.contains(&id)
     }
 
     /// True if a record could not be read. A segment that is not here may then still exist.
@@ -84,8 +97,23 @@ impl Catalog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::event::State;
     use crate::testing::{PARTITION, records, segment};
+
+    #[test]
+    fn only_a_recorded_deletion_abandons_a_copy() {
+        use State::*;
+        let segment = segment(1, 0..9, &[(0, 0)]);
+        for (states, expected) in [
+            (&[Copying][..], false),
+            (&[Copying, Copied], false),
+            (&[Copying, Deleting, Deleted], true),
+        ] {
+            let mut catalog = Catalog::default();
+            let page = Page::read(Offset::ZERO, &records(0, &segment, states));
+            catalog.apply(PARTITION, page.unwrap());
+            assert_eq!(catalog.is_abandoned(segment.id), expected);
+        }
+    }
 
     #[test]
     fn pages_count_once_and_only_without_a_gap() {

@@ -77,6 +77,7 @@ pub struct Listed {
     pub segment: Arc<RemoteSegment>,
     /// True if it has its records and its manifest.
     pub is_finished: bool,
+    pub has_records: bool,
 }
 
 /// The segments of these keys, which lack their prefix. Keys of any other form are somebody else's.
@@ -92,6 +93,7 @@ pub fn listed<'a>(keys: impl IntoIterator<Item = &'a str>) -> Vec<Listed> {
         Some(Listed {
             segment,
             is_finished: has_log && has_manifest,
+            has_records: has_log,
         })
     };
     stems.into_iter().filter_map(one).collect()

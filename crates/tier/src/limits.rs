@@ -26,3 +26,6 @@ pub const INDEXES_BYTES_MAX: u64 = 128 << 20;
 
 /// The segments that one step deletes. Their records are one batch, far below the usual limit of 1 MB.
 pub const DELETED_TOGETHER_MAX: usize = 100;
+
+/// The failed copies whose ids a node remembers, in 1 MiB. The late objects of earlier ones stay until retention passes them.
+pub const ABANDONED_COPIES_MAX: usize = 1 << 16;

@@ -2,8 +2,11 @@
 
 use std::sync::Arc;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
+use crate::catalog::Catalog;
 use crate::event::State;
+use crate::keys::Listed;
 use crate::limits::DELETED_TOGETHER_MAX;
 use crate::log::{Log, Segment};
 use crate::remote_log::RemoteLog;
@@ -105,8 +108,24 @@ pub fn unneeded(
     some_of(all.filter(|it| it.0.last_epoch() <= Some(epoch)))
 }
 
+/// True if the objects of a segment without a record may be deleted after their report.
+///
+/// That the log has the same offsets proves nothing: after a restore of all brokers, it has other records there. So an object with
+/// records also needs a recorded deletion, or a log start that has passed it.
+pub fn is_disposable(catalog: &Catalog, log: &Log, stray: &Listed) -> bool {
+    let segment = &stray.segment;
+    let is_given_up = || {
+        segment.start < log.log_start_offset()
+            || catalog.is_abandoned(segment.id)
+            || has(Defect::UnrecordedUploadsAreDeleted)
+    };
+    !stray.is_finished
+        && is_safe_elsewhere(catalog.of(segment.partition), log, segment.start)
+        && (!stray.has_records || is_given_up())
+}
+
 /// True if the log has an offset elsewhere, or no longer needs it.
-pub fn is_safe_elsewhere(remote: &RemoteLog, log: &Log, offset: Offset) -> bool {
+fn is_safe_elsewhere(remote: &RemoteLog, log: &Log, offset: Offset) -> bool {
     let offset = offset.max(log.log_start_offset());
     !log.is_remote(offset) || remote.find(Lineage::of(log), offset).is_some()
 }

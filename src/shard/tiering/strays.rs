@@ -90,14 +90,10 @@ impl Tiering {
         Ok(())
     }
 
-    /// Returns those that may be deleted now. A finished segment always stays: the list may have lost its record. So does an incomplete
-    /// one whose first record is nowhere else.
+    /// Returns those that may be deleted now. A finished segment always stays: the list may have lost its record.
     fn report_strays(&self, hosted: &Hosted, strays: Vec<Listed>) -> Vec<Listed> {
         let is_disposable = |it: &Listed| {
-            let state = hosted.state.borrow();
-            let catalog = self.remote.catalog();
-            !it.is_finished
-                && rules::is_safe_elsewhere(catalog.of(hosted.id), state.log(), it.segment.start)
+            rules::is_disposable(&self.remote.catalog(), hosted.state.borrow().log(), it)
         };
         let (disposable, kept): (Vec<_>, Vec<_>) = strays.into_iter().partition(is_disposable);
         if let Some(first) = kept.first() {

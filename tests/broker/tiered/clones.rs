@@ -35,8 +35,8 @@ fn a_clone_deletes_nothing_by_retention_sweep_or_topic_deletion() {
     copy_dir(&original.data_dir(), &data_dir);
     original.restart();
     let first = objects(&store).pop_first().expect("an object");
-    let upload = first.with_file_name(format!("{:020}-{}.log", 50, "A".repeat(22)));
-    fs::write(upload, "records").expect("writable");
+    let upload = first.with_file_name(format!("{:020}-{}.indexes", 50, "A".repeat(22)));
+    fs::write(upload, "indexes").expect("writable");
     let before = objects(&store);
     let options = with_store(&store).set("ringlog.remote.orphan.retention.ms", 0);
     let mut clone = start_on(&data_dir, options);

@@ -41,9 +41,9 @@ fn a_leader_without_its_controller_sweeps_nothing() {
     let ids = ids.expect("a file");
     let id = ids.split_whitespace().last().expect("an id");
     let folder = format!("t-{id}/0");
-    let upload = format!("{folder}/{:020}-{}.log", 0, "A".repeat(22));
+    let upload = format!("{folder}/{:020}-{}.indexes", 0, "A".repeat(22));
     fs::create_dir_all(away.join(folder)).expect("writable");
-    fs::write(away.join(&upload), "records").expect("writable");
+    fs::write(away.join(&upload), "indexes").expect("writable");
 
     let pid = fs::read_to_string(cluster.home.path().join("controller-1/pid"));
     let controller = pid.expect("a file").trim().parse().expect("a number");
