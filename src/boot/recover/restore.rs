@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use super::directory::Directory;
 use super::places::{PlaceError, was_moved};
 use super::segment::Opened;
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicPartition};
 use crate::io::files::rename;
 use crate::log::files::partition_directory;
@@ -30,6 +31,9 @@ struct Candidate<'a> {
 
 /// Call this before the start looks for the directories of the partitions.
 pub(super) fn restore_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<(), PlaceError> {
+    if has(Defect::StraysAreNotRestored) {
+        return Ok(());
+    }
     let mut chosen = Vec::new();
     for candidates in find_candidates(log_dirs, image)?.into_values() {
         chosen.extend(choose(log_dirs, candidates)?);

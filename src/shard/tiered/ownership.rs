@@ -18,12 +18,14 @@ use crate::store::DirectoryIdentity;
 /// It is next to the metadata log.
 const OWNER_FILE: &str = "remote-storage-owner.json";
 
+/// All simulated directories are on one real disk and host. So this file, next to a data directory, names its simulated host.
+pub(crate) const SIMULATED_HOST_FILE: &str = "host-name";
+
 /// The length of the random host name that Docker gives each new container.
 const CONTAINER_ID_CHARS: usize = 12;
 
 pub(crate) struct Ownership {
-    /// `None` in a simulation, whose directories are all on one real disk.
-    file: Option<PathBuf>,
+    file: PathBuf,
     /// The data directory of this process, and the store in its settings.
     here: Located,
     store_address: String,
@@ -59,14 +61,9 @@ impl Ownership {
     pub(crate) fn load(config: &BrokerConfig, settings: &RemoteSettings) -> io::Result<Ownership> {
         let data_dir = config.metadata_log_dir.as_ref();
         let data_dir = Path::new(data_dir.unwrap_or(&config.log_dirs[0]));
-        let file = (!cfg!(feature = "sim")).then(|| data_dir.join(OWNER_FILE));
-        let mut here = Located::default();
-        let mut saved = None;
-        if let Some(file) = &file {
-            here.address = host_identity();
-            here.directory = DirectoryIdentity::of(data_dir)?;
-            saved = Record::read(file)?;
-        }
+        let file = data_dir.join(OWNER_FILE);
+        let here = Located::of_data_dir(data_dir)?;
+        let saved = Record::read(&file)?;
         let mut current = saved.clone().unwrap_or_default();
         if saved.is_none() || here.is_same_data_dir(&current.owner) {
             current.owner = here.clone();
@@ -94,23 +91,23 @@ impl Ownership {
     /// True if the file is out of date. Only the owner writes it.
     pub(crate) fn is_unsaved(&self) -> bool {
         let state = self.state();
-        self.file.is_some() && state.current.owner == self.here && state.current != state.saved
+        state.current.owner == self.here && state.current != state.saved
     }
 
     /// This blocks. One task at a time may call it.
     pub(crate) fn save(&self) -> io::Result<()> {
-        let Some(file) = self.file.as_ref().filter(|_| self.is_unsaved()) else {
+        if !self.is_unsaved() {
             return Ok(());
-        };
+        }
         // A file in the mount point of an unmounted data directory would stop the next start.
-        file.with_file_name(META_PROPERTIES).metadata()?;
+        self.file.with_file_name(META_PROPERTIES).metadata()?;
         let record = self.state().current.clone();
         let text = json!({
             "owner": record.owner.to_json(),
             "store": record.store.to_json(),
             "former_store": record.former_store,
         });
-        replace(file, format!("{text:#}\n").as_bytes())?;
+        replace(&self.file, format!("{text:#}\n").as_bytes())?;
         self.state().saved = record;
         Ok(())
     }
@@ -209,6 +206,20 @@ pub(crate) fn confirmation(config: &BrokerConfig, code: &str) -> String {
 }
 
 impl Located {
+    fn of_data_dir(path: &Path) -> io::Result<Located> {
+        if cfg!(feature = "sim") {
+            let name = fs::read_to_string(path.with_file_name(SIMULATED_HOST_FILE));
+            return Ok(Located {
+                address: name.unwrap_or_else(|_| "original".to_owned()),
+                ..Located::default()
+            });
+        }
+        Ok(Located {
+            address: host_identity(),
+            directory: DirectoryIdentity::of(path)?,
+        })
+    }
+
     /// A reboot may change the device, and `mv` changes the path. A snapshot that is mounted next to the original differs in both.
     fn is_same_data_dir(&self, other: &Located) -> bool {
         let ours = &self.directory;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::state::{Step, Tiering, Trouble, turn};
 use crate::base::LeaderEpoch;
+use crate::base::defects::{Defect, has};
 use crate::io::blocking;
 use crate::io::timer::in_time;
 use crate::limits::{REMOTE_PROBE_MS_MAX, REMOTE_STORE_SAMPLES_MAX};
@@ -17,6 +18,9 @@ use crate::tier::segment::RemoteSegment;
 impl Tiering {
     /// Fails in a clone of the data directory.
     pub(super) fn check_owner(&self) -> Step {
+        if has(Defect::ClonesDeleteObjects) {
+            return Ok(());
+        }
         let checked = self.remote.node.ownership.check_owner(&self.hub.config());
         checked.map_err(Trouble::Local)
     }
@@ -37,7 +41,7 @@ impl Tiering {
 
     /// Asks the controller whether this replica still leads. A broker that has lost the controllers does not hear of an election.
     pub(super) async fn prove_leadership(&self, hosted: &Hosted, epoch: LeaderEpoch) -> Step {
-        if self.hub.image().is_alone() {
+        if self.hub.image().is_alone() || has(Defect::DeposedLeadersDelete) {
             return Ok(());
         }
         let ask = async {

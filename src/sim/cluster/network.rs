@@ -193,7 +193,7 @@ fn hold_back(from: u32, to: u32, span_us: u64) {
     wire::trouble(from, to, trouble);
 }
 
-fn cut(one: u32, other: u32, span_us: u64) {
+pub(super) fn cut(one: u32, other: u32, span_us: u64) {
     hold_back(one, other, span_us);
     hold_back(other, one, span_us);
 }

@@ -104,7 +104,8 @@ impl Replica {
     /// The message with which a voter that follows shows the other followers that it lives.
     pub fn greeting(&self) -> Option<Message> {
         let follows = self.is_voter() && self.leader().is_some() && !self.leads();
-        follows.then(|| Message::plain(Kind::State, self.identity(), self.identity()))
+        (follows && !has(Defect::FollowersDoNotGreet))
+            .then(|| Message::plain(Kind::State, self.identity(), self.identity()))
     }
 
     /// True if a guest waits for any new record.

@@ -11,17 +11,19 @@ use crate::store;
 
 impl Episode {
     /// Copies the objects of a topic to an id that this cluster does not know, and mirrors their records into the list of remote
-    /// segments. Returns the keys of the copies.
-    pub(super) async fn share_bucket(&self, own: TopicId) -> Vec<String> {
-        let foreign = TopicId(random::bytes());
+    /// segments. Also adds an unfinished upload to the topic's own folder, as a clone would. Returns the keys of the new objects.
+    pub(super) async fn share_bucket(&self) -> Vec<String> {
+        let (own, foreign) = (self.tiered_topic(), TopicId(random::bytes()));
         let mut objects = store::contents();
         let rename = |key: &String| key.replace(&own.to_string(), &foreign.to_string());
         let copies = objects
             .iter()
             .map(|(key, bytes)| (rename(key), bytes.clone()));
-        let copies = Vec::from_iter(copies.filter(|it| !objects.contains_key(&it.0)));
+        let mut copies = Vec::from_iter(copies.filter(|it| !objects.contains_key(&it.0)));
+        assert!(!copies.is_empty(), "the topic has no remote segments");
+        let upload = format!("tiered-{own}/0/{:020}-{foreign}.log", 0);
+        copies.push((upload, "records".into()));
         let keys = Vec::from_iter(copies.iter().map(|it| it.0.clone()));
-        assert!(!keys.is_empty(), "the topic has no remote segments");
         objects.extend(copies);
         store::replace_contents(objects);
 

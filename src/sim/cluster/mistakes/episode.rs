@@ -14,7 +14,7 @@ use super::plan::{Bystanders, Mistake, MistakePlan};
 use super::quorum::QuorumWatch;
 use super::records::{Topic, call, find_in_bytes, find_in_files};
 use super::waits::{retry, wait_until};
-use crate::base::NodeId;
+use crate::base::{NodeId, TopicId};
 use crate::control::voter::simulated::watch;
 use crate::io::alarm::sleep;
 use crate::io::executor;
@@ -146,16 +146,17 @@ impl Episode {
             Mistake::RolledBack => aside.volumes = self.replace_volumes(snapshots).await,
             Mistake::Cloned => {
                 for (host, snapshot) in snapshots {
-                    self.hosts.mount(CLONE_HOSTS + host, snapshot);
+                    self.hosts
+                        .mount(CLONE_HOSTS + host, snapshot.on_other_host());
                     self.hosts.start(CLONE_HOSTS + host);
                 }
             }
             Mistake::SlowSyncs => self.slow_down_and_crash_leader().await,
             Mistake::WrongBucket => aside.objects = store::replace_contents(BTreeMap::new()),
-            Mistake::SharedBucket => {
-                let tiered = self.topics().into_iter().find(|it| it.name == "tiered");
-                aside.foreign_keys = self.share_bucket(tiered.expect("it was created").id).await;
-            }
+            Mistake::SharedBucket => aside.foreign_keys = self.share_bucket().await,
+            Mistake::ClonedCluster => self.delete_topic_in_clone().await,
+            Mistake::OldMetadata => self.start_on_old_metadata(snapshots).await,
+            Mistake::ShortRetention => self.hide_correction_from_leader().await,
         }
         aside
     }
@@ -169,6 +170,12 @@ impl Episode {
                 _ => self.hosts.kill(host),
             }
         }
+        self.restart_together(volumes)
+    }
+
+    /// Kills these hosts, starts them on these volumes, and returns their previous volumes.
+    pub(super) fn restart_together(&self, volumes: BTreeMap<u32, Volume>) -> BTreeMap<u32, Volume> {
+        volumes.keys().for_each(|it| self.hosts.kill(*it));
         let mut own = BTreeMap::new();
         for (host, volume) in volumes {
             own.insert(host, self.restart_on(host, volume));
@@ -305,6 +312,11 @@ impl Episode {
 
     pub(super) fn topics(&self) -> Vec<Rc<Topic>> {
         self.topics.borrow().clone()
+    }
+
+    pub(super) fn tiered_topic(&self) -> TopicId {
+        let tiered = self.topics().into_iter().find(|it| it.name == "tiered");
+        tiered.expect("it was created").id
     }
 
     async fn active(&self) -> (u32, Arc<ClusterImage>) {

@@ -10,9 +10,11 @@ use super::plan::MistakePlan;
 use super::waits::wait_until;
 use crate::boot::data_dir::read_meta;
 use crate::boot::recover::METADATA_DIRECTORY;
+use crate::control::member::position;
 use crate::control::voter::recovery::Survivor;
 use crate::io::executor::{self, Process};
 use crate::io::fs as disk;
+use crate::shard::tiered::ownership::SIMULATED_HOST_FILE;
 use crate::sim::cluster::mix::Mix;
 use crate::sim::cluster::node::{self, DATA_DIRS, Plan, Progress};
 
@@ -23,6 +25,14 @@ const CLUSTER_ID: &str = "SimulatedClusterId000w";
 
 /// A volume that is not mounted.
 pub(super) struct Volume(PathBuf);
+
+impl Volume {
+    /// Makes a broker on this volume see another host name than the original had.
+    pub(super) fn on_other_host(self) -> Volume {
+        fs::write(self.0.join(SIMULATED_HOST_FILE), "clone").expect("there is room in memory");
+        self
+    }
+}
 
 pub(super) struct Hosts {
     directory: PathBuf,
@@ -143,6 +153,21 @@ impl Hosts {
         let mount = || disk::mount_with_contents(&mount_point);
         executor::within(Process { host, life: 0 }, mount).expect("the simulated disk works");
         previous
+    }
+
+    /// Exchanges the metadata log and the broker's metadata position between a host without a process and a volume.
+    pub(super) fn exchange_metadata(&self, host: u32, other: &Volume) {
+        let own = self.mount(host, self.empty_volume());
+        let spare = self.directory.join("exchanged");
+        for name in [METADATA_DIRECTORY, position::FILE_NAME] {
+            let [first, second] = [&own, other].map(|it| it.0.join(DATA_DIRS[0]).join(name));
+            for (from, to) in [(&first, &spare), (&second, &first), (&spare, &second)] {
+                if from.exists() {
+                    fs::rename(from, to).expect("the directory is ours");
+                }
+            }
+        }
+        self.mount(host, own);
     }
 
     /// Does what `ringlog quorum recover --yes` does on a stopped controller.

@@ -11,9 +11,11 @@
 //! | the records, and the rules for them | [`records`] |
 //! | the rules for the controllers | [`quorum`] |
 //! | mistakes with the bucket | [`bucket`] |
+//! | mistakes that are undone at once | [`excursions`] |
 
 mod bucket;
 mod episode;
+mod excursions;
 mod hosts;
 mod plan;
 mod quorum;

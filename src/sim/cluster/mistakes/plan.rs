@@ -23,6 +23,12 @@ pub(super) enum Mistake {
     WrongBucket,
     /// Another cluster uses the same prefix, and its list of segments is mirrored into this one.
     SharedBucket,
+    /// A copy of the whole cluster runs on the same bucket, and the tiered topic is deleted there.
+    ClonedCluster,
+    /// All nodes start once with old copies of their metadata, beside their present partitions.
+    OldMetadata,
+    /// A retention that is too short is corrected in time, but the leader is cut off from the controllers.
+    ShortRetention,
 }
 
 /// Mistakes with more cases appear several times.
@@ -40,6 +46,14 @@ const MISTAKES: [Mistake; 12] = [
     Mistake::WrongBucket,
     Mistake::SharedBucket,
 ];
+
+/// These mistakes always hit the whole cluster, so they have few cases. They share one of so many seeds.
+const EXCURSIONS: [Mistake; 3] = [
+    Mistake::ClonedCluster,
+    Mistake::OldMetadata,
+    Mistake::ShortRetention,
+];
+const SEEDS_PER_EXCURSION: u64 = 16;
 
 /// What happens to the other nodes at the moment of the mistake.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -71,15 +85,27 @@ impl MistakePlan {
     /// Starts the random numbers of a seed. The plan takes the first ones, so no change of the broker changes it.
     pub(crate) fn draw(seed: u64) -> MistakePlan {
         let layout = Mix::draw(seed).only_layout();
-        let mistake = MISTAKES[random::below(MISTAKES.len() as u64) as usize];
-        let has_bucket = matches!(mistake, Mistake::WrongBucket | Mistake::SharedBucket);
-        let mix = if has_bucket || random::one_in(5) {
+        let is_excursion = seed.is_multiple_of(SEEDS_PER_EXCURSION);
+        let mistakes: &[Mistake] = if is_excursion { &EXCURSIONS } else { &MISTAKES };
+        let mistake = mistakes[random::below(mistakes.len() as u64) as usize];
+        let has_bucket = match mistake {
+            Mistake::WrongBucket
+            | Mistake::SharedBucket
+            | Mistake::ClonedCluster
+            | Mistake::ShortRetention => true,
+            _ => random::one_in(5),
+        };
+        let mix = if has_bucket {
             layout.with_tiers()
         } else {
             layout
         };
         let hosts = mix.hosts();
-        let mut affected = Vec::new();
+        let mut affected = if is_excursion {
+            hosts.clone()
+        } else {
+            Vec::new()
+        };
         while affected.is_empty() {
             // Whole groups of nodes are likely victims: all controllers often share one kind of volume.
             let group = [&hosts, &mix.controllers()][random::below(2) as usize].clone();
@@ -118,7 +144,13 @@ impl MistakePlan {
             }
             Defect::ElectionsIgnoreLogEnds => self.mistake == Mistake::RolledBack,
             Defect::LocalGoesUnchecked => self.mistake == Mistake::WrongBucket,
-            Defect::UnknownTopicsAreDeleted => self.mistake == Mistake::SharedBucket,
+            Defect::UnknownTopicsAreDeleted | Defect::UnrecordedUploadsAreDeleted => {
+                self.mistake == Mistake::SharedBucket
+            }
+            Defect::ClonesDeleteObjects => self.mistake == Mistake::ClonedCluster,
+            Defect::StraysAreNotRestored => self.mistake == Mistake::OldMetadata,
+            Defect::DeposedLeadersDelete => self.mistake == Mistake::ShortRetention,
+            Defect::FollowersDoNotGreet => self.mistake == Mistake::Cloned,
             _ => true,
         }
     }

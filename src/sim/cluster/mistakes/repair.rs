@@ -55,6 +55,7 @@ impl Episode {
                     self.hosts.kill(CLONE_HOSTS + host);
                 }
             }
+            Mistake::ClonedCluster | Mistake::OldMetadata | Mistake::ShortRetention => {}
             Mistake::SlowSyncs => {
                 assert!(
                     self.later_writes.get() > 0,
@@ -97,12 +98,7 @@ impl Episode {
 
     /// Mounts the real volumes again, and starts the nodes that have stopped.
     fn return_volumes(&self, aside: Aside) {
-        for host in aside.volumes.keys() {
-            self.hosts.kill(*host);
-        }
-        for (host, volume) in aside.volumes {
-            self.restart_on(host, volume);
-        }
+        self.restart_together(aside.volumes);
         for host in self.plan.intact_hosts() {
             if !self.hosts.is_running(host) {
                 self.hosts.start(host);

@@ -14,7 +14,7 @@ use crate::kraft::BatchPosition;
 use crate::limits::POSITION_PAUSE_MS;
 use crate::log::files::META_PROPERTIES;
 
-const FILE_NAME: &str = "ringlog-metadata-position";
+pub const FILE_NAME: &str = "ringlog-metadata-position";
 
 /// The file of a broker, and the position in it.
 #[derive(Clone, Debug)]
