@@ -259,6 +259,10 @@ pub(crate) const STARTING_REPLICA_WAIT_MS: i64 = 30_000;
 /// How long it waits for the report of an active broker, which normally precedes the next heartbeat. Earlier releases send none.
 pub(crate) const LOG_END_WAIT_MS: i64 = 10_000;
 
+/// The leader epochs of a replica in such a report. A replica that is further ahead cannot show that it continues another log.
+#[doc(hidden)]
+pub const REPORTED_EPOCHS_MAX: usize = 8;
+
 /// The time between two checks for such elections, unless a broker or a report arrives. Each looks at all partitions.
 pub(crate) const ELECTION_CHECK_MS: i64 = 250;
 

@@ -1,8 +1,9 @@
 //! Notes where the replicas of partitions without a leader end, so that the controller can elect the most complete one.
 
+use crate::limits::REPORTED_EPOCHS_MAX;
 use crate::log::Durability;
 use crate::metadata::{Change, Step};
-use crate::protocol::messages::ringlog_log_ends::ReplicaLogEnd;
+use crate::protocol::messages::ringlog_log_ends::{ReplicaEpoch, ReplicaLogEnd};
 use crate::shard::replicas::Replication;
 
 impl Replication {
@@ -32,6 +33,13 @@ impl Replication {
         } else {
             hosted.log_end()
         };
+        let state = hosted.state.borrow();
+        let entries = state.log().epochs().entries();
+        let newest = &entries[entries.len().saturating_sub(REPORTED_EPOCHS_MAX)..];
+        let epochs = newest.iter().map(|it| ReplicaEpoch {
+            epoch: it.epoch.get(),
+            start_offset: it.start_offset.get(),
+        });
         Some(ReplicaLogEnd {
             topic_id: step.topic.id,
             partition: step.partition.get(),
@@ -41,6 +49,7 @@ impl Replication {
             directory: hosted.log_dir().id,
             is_synced,
             is_damaged: hosted.redo().is_some(),
+            epochs: epochs.collect(),
         })
     }
 }

@@ -22,7 +22,7 @@ impl<'a> Message<'a> for RinglogLogEndsRequest {
         let it = Self {
             broker_id: r.i32()?,
             broker_epoch: r.i64()?,
-            replicas: r.array(true, 55, |r| ReplicaLogEnd::read(r, version))?,
+            replicas: r.array(true, 56, |r| ReplicaLogEnd::read(r, version))?,
         };
         r.skip_tagged_fields()?;
         Ok(it)
@@ -49,10 +49,11 @@ pub struct ReplicaLogEnd {
     pub directory: TopicId,
     pub is_synced: bool,
     pub is_damaged: bool,
+    pub epochs: Vec<ReplicaEpoch>,
 }
 
 impl ReplicaLogEnd {
-    fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+    fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         let it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
@@ -62,13 +63,14 @@ impl ReplicaLogEnd {
             directory: r.uuid()?,
             is_synced: r.bool()?,
             is_damaged: r.bool()?,
+            epochs: r.array(true, 13, |r| ReplicaEpoch::read(r, version))?,
         };
         r.skip_tagged_fields()?;
         Ok(it)
     }
 
     #[inline]
-    fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+    fn write(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.i32(self.leader_epoch);
@@ -77,6 +79,33 @@ impl ReplicaLogEnd {
         w.uuid(self.directory);
         w.bool(self.is_synced);
         w.bool(self.is_damaged);
+        w.array(true, &self.epochs, |w, it| it.write(w, version))?;
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`RinglogLogEndsRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Default)]
+pub struct ReplicaEpoch {
+    pub epoch: i32,
+    pub start_offset: i64,
+}
+
+impl ReplicaEpoch {
+    fn read(r: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let it = Self {
+            epoch: r.i32()?,
+            start_offset: r.i64()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(it)
+    }
+
+    #[inline]
+    fn write(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i32(self.epoch);
+        w.i64(self.start_offset);
         w.uvarint(0);
         Ok(())
     }

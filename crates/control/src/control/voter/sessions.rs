@@ -256,12 +256,12 @@ impl Sessions {
         office: &mut Office,
         report: RinglogLogEndsRequest,
     ) -> Result<RinglogLogEndsResponse, String> {
-        if let Err(code) = office.elections.take_report(&office.head, report) {
-            let error_code = code.code();
-            return Ok(RinglogLogEndsResponse { error_code });
+        let is_new = office.elections.take_report(&office.head, report);
+        if is_new == Ok(true) {
+            office.hold_elections(|node| self.has(node))?;
         }
-        office.hold_elections(|node| self.has(node))?;
-        Ok(RinglogLogEndsResponse::default())
+        let error_code = is_new.err().map_or(0, ErrorCode::code);
+        Ok(RinglogLogEndsResponse { error_code })
     }
 
     /// Notes the end of a connection. Returns the broker whose heartbeats came over it.

@@ -2,7 +2,8 @@
 //!
 //! **After a crash**, a replica that had all committed records still has them if they were synced. The metadata lists such
 //! replicas as last known eligible leaders. One of them is proof enough for a clean election, but a disk may have been rolled back
-//! unnoticed. So the election waits briefly for a second one, and takes the most complete log.
+//! unnoticed. So the election waits briefly for the others, and takes the most complete log. Any other replica wins only if its log
+//! continues that one.
 //!
 //! **An unclean election** takes the most complete log, too. Only an operator's request elects a replica that has lost its files.
 
@@ -14,7 +15,8 @@ use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, PartitionIndex, TopicPartition};
 use crate::kraft::Record;
 use crate::limits::{
-    ABSENT_REPLICA_WAIT_MS, ELECTION_CHECK_MS, LOG_END_WAIT_MS, STARTING_REPLICA_WAIT_MS,
+    ABSENT_REPLICA_WAIT_MS, ELECTION_CHECK_MS, LOG_END_WAIT_MS, REPORTED_EPOCHS_MAX,
+    STARTING_REPLICA_WAIT_MS,
 };
 use crate::log::Durability;
 use crate::metadata::controller::ApiError;
@@ -38,6 +40,7 @@ pub struct Elections {
     checked: (MonoMs, i64),
 }
 
+#[derive(PartialEq)]
 struct BrokerReport {
     broker_epoch: i64,
     replicas: BTreeMap<TopicPartition, ReplicaLogEnd>,
@@ -64,12 +67,12 @@ struct Leaderless<'a> {
 }
 
 impl Elections {
-    /// Replaces the report of a broker.
+    /// Replaces the report of a broker. Returns false if it only repeats the last one.
     pub fn take_report(
         &mut self,
         image: &ClusterImage,
         request: RinglogLogEndsRequest,
-    ) -> Result<(), ErrorCode> {
+    ) -> Result<bool, ErrorCode> {
         registered(image, request.broker_id, request.broker_epoch)?;
         let replicas = request.replicas.into_iter().map(|it| {
             let (topic, partition) = (it.topic_id, PartitionIndex(it.partition));
@@ -79,8 +82,10 @@ impl Elections {
             broker_epoch: request.broker_epoch,
             replicas: replicas.collect(),
         };
-        self.reports.insert(NodeId(request.broker_id), report);
-        Ok(())
+        let broker = NodeId(request.broker_id);
+        let is_new = self.reports.get(&broker) != Some(&report);
+        self.reports.insert(broker, report);
+        Ok(is_new)
     }
 
     /// True if time or a change of the metadata may have made an election possible.
@@ -235,14 +240,15 @@ impl Leaderless<'_> {
                 && last_known.contains(&it.broker)
                 && it.report.is_some_and(|it| it.is_synced && !it.is_damaged)
         };
-        let proven = online.iter().filter(is_proven).count();
+        let proven = Vec::from_iter(online.iter().filter(is_proven).copied());
         // As in Kafka, the last leader returns once no replica is known to be better.
         let last_leader = last_known.first().filter(|_| standing.eligible.is_empty());
         let last_leader = online.iter().find(|it| Some(&it.broker) == last_leader);
         let elected = match last_leader {
-            _ if proven > 0 => best_reported(&online)?.elected(false),
-            Some(last) if last.report.is_none() => last.elected(true),
-            Some(_) => best_reported(&online)?.elected(true),
+            _ if !proven.is_empty() => {
+                best_continuation(&online, best_reported(&proven)?).elected(false)
+            }
+            Some(last) => best_continuation(&online, *last).elected(true),
             None if self.decider.choice(self.topic) == Choice::Unclean => {
                 best_candidate(&online)?.elected(true)
             }
@@ -251,15 +257,15 @@ impl Leaderless<'_> {
         let is_starting = |node: &NodeId| {
             has_session(*node) && image.registration(*node).is_some_and(|it| it.fenced)
         };
-        let wants_second_log = proven < 2 && (proven > 0 || last_leader.is_some());
+        let follows_crash = !proven.is_empty() || last_leader.is_some();
         let complete = last_known
             .iter()
             .chain(&standing.eligible)
             .copied()
             .map(NodeId);
-        let awaited = complete.filter(|it| wants_second_log && image.active_epoch(*it).is_none());
+        let awaited = complete.filter(|it| follows_crash && image.active_epoch(*it).is_none());
         let awaited = Vec::from_iter(awaited);
-        let wait_ms = if awaited.iter().any(is_starting) {
+        let wait_ms = if proven.len() < 2 && awaited.iter().any(is_starting) {
             STARTING_REPLICA_WAIT_MS
         } else if self.unreported().is_some() {
             LOG_END_WAIT_MS
@@ -310,7 +316,33 @@ fn best_reported<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     best.map(|it| it.0)
 }
 
-/// The same among all candidates. An unknown log beats an empty one. Otherwise the order of the replicas decides between it and
+/// The most complete log among a trusted replica and the intact replicas that have all of its records.
+///
+/// A later epoch alone does not show that. A leader commits the records of earlier epochs without writing one of its own, so a
+/// deposed leader may end with a later epoch and still lack them.
+fn best_continuation<'a>(candidates: &[Candidate<'a>], trusted: Candidate<'a>) -> Candidate<'a> {
+    let is_rival = |it: &&Candidate<'_>| {
+        let logs = it.report.zip(trusted.report);
+        it.broker == trusted.broker
+            || logs.is_some_and(|(log, prefix)| !log.is_damaged && contains(log, prefix))
+    };
+    let rivals = Vec::from_iter(candidates.iter().filter(is_rival).copied());
+    best_reported(&rivals).unwrap_or(trusted)
+}
+
+/// True if a log has reached the last record of another log, in the same epoch.
+fn contains(log: &ReplicaLogEnd, prefix: &ReplicaLogEnd) -> bool {
+    let covering = log
+        .epochs
+        .iter()
+        .rfind(|it| it.start_offset < prefix.end_offset);
+    // Unless the report was cut short, the log begins after that record.
+    let is_whole = log.epochs.len() < REPORTED_EPOCHS_MAX || prefix.end_offset == 0;
+    log.end_offset >= prefix.end_offset
+        && covering.map_or(is_whole, |it| it.epoch == prefix.last_epoch)
+}
+
+/// The candidate with the most complete log, reported or not. An unknown log beats an empty one. Otherwise the order of the replicas decides between it and
 /// the best known log, so that `ringlog cluster elect` can choose.
 fn best_candidate<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let best = best_reported(candidates);

@@ -5,7 +5,7 @@ use crate::base::MonoMs;
 use crate::limits::{ABSENT_REPLICA_WAIT_MS, LOG_END_WAIT_MS};
 use crate::metadata::own_incarnation;
 use crate::protocol::messages::RinglogLogEndsRequest;
-use crate::protocol::messages::ringlog_log_ends::ReplicaLogEnd;
+use crate::protocol::messages::ringlog_log_ends::{ReplicaEpoch, ReplicaLogEnd};
 
 const NEW_DISK: TopicId = TopicId([0xee; 16]);
 
@@ -67,7 +67,12 @@ impl Scene {
             replicas: vec![replica],
         };
         let image = &self.cluster.image;
-        self.elections.take_report(image, report).unwrap();
+        for is_new in [true, false] {
+            assert_eq!(
+                self.elections.take_report(image, report.clone()),
+                Ok(is_new)
+            );
+        }
         self.cluster.unfence(broker);
     }
 
@@ -93,13 +98,42 @@ fn after_a_crash_of_all_the_most_complete_replica_is_elected_cleanly() {
     for min_in_sync in ["1", "2"] {
         let mut scene = Scene::new(&[("min.insync.replicas", min_in_sync)]);
         scene.fence_all();
-        // The disk of the last leader was rolled back.
+        // The disks of the last leader and of a follower were rolled back.
         scene.restart(1, 10);
+        scene.restart(2, 10);
         assert_eq!(scene.leader_after(ABSENT_REPLICA_WAIT_MS - 1), -1);
         scene.restart(3, 100);
         assert_eq!(scene.leader_after(0), 3);
         assert_eq!(scene.cluster.state(), (3, vec![3], vec![]));
         assert!(!scene.cluster.is_recovering());
+    }
+}
+
+#[test]
+fn a_replica_that_was_out_of_sync_wins_only_if_it_continues_the_trusted_log() {
+    // The offsets at which its epochs begin, from epoch 0 on. The trusted log has 6 records of epoch 0.
+    for (starts, end_offset, expected) in [
+        (&[0, 1][..], 2, 3),
+        (&[0, 5], 50, 3),
+        (&[0, 6], 50, 1),
+        (&[0], 50, 1),
+        (&[0], 5, 3),
+    ] {
+        for durability in ["fsync", "write"] {
+            let mut scene = Scene::new(&[TWO_IN_SYNC, ("ringlog.durability", durability)]);
+            scene.cluster.fence(&[1, 2, 3]);
+            scene.restart_with(1, directory(1), |it| {
+                let epochs = (0..).zip(starts.iter().copied());
+                it.epochs = Vec::from_iter(epochs.map(|(epoch, start_offset)| ReplicaEpoch {
+                    epoch,
+                    start_offset,
+                }));
+                (it.last_epoch, it.end_offset) = (starts.len() as i32 - 1, end_offset);
+            });
+            scene.restart(2, 4);
+            scene.restart(3, 6);
+            assert_eq!(scene.leader_after(0), expected, "{starts:?} {durability}");
+        }
     }
 }
 
