@@ -114,4 +114,10 @@ fn a_single_node_from_a_copied_file_stays_alone() {
     }
     assert_ne!(cluster_id(&cluster, 2), cluster_id(&cluster, 1));
     assert!(!cluster.log(1).contains("wants to join"));
+
+    // The copy keeps asking that address, which is no veto. A controller listens long enough to hear it.
+    cluster.kill(&[1]);
+    cluster.swap(1, "data", "old");
+    cluster.configure(1, "ringlog.quorum.enable=true");
+    cluster.start(&[1]);
 }

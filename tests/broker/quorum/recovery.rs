@@ -3,10 +3,13 @@
 use std::net::SocketAddr;
 
 use super::{
-    await_voters, bootstrap_servers, combined_nodes, segments, start_voters, static_voters,
+    await_stored_position, await_voters, bootstrap_servers, combined_nodes, segments, start_voters,
+    static_voters,
 };
-use crate::common::cluster::Cluster;
+use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::metrics::Page;
 use crate::common::transactions::new_producer;
+use crate::common::wait_until;
 use crate::common::wire::Connection;
 
 const PLAN: &str = "quorum recover --config server.properties";
@@ -19,8 +22,12 @@ fn lose_two_disks(quorum: fn(&[SocketAddr]) -> String) -> Cluster {
     await_voters(&cluster, 3, &[1, 2, 3]);
     cluster.create("t", [1, 2, 3], "2");
     cluster.write(3, "t", 20);
-    // This commits everything before it on node 3, too.
-    cluster.create("marker", [3], "1");
+    // The other voters may commit a change before this controller has it, and its broker would then object to the recovery.
+    let committed = |id| Page::read(cluster.admin(id)).total("ringlog_quorum_committed_offset");
+    await_stored_position(&cluster, 3);
+    wait_until("node 3 to have all metadata", LIMIT, || {
+        committed(1).max(committed(2)) <= committed(3)
+    });
     cluster.kill(&[1, 2]);
     for id in [1, 2] {
         cluster.swap(id, "data", "lost");
@@ -36,6 +43,9 @@ fn one_command_recovers_the_cluster_from_the_surviving_node() {
             cluster.launch(id);
         }
         cluster.await_log(3, "the controllers have no leader");
+        wait_until("the empty nodes to give up their leader", LIMIT, || {
+            !cluster.run(3, PLAN).1.contains("follows node")
+        });
         let (code, said) = cluster.run(3, PLAN);
         assert!(
             code == 2 && said.contains("1, 2, 3 now, only 3 afterwards"),
@@ -65,6 +75,17 @@ fn one_command_recovers_the_cluster_from_the_surviving_node() {
         assert_eq!(cluster.write(1, "t", 1), 20);
         cluster.await_records(1, "t", 21);
     }
+}
+
+#[test]
+fn the_plan_sorts_voters_that_have_joined_in_another_order() {
+    let (mut cluster, _) = combined_nodes(2, |all| bootstrap_servers(&all[1..]));
+    cluster.configure(2, "ringlog.quorum.enable=true");
+    start_voters(&mut cluster, &[2]);
+    start_voters(&mut cluster, &[1]);
+    cluster.kill(&[1, 2]);
+    let said = cluster.run(1, PLAN).1;
+    assert!(said.contains("1, 2 now"), "{said}");
 }
 
 #[test]
@@ -98,7 +119,7 @@ fn a_node_with_newer_metadata_prevents_the_recovery() {
     cluster.kill(&[1]);
     cluster.await_log(2, "the controllers have no leader");
     let before = segments(&cluster, 3);
-    crate::common::wait_until("node 2 to give up its leader", super::LIMIT, || {
+    wait_until("node 2 to give up its leader", LIMIT, || {
         !cluster.run(3, PLAN).1.contains("follows node")
     });
     let (code, said) = cluster.run(3, RECOVER);

@@ -45,14 +45,15 @@ pub(in crate::control) fn anonymous_fetch(
     }
 }
 
-/// Only a node whose cluster exists may call this, because the request keeps an empty controller from founding a cluster.
+/// With `vetoes_founding`, the request also keeps an empty controller from founding a cluster.
 pub(in crate::control) async fn probe(
     connection: &mut Connection,
     cluster_id: &str,
+    vetoes_founding: bool,
 ) -> io::Result<ControllerStatus> {
     // No leader has epoch 0, so each controller rejects the fetch and names the leader that it knows.
     let position = SnapshotName {
-        end: Offset(1),
+        end: Offset(vetoes_founding.into()),
         epoch: LeaderEpoch(0),
     };
     let request = anonymous_fetch(Some(cluster_id), LeaderEpoch(0), position);

@@ -43,7 +43,11 @@ async fn run(config: &BrokerConfig, cluster_id: &str, own_controller: impl Fn() 
     let mut reported = None;
     loop {
         let configured = config.bootstrap_controllers.iter().cloned();
-        let addresses = BTreeSet::from_iter(configured.chain(own_controller()));
+        let own = own_controller();
+        // A single node has no controller elsewhere, so an empty node at its bootstrap address has lost nothing. A broker that is
+        // still looking for its controller vetoes with its own fetches.
+        let vetoes_founding = own.is_some();
+        let addresses = BTreeSet::from_iter(configured.chain(own));
         let mut open = std::mem::take(&mut connections);
         let mut answers = Vec::new();
         for address in addresses {
@@ -52,7 +56,7 @@ async fn run(config: &BrokerConfig, cluster_id: &str, own_controller: impl Fn() 
                 None => log_in(&address, &name, config).await,
             };
             if let Ok(mut connection) = connection
-                && let Ok(status) = probe(&mut connection, cluster_id).await
+                && let Ok(status) = probe(&mut connection, cluster_id, vetoes_founding).await
             {
                 connections.insert(address.clone(), connection);
                 answers.push((address, status));

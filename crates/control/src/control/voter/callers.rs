@@ -39,10 +39,13 @@ pub(super) fn note(shared: &Shared, asked: &Asked) {
         .may(&shared.image.borrow(), Operation::ClusterAction);
     let client_id = asked.client_id.as_deref().unwrap_or("a node");
     shared.living_caller.send_modify(|latest| {
-        let earlier = latest.take().and_then(|it| it.controller);
-        *latest = Some(LivingCaller {
+        // The first caller stays in the warning, which would otherwise be repeated for each other caller in turn.
+        let caller = latest.get_or_insert_with(|| LivingCaller {
             description: format!("{client_id:.64} at {}", asked.caller.host),
-            controller: controller.filter(|_| is_authorized).or(earlier),
+            controller: None,
         });
+        caller.controller = controller
+            .filter(|_| is_authorized)
+            .or(caller.controller.take());
     });
 }

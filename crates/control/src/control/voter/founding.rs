@@ -120,7 +120,7 @@ fn check_no_callers(shared: &Shared) -> Result<(), String> {
         return Err(format!(
             "{} has called this node and belongs to an existing cluster, so no new cluster is founded. If the controllers have no \
              leader, start them on their own volumes, or run `ringlog quorum recover` on a controller that has kept its disk. If \
-             you want a new cluster, stop that caller and restart this node",
+             you want a new cluster, stop all nodes of the old one and restart this node",
             caller.description
         ));
     }

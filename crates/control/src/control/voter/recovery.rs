@@ -101,11 +101,13 @@ impl Survivor {
         Ok(survivor)
     }
 
-    /// The voters that the node would wait for at its next start.
+    /// The voters that the node would wait for at its next start, in ascending order.
     pub fn voters(&self) -> Vec<NodeId> {
         let kept = &self.found.kept;
         let committed = kept.committed.max(kept.log.assured());
-        kept.log.quorum_at(committed).named(&self.found.settled)
+        let mut voters = kept.log.quorum_at(committed).named(&self.found.settled);
+        voters.sort_unstable();
+        voters
     }
 
     pub fn log_end(&self) -> SnapshotName {
@@ -148,7 +150,7 @@ impl Survivor {
     pub async fn compare_with(&self, address: &str) -> io::Result<PeerMetadata> {
         let name = format!("controller-{}", self.config.node_id);
         let mut connection = log_in(address, &name, &self.config).await?;
-        let status = probe(&mut connection, self.image.cluster_id()).await?;
+        let status = probe(&mut connection, self.image.cluster_id(), true).await?;
         if status.has_other_cluster_id {
             return Ok(PeerMetadata::OtherCluster);
         }
