@@ -122,14 +122,23 @@ impl Observer {
             .filter(|_| !self.is_verified && !has(Defect::DivergedLogsFollow))
     }
 
-    /// True if a response names the leader of an epoch that had ended before this broker's newest batch.
+    /// Takes the epoch from a response in which the leader names itself. Returns false if that epoch had ended before this broker's
+    /// newest batch. It may be lower than an epoch that the broker has only heard of, because restored controllers forget elections.
     #[doc(hidden)]
-    pub fn names_outdated_leader(&self, response: &FetchResponse<'_>) -> bool {
+    pub fn adopt_leader_epoch(&mut self, response: &FetchResponse<'_>) -> bool {
         let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
-        let leader = partitions.next().map(|it| &it.current_leader);
-        leader.zip(self.newest).is_some_and(|(leader, newest)| {
-            leader.leader_id >= 0 && leader.leader_epoch < newest.epoch.get()
-        })
+        let named = partitions
+            .next()
+            .map(|it| LeaderEpoch(it.current_leader.leader_epoch));
+        let usable = named.filter(|it| *it >= self.committed_epoch());
+        self.epoch = usable.unwrap_or(self.epoch);
+        usable.is_some()
+    }
+
+    /// The epoch of the newest batch or snapshot that this broker has seen.
+    fn committed_epoch(&self) -> LeaderEpoch {
+        let newest = self.newest.map_or(self.last_epoch, |it| it.epoch);
+        newest.max(self.last_epoch)
     }
 
     /// The epoch of the quorum's leader.
@@ -254,8 +263,7 @@ impl Observer {
 
     /// Forgets the epoch of a leader with another history. It may be higher than the epoch of the cluster's real leader.
     fn reject_log(&mut self) -> ObserveError {
-        let newest = self.newest.map_or(self.last_epoch, |it| it.epoch);
-        self.epoch = newest.max(self.last_epoch);
+        self.epoch = self.committed_epoch();
         self.is_verified = false;
         ObserveError::Older
     }
@@ -343,13 +351,17 @@ mod tests {
     }
 
     fn take(observer: &mut Observer, data: PartitionData<'_>) -> Result<Heard, ObserveError> {
-        observer.take(&FetchResponse {
+        observer.take(&response(data))
+    }
+
+    fn response(data: PartitionData<'_>) -> FetchResponse<'_> {
+        FetchResponse {
             responses: vec![FetchableTopicResponse {
                 partitions: vec![data],
                 ..FetchableTopicResponse::default()
             }],
             ..FetchResponse::default()
-        })
+        }
     }
 
     fn offer(end_offset: i64) -> PartitionData<'static> {
@@ -444,6 +456,26 @@ mod tests {
         earlier.reconnect();
         let heard = take(&mut earlier, records(&other, 9));
         assert_eq!(heard, Err(ObserveError::Older));
+    }
+
+    #[test]
+    fn a_leader_may_have_forgotten_an_epoch_without_records() {
+        let bytes = batch(0, feature("a", 1));
+        let in_epoch = |epoch| {
+            let mut data = PartitionData {
+                high_watermark: 1,
+                records: Some(Records::Inline(&bytes)),
+                ..PartitionData::default()
+            };
+            data.current_leader.leader_epoch = epoch;
+            response(data)
+        };
+        let mut observer = Observer::new(NodeId(1), "cluster");
+        observer.take(&in_epoch(5)).unwrap();
+        for (named, expected) in [(2, (false, 5)), (3, (true, 3))] {
+            let is_adopted = observer.adopt_leader_epoch(&in_epoch(named));
+            assert_eq!((is_adopted, observer.epoch().get()), expected);
+        }
     }
 
     #[test]

@@ -108,8 +108,8 @@ pub(super) async fn run(cluster: &Cluster, file: PositionFile) {
                 sleep(Duration::from_millis(CONTROLLER_RETRY_MS)).await;
             }
             Ended::Leader(Some(leader)) if leader != address => cluster.set_active(Some(leader)),
-            // It leads, but in a newer epoch than the request had.
-            Ended::Leader(Some(leader)) if observer.epoch() > epoch => {
+            // It leads, but in another epoch than the request had.
+            Ended::Leader(Some(leader)) if observer.epoch() != epoch => {
                 cluster.set_active(Some(leader))
             }
             Ended::Leader(_) => {
@@ -195,9 +195,10 @@ async fn step(
     };
     let news = match heard {
         // Only the leader's own word counts, because a follower that is cut off may name a leader that is long gone.
-        Heard::Leader(Some(leader))
-            if leader == address && observer.names_outdated_leader(&response) =>
-        {
+        Heard::Leader(Some(leader)) if leader == address => {
+            if observer.adopt_leader_epoch(&response) {
+                return Err(Ended::Leader(Some(leader)));
+            }
             return Err(Ended::Outdated);
         }
         Heard::Leader(address) => return Err(Ended::Leader(address)),
