@@ -109,6 +109,8 @@ defects! {
     DeposedLeadersDelete: "A leader applies remote retention without asking the controller whether it still leads.";
     StraysAreNotRestored: "A stray directory stays aside although the metadata has its partition again.";
     FollowersDoNotGreet: "Controllers that follow do not call each other, so they take a clone for the voter.";
+    ClonesDeposeLeaders: "Followers take a call from a clone of their leader for the leader's restart.";
+    SlowSyncsAreNeverForgotten: "An idle controller does not notice that its disk is fast again.";
 }
 
 impl Defect {

@@ -92,7 +92,7 @@ pub const POSITION_PAUSE_MS: u64 = 1_000;
 #[doc(hidden)]
 pub const DIVERGED_RESPONSES_MAX: u32 = 20;
 
-/// The same for responses of a leader whose epoch has ended. A deposed leader gives them too, but resigns within seconds.
+/// The same for responses of a leader whose epoch has ended. A deposed leader of Kafka gives them too, until its fetch timeout ends.
 #[doc(hidden)]
 pub const OUTDATED_RESPONSES_MAX: u32 = 100;
 

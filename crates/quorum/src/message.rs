@@ -172,6 +172,14 @@ impl Message {
         )
     }
 
+    pub fn is_from_leader(&self) -> bool {
+        use MessageType::*;
+        matches!(
+            self.kind,
+            Kind::Raft(MsgAppend | MsgHeartbeat | MsgSnapshot)
+        )
+    }
+
     /// True if the sender belongs to a quorum that has held an election. The first voters of a new cluster only ask for pre-votes.
     pub fn shows_history(&self) -> bool {
         match self.kind {

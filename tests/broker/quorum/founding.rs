@@ -175,4 +175,13 @@ fn followers_refuse_the_clone_of_a_follower() {
     for id in others(original) {
         cluster.await_log(id, "two controllers have the same node.id");
     }
+    // The clone calls ten times a second.
+    std::thread::sleep(std::time::Duration::from_secs(1));
+    assert!(
+        cluster
+            .log(others(original)[0])
+            .matches("same node.id")
+            .count()
+            <= 2
+    );
 }

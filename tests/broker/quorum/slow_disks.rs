@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use super::{await_active, bootstrap_servers, others, start_voters};
 use crate::common::broker::free_address;
-use crate::common::cluster::Cluster;
-use crate::common::deps;
+use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::wire::fetch_request;
+use crate::common::{deps, wait_until};
 
 /// Three nodes that are only controllers.
 fn controllers(settings: &str) -> Cluster {
@@ -56,4 +57,27 @@ fn a_silent_leader_keeps_its_role_for_the_fetch_timeout() {
     await_active(&cluster, &others(first));
     // A slow machine only makes this longer. Without the setting, it takes about a second.
     assert!(frozen.elapsed() > Duration::from_secs(3));
+}
+
+#[test]
+fn a_leader_without_a_majority_does_not_contradict_a_broker_that_is_ahead() {
+    let mut cluster = controllers("controller.quorum.fetch.timeout.ms=600000");
+    start_voters(&mut cluster, &[1, 2, 3]);
+    let leader = await_active(&cluster, &[1, 2, 3]);
+    let mut request = fetch_request("__cluster_metadata", 0, 0, 1);
+    request.topics[0].partitions[0].current_leader_epoch = 1_000;
+    let mut connection = cluster.connect(leader);
+    let mut await_claim = |expected| {
+        wait_until(&format!("the leader {expected}"), LIMIT, || {
+            let response = connection.call(12, &request);
+            response.responses[0].partitions[0]
+                .current_leader
+                .leader_id
+                .0
+                == expected
+        });
+    };
+    await_claim(leader);
+    cluster.kill(&others(leader));
+    await_claim(-1);
 }

@@ -98,10 +98,15 @@ fn peer(node: i32) -> Peer {
 
 /// Voter 2 of three, after a heartbeat of voter 1.
 fn after_heartbeat(epoch: i32, directory: TopicId) -> Replica {
+    let log = Log::empty(Quorum::of((1..=3).map(|it| voter(peer(it))).collect()));
+    with_log_after_heartbeat(log, epoch, directory)
+}
+
+fn with_log_after_heartbeat(log: Log, epoch: i32, directory: TopicId) -> Replica {
     let kept = Kept {
-        log: Log::empty(Quorum::of((1..=3).map(|it| voter(peer(it))).collect())),
+        committed: log.end(),
+        log,
         ballot: Some(Ballot::EMPTY),
-        committed: Offset::ZERO,
         has_guest_mark: false,
     };
     let process = Peer {
@@ -124,6 +129,19 @@ fn after_heartbeat(epoch: i32, directory: TopicId) -> Replica {
 fn a_directory_that_was_replaced_learns_that_it_has_no_vote() {
     assert!(after_heartbeat(5, peer(2).directory).is_voter());
     assert!(after_heartbeat(5, peer(9).directory).is_guest());
+}
+
+#[test]
+fn a_late_heartbeat_for_the_previous_directory_takes_no_vote_away() {
+    let voters = Quorum::of((1..=3).map(|it| voter(peer(it))).collect());
+    let stamp = Stamp {
+        base: Offset::ZERO,
+        epoch: LeaderEpoch(5),
+        time: TimestampMs(0),
+    };
+    let mut log = Log::empty(Quorum::default());
+    log.put(Stored::encode(&Batch::Control(voters.records()), stamp, 0).unwrap());
+    assert!(with_log_after_heartbeat(log, 5, peer(9).directory).is_voter());
 }
 
 #[test]

@@ -1,13 +1,19 @@
 //! The objects of another cluster in the same bucket.
 
+use std::time::Duration;
+
 use super::episode::Episode;
 use super::records::{append, read_values};
 use super::waits::retry;
 use crate::base::TopicId;
+use crate::io::alarm::sleep;
 use crate::io::random;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::sim::cluster::BROKERS;
 use crate::store;
+
+/// The leader has listed its folder by then, so a deletion would follow while the clients are trying.
+const UNTIL_SWEEP: Duration = Duration::from_secs(20);
 
 impl Episode {
     /// Copies the objects of a topic to an id that this cluster does not know, and mirrors their records into the list of remote
@@ -51,6 +57,7 @@ impl Episode {
             append(host, list, &events).await
         })
         .await;
+        sleep(UNTIL_SWEEP).await;
         keys
     }
 }

@@ -319,7 +319,7 @@ impl Episode {
         tiered.expect("it was created").id
     }
 
-    async fn active(&self) -> (u32, Arc<ClusterImage>) {
+    pub(super) async fn active(&self) -> (u32, Arc<ClusterImage>) {
         retry("an active controller", async || {
             self.quorum.borrow().active()
         })

@@ -134,7 +134,9 @@ impl MistakePlan {
             Defect::FoundingIgnoresCalls => self.empties_volumes() && self.hits_most_voters(),
             Defect::DivergedLogsFollow => self.may_fork(),
             Defect::RecoveryDoesNotFence => self.mistake == Mistake::RecoveredTooEarly,
-            Defect::TimeoutsIgnoreSyncs => self.mistake == Mistake::SlowSyncs,
+            Defect::TimeoutsIgnoreSyncs | Defect::SlowSyncsAreNeverForgotten => {
+                self.mistake == Mistake::SlowSyncs
+            }
             Defect::EmptyReplicasLead => self.empties_volumes(),
             Defect::RolledBackReplicasLead => {
                 self.mistake == Mistake::RolledBack && self.restarts_after_snapshot
@@ -150,7 +152,9 @@ impl MistakePlan {
             Defect::ClonesDeleteObjects => self.mistake == Mistake::ClonedCluster,
             Defect::StraysAreNotRestored => self.mistake == Mistake::OldMetadata,
             Defect::DeposedLeadersDelete => self.mistake == Mistake::ShortRetention,
-            Defect::FollowersDoNotGreet => self.mistake == Mistake::Cloned,
+            Defect::FollowersDoNotGreet | Defect::ClonesDeposeLeaders => {
+                self.mistake == Mistake::Cloned
+            }
             _ => true,
         }
     }

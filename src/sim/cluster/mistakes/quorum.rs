@@ -35,6 +35,8 @@ pub(super) struct QuorumWatch {
     is_sealed: bool,
     /// True once any controller has committed a batch in place of an original one.
     pub has_forked: bool,
+    /// The number of times that a controller has become active since the mistake.
+    pub elections: usize,
 }
 
 impl QuorumWatch {
@@ -53,6 +55,8 @@ impl QuorumWatch {
                 None => {}
             }
         }
+        let was_active = last.is_some_and(|it| it.is_active);
+        self.elections += usize::from(self.is_sealed && !was_active && replica.is_in_office());
         self.has_forked |= is_foreign;
         let turn = LastTurn {
             at_us: clock::mono_us(),

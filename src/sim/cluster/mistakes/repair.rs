@@ -9,8 +9,13 @@ use super::waits::retry;
 use crate::io::alarm::sleep;
 use crate::protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use crate::sim::cluster::BROKERS;
+use crate::sim::cluster::network::cut;
 use crate::sim::cluster::operator::{UNCLEAN, any_broker};
+use crate::sim::world::SECOND_US;
 use crate::store;
+
+/// A silent leader gets one second with fast disks, and 5.6 seconds with the slow ones.
+const FAST_FAILOVER_US: u64 = 4 * SECOND_US;
 
 impl Episode {
     pub(super) async fn repair(&self, aside: Aside) -> Outcome {
@@ -51,6 +56,11 @@ impl Episode {
             }
             Mistake::Unmounted | Mistake::RecoveredTooEarly => self.return_volumes(aside),
             Mistake::Cloned => {
+                let elections = self.quorum.borrow().elections;
+                assert!(
+                    elections == 0,
+                    "the clones have caused {elections} elections"
+                );
                 for host in &plan.affected {
                     self.hosts.kill(CLONE_HOSTS + host);
                 }
@@ -64,6 +74,7 @@ impl Episode {
                 for host in &plan.affected {
                     self.hosts.slow_down(*host, 0);
                 }
+                self.check_fast_failover().await;
             }
             Mistake::WrongBucket => {
                 // Copies may have gone to the wrong bucket, from which the operator brings them.
@@ -94,6 +105,20 @@ impl Episode {
         }
         self.check_one_cluster();
         Outcome::Served
+    }
+
+    /// Once the disks have been fast for a while, a silent leader is replaced as quickly as before they were slow.
+    async fn check_fast_failover(&self) {
+        sleep(Duration::from_secs(25)).await;
+        let leader = self.active().await.0;
+        let others = self.plan.mix.hosts().into_iter().filter(|it| *it != leader);
+        others.for_each(|it| cut(leader, it, FAST_FAILOVER_US));
+        sleep(Duration::from_micros(FAST_FAILOVER_US)).await;
+        assert_ne!(
+            self.active().await.0,
+            leader,
+            "the timeouts stay long although the disks are fast again"
+        );
     }
 
     /// Mounts the real volumes again, and starts the nodes that have stopped.

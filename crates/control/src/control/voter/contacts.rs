@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use super::apis::Api;
 use super::inquiry::Inquiry;
-use super::limits::{CONTACTS_MAX, REPLACEMENT_MS};
+use super::limits::{CONTACT_CURRENT_MS, CONTACTS_MAX, REPLACEMENT_MS};
 use super::links::Errand;
 use super::machine::{Contact, Machine};
 use super::shared::{Asked, Frame, endpoint};
+use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, TopicId};
 use crate::metadata::config::Listener;
 use crate::protocol::ErrorCode;
@@ -37,7 +38,7 @@ impl Machine {
                 // A voter that has moved is refused for a moment, too.
                 let contact = self.contacts.get(&sender.node);
                 let has_left = contact.is_some_and(|it| it.connection.is_none());
-                if !has_left && self.refusals.admit(self.now.mono).is_some() {
+                if !has_left && self.twin_warnings.admit(self.now.mono).is_some() {
                     let (node, second) =
                         (sender.node.get(), endpoints.first().map(Listener::address));
                     tracing::warn!(target: "ringlog::control::voter", node, first, second, "two controllers have the same node.id: give each its own");
@@ -59,9 +60,13 @@ impl Machine {
             .into_iter()
             .filter(|it| it.from.node != self.shared.node())
         {
-            if message.kind == Kind::Join {
-                // A leader that asks for the log has restarted, before anyone has found its port closed.
+            // A leader that asks for the log has restarted, before anyone has found its port closed. But while the leader's own
+            // connection is open, the caller is a clone: with static voters, both advertise the same address.
+            let may_be_leader = self.leader_connection.is_none_or(|it| it == connection);
+            if message.kind == Kind::Join && (may_be_leader || has(Defect::ClonesDeposeLeaders)) {
                 self.replica.suspect(message.from.node);
+            } else if message.is_from_leader() && message.epoch >= self.replica.epoch() {
+                self.leader_connection = Some(connection);
             }
             self.replica.step(message);
         }
@@ -108,10 +113,22 @@ impl Machine {
 
     /// Notes the end of a connection. Returns the controller whose messages came over it.
     pub(super) fn close_contact(&mut self, connection: u64) -> Option<NodeId> {
+        self.leader_connection.take_if(|it| *it == connection);
         let mut all = self.contacts.iter_mut();
         let (node, contact) = all.find(|it| it.1.connection == Some(connection))?;
         contact.connection = None;
         Some(*node)
+    }
+
+    /// True if most voters have just answered this node. A deposed leader cannot hear them without learning of its successor.
+    pub(super) fn hears_majority(&self) -> bool {
+        let has_answered = |voter: &&Peer| {
+            let answered = self.contacts.get(&voter.node).and_then(|it| it.answered);
+            voter.node == self.shared.node()
+                || answered.is_some_and(|it| self.now.mono < it.plus_ms(CONTACT_CURRENT_MS))
+        };
+        let voters = self.replica.voters();
+        2 * voters.iter().filter(has_answered).count() > voters.len()
     }
 
     pub(super) fn note_contact(

@@ -172,13 +172,18 @@ impl Machine {
         let asker = sender(&request).get();
         let is_named =
             asker == leader.id && asker != self.shared.node().get() && !is_ringlogs_broker(asked);
-        if is_named {
+        // A broker stops if a leader is behind the epoch that it knows. So a leader that may just be deposed makes no such claim.
+        let is_doubtful = data.error_code == ErrorCode::UnknownLeaderEpoch.code()
+            && self.replica.leads()
+            && !self.hears_majority();
+        let hides_leader = is_named || is_doubtful;
+        if hides_leader {
             data.current_leader.leader_id = -1;
         }
         let endpoints = leader
             .endpoint
             .iter()
-            .filter(|_| asked.version >= 16 && !is_named);
+            .filter(|_| asked.version >= 16 && !hides_leader);
         let endpoints = endpoints.map(|it| NodeEndpoint {
             node_id: leader.id,
             host: &it.host,

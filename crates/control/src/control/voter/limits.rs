@@ -82,3 +82,9 @@ pub(super) const SINGLE_NODE_LISTEN_MS: i64 = 600;
 
 /// The pause after a full disk, or a lack of descriptors, before the controller reads its directory again.
 pub(super) const SHORTAGE_PAUSE_MS: u64 = 1_000;
+
+/// The pause before a warning is repeated whose cause lasts until an operator acts.
+pub(super) const REPEATED_WARNING_MS: u64 = 60_000;
+
+/// The pause after which an idle controller with a slow disk measures a sync again. Each measurement holds up its thread.
+pub(super) const SYNC_PROBE_MS: i64 = 10_000;

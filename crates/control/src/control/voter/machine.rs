@@ -8,6 +8,7 @@ use tokio::sync::oneshot::Sender;
 
 use super::chores::Chores;
 use super::founding;
+use super::limits::REPEATED_WARNING_MS;
 use super::links::Links;
 use super::office::Office;
 use super::sessions::Sessions;
@@ -87,8 +88,12 @@ pub(super) struct Machine {
     /// Answers that wait for the writes of this turn.
     pub answers: Vec<(Call, Frame)>,
     pub refusals: LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>,
+    pub twin_warnings: LogLimit<1, REPEATED_WARNING_MS>,
+    /// The connection of the leader's last message, while it is open.
+    pub leader_connection: Option<u64>,
     pub files: ReplicatedLog,
     pub sync_times: SyncTimes,
+    pub last_sync: MonoMs,
     /// The epoch in which the quorum was last recovered from one node, or 0.
     pub recovery_epoch: LeaderEpoch,
     /// The records for the first leader.
@@ -155,8 +160,11 @@ impl Machine {
             parked: Vec::new(),
             answers: Vec::new(),
             refusals: LogLimit::default(),
+            twin_warnings: LogLimit::default(),
+            leader_connection: None,
             files,
             sync_times: SyncTimes::default(),
+            last_sync: now.mono,
             recovery_epoch: found.recovery_epoch,
             first: found.first,
             broker,

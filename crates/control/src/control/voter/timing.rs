@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::atomic::Ordering;
 
+use super::limits::SYNC_PROBE_MS;
 use super::machine::Machine;
 use crate::base::defects::{Defect, has};
 use crate::control::metadata_log::replicated::ReplicatedLog;
@@ -20,7 +21,8 @@ impl Machine {
     ) -> io::Result<()> {
         let began = clock::now().mono;
         syncing(|| write(&mut self.files)).await?;
-        let duration_ms = clock::now().mono.0.saturating_sub(began.0);
+        self.last_sync = clock::now().mono;
+        let duration_ms = self.last_sync.0.saturating_sub(began.0);
         self.sync_times.record(duration_ms / syncs);
         let typical_ms = self.sync_times.typical_ms();
         self.shared.sync_ms.store(typical_ms, Ordering::Relaxed);
@@ -28,9 +30,30 @@ impl Machine {
         Ok(())
     }
 
-    /// The slowest disk counts, because any controller may be needed for a majority.
+    /// An idle cluster writes no metadata, so the samples of a short slow spell would delay every later failover.
+    pub(super) async fn measure_slow_disk_again(&mut self) {
+        let is_slow =
+            Timeouts::new(None, None, self.sync_times.typical_ms()) != Timeouts::default();
+        let is_idle =
+            self.leader.is_some() && self.now.mono >= self.last_sync.plus_ms(SYNC_PROBE_MS);
+        if is_slow && is_idle && !has(Defect::SlowSyncsAreNeverForgotten) {
+            self.last_sync = self.now.mono;
+            let committed = self.state.end();
+            // A failed write leaves the previous file, which is still valid.
+            let _ = self
+                .measure_syncs(2, |files| files.write_committed(committed))
+                .await;
+        }
+    }
+
+    /// The slowest disk counts, because any controller may be needed for a majority. A controller that has been silent for twice
+    /// its own timeout is down.
     pub(super) fn adapt_timeouts(&mut self) {
-        let reported = self.contacts.values().map(|it| it.sync_ms);
+        let running = self.contacts.values().filter(|it| {
+            let silence_ms = 2 * Timeouts::new(None, None, it.sync_ms).leader_ms;
+            self.now.mono < it.heard.plus_ms(silence_ms.cast_signed())
+        });
+        let reported = running.map(|it| it.sync_ms);
         let sync_ms = reported.fold(self.sync_times.typical_ms(), u64::max);
         let sync_ms = if has(Defect::TimeoutsIgnoreSyncs) {
             0

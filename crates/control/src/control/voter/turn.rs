@@ -101,6 +101,7 @@ impl Machine {
                 before,
                 image: &self.state.image,
             });
+            self.measure_slow_disk_again().await;
             let has_successor = !self.replica.leads() && self.leader.is_some();
             if let Some((done, _)) = self
                 .stopping
