@@ -274,8 +274,15 @@ pub fn lock_holder(file: &File) -> io::Result<Option<LockHolder>> {
 /// True if a process has the file open for writing. False if the file system cannot tell.
 pub fn has_writer(path: &Path) -> io::Result<bool> {
     let file = File::open(path)?;
-    if is_on_network(&file)? {
-        return Ok(false);
+    Ok(has_writer_on(file_system_type(&file)?, &file))
+}
+
+/// `file_system` is the magic number of the file's file system in statfs(2).
+fn has_writer_on(file_system: u32, file: &File) -> bool {
+    /// NFS, CIFS and SMB2 also refuse a lease if the server has not delegated the file to this host.
+    const NETWORK_FILE_SYSTEMS: [u32; 3] = [0x6969, 0xff53_4d42, 0xfe53_4d42];
+    if NETWORK_FILE_SYSTEMS.contains(&file_system) {
+        return false;
     }
     let fd = file.as_raw_fd();
     // The kernel grants this lease only if the file has no writer. If one opens it before the lease ends, the process
@@ -287,20 +294,17 @@ pub fn has_writer(path: &Path) -> io::Result<bool> {
     let refusal = io::Error::last_os_error();
     // SAFETY: as above.
     unsafe { libc::fcntl(fd, libc::F_SETLEASE, libc::F_UNLCK) };
-    Ok(granted != 0 && refusal.kind() == io::ErrorKind::WouldBlock)
+    granted != 0 && refusal.kind() == io::ErrorKind::WouldBlock
 }
 
-/// NFS and SMB also refuse a lease if the server has not delegated the file to this host.
-fn is_on_network(file: &File) -> io::Result<bool> {
-    /// The magic numbers of NFS, CIFS and SMB2 in statfs(2).
-    const NETWORK_FILE_SYSTEMS: [u32; 3] = [0x6969, 0xff53_4d42, 0xfe53_4d42];
+fn file_system_type(file: &File) -> io::Result<u32> {
     // SAFETY: a statfs consists of integers, for which zero is valid.
     let mut stats: libc::statfs = unsafe { std::mem::zeroed() };
     // SAFETY: the descriptor is open, and `stats` may be written.
     if unsafe { libc::fstatfs(file.as_raw_fd(), &raw mut stats) } != 0 {
         return Err(io::Error::last_os_error());
     }
-    Ok(NETWORK_FILE_SYSTEMS.contains(&(stats.f_type as u32)))
+    Ok(stats.f_type as u32)
 }
 
 /// Locks the whole file for writing.
@@ -360,6 +364,21 @@ mod tests {
         replace(&path, b"second").unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"second");
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_refused_lease_shows_a_writer_only_on_a_local_file_system() {
+        let writer = tempfile::NamedTempFile::new().unwrap();
+        let file = File::open(writer.path()).unwrap();
+        for (name, file_system, expected) in [
+            ("ext4", 0xef53, true),
+            ("XFS", 0x5846_5342, true),
+            ("NFS", 0x6969, false),
+            ("CIFS", 0xff53_4d42, false),
+            ("SMB2", 0xfe53_4d42, false),
+        ] {
+            assert_eq!(has_writer_on(file_system, &file), expected, "{name}");
+        }
     }
 
     #[test]
