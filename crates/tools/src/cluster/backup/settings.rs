@@ -69,7 +69,8 @@ impl TargetTopic<'_> {
         meanwhile
     }
 
-    /// Creates the topic with these settings, or changes its settings. Those of [`MEANWHILE`] that are missing are removed.
+    /// Creates the topic with these settings, or changes its settings. An existing topic loses the temporary settings in
+    /// [`MEANWHILE`] and the settings in `removed`, unless `settings` has a value for them.
     fn submit(
         self,
         cluster: &mut Cluster,
