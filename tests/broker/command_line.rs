@@ -5,7 +5,7 @@ mod backups;
 mod daily;
 mod damage;
 mod dead_letters;
-mod deleting_settings;
+pub(crate) mod deleting_settings;
 mod input;
 mod other_registries;
 mod schemas;
@@ -22,7 +22,7 @@ use crate::common::wire::read_frame;
 use crate::common::{Broker, Options, client, deps, wait_until};
 
 /// Runs a command, and returns its output with its exit code.
-fn run(broker: &Broker, line: &str, input: &str) -> String {
+pub(crate) fn run(broker: &Broker, line: &str, input: &str) -> String {
     let mut command = broker.command(line.split(' '));
     let done = client::feed(command.stderr(Stdio::piped()), input);
     let text = String::from_utf8([done.stdout, done.stderr].concat()).expect("text");

@@ -10,7 +10,7 @@ use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::history::now_ms;
 use crate::common::{Broker, Options, client};
 
-const QUESTION: &str = "Make this change? [y/N]";
+pub(crate) const QUESTION: &str = "Make this change? [y/N]";
 
 /// The topics `orders`, `kept` and `table` have 100 records that are two days old.
 fn start() -> Broker {
@@ -33,7 +33,7 @@ fn start() -> Broker {
 }
 
 /// Runs a command in a pseudo-terminal, and types the answer. Returns its output with its exit code.
-fn in_terminal(broker: &Broker, line: &str, answer: &str) -> String {
+pub(crate) fn in_terminal(broker: &Broker, line: &str, answer: &str) -> String {
     let (binary, server) = (ringlog_binary(), broker.bootstrap());
     let line = format!("'{}' {line} --server {server}", binary.display());
     let mut script = Command::new("script");
@@ -125,6 +125,7 @@ fn a_terminal_is_asked_before_a_setting_deletes_records() {
     for harmless in [
         "topic set orders retention=3d size=1GB",
         "topic set table retention=1s",
+        "topic set orders remote.log.delete.on.disable=true",
         "topic set orders local.retention.ms=1",
         "config set --node 1 log.retention.ms=30d",
         "topic set orders retention=",

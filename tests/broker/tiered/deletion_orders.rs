@@ -3,6 +3,8 @@
 use std::fs;
 
 use super::{TROUBLE, filled, let_rounds_pass};
+use crate::command_line::deleting_settings::{QUESTION, in_terminal};
+use crate::command_line::run;
 use crate::common::broker::Kind;
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::files::copy_dir;
@@ -69,6 +71,31 @@ fn a_restored_metadata_log_keeps_the_objects_of_topics_that_were_tiered_later() 
     let numbers = broker.connect().read_numbers(0, false);
     assert_eq!(numbers, Vec::from_iter(0..35));
     assert_eq!(object_count(&broker), 3 * 3);
+}
+
+#[test]
+fn a_terminal_is_asked_before_an_untiered_topic_loses_its_remote_segments() {
+    let untiered = [("remote.storage.enable", "false")];
+    let broker = &restored_after(
+        |it| it.connect().create_tiered(&untiered),
+        |it| set(it, "remote.storage.enable", "true"),
+    );
+    broker.connect().create_topic("local", 1, &[]);
+    for (setting, effect) in [
+        ("remote.log.delete.on.disable=true", "of t will be deleted"),
+        ("remote.storage.enable=true", "of t may be deleted"),
+    ] {
+        let said = in_terminal(broker, &format!("topic set t {setting}"), "n\n");
+        for part in ["3 remote segments", effect, QUESTION, "Nothing was changed"] {
+            assert!(said.contains(part), "{part}: {said}");
+        }
+        let said = in_terminal(broker, &format!("topic set local {setting}"), "");
+        assert!(!said.contains(QUESTION) && said.ends_with('0'), "{said}");
+    }
+    assert_eq!(object_count(broker), 3 * 3);
+    let said = run(broker, "topic set t remote.log.delete.on.disable=true", "");
+    assert!(!said.contains(QUESTION) && said.ends_with('0'), "{said}");
+    wait_until("the deletion", PATIENCE, || object_count(broker) == 0);
 }
 
 #[test]

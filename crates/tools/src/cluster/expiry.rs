@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
-use super::config::{CLUSTER_SOURCE, NODE_SOURCE, Resource, Setting, alter, describe_each};
+use super::config::{
+    CLUSTER_SOURCE, NODE_SOURCE, Resource, Setting, alter, describe, describe_each,
+};
 use super::defaults::{
     BrokerSettings, COMPACTION_LAG_MS, LOCAL_BYTES, LOCAL_MS, RETENTION_BYTES, RETENTION_MS,
     SYNONYMS, TOMBSTONE_MS, TopicValues, UNCLEAN,
@@ -60,14 +62,50 @@ pub fn plan(
     settings: &[String],
 ) -> Result<Vec<String>, CommandError> {
     let changes = parse(settings)?;
+    let mut sentences = Vec::new();
     if let Resource::Topic(name) = resource {
-        cluster.topic(name)?;
+        let topic = cluster.topic(name)?;
+        sentences.extend(kept_segments(cluster, &topic, &changes).unwrap_or_else(|why| {
+            Some(format!(
+                "If {name} was tiered before, this change may delete its remote segments. They cannot be counted: {why}."
+            ))
+        }));
     }
-    Ok(estimate(cluster, resource, &changes).unwrap_or_else(|why| {
+    sentences.extend(estimate(cluster, resource, &changes).unwrap_or_else(|why| {
         vec![format!(
             "This change may delete records, but they cannot be counted: {why}."
         )]
-    }))
+    }));
+    Ok(sentences)
+}
+
+/// A sentence if an untiered topic still has remote segments, and the change lets the brokers delete them. The topic's offsets do not
+/// show these segments. Scripts skip this check, because it reads all of `__remote_log_metadata`.
+fn kept_segments(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    changes: &Changes,
+) -> Result<Option<String>, CommandError> {
+    let new = TopicValues(changes.clone());
+    let effect = if new.is_on(tiers::ENABLE) {
+        "may be deleted: once the topic is tiered again, it loses the segments that are beyond its retention or below its log start offset"
+    } else if new.is_on(DELETES_ON_DISABLE) {
+        "will be deleted, because the topic is not tiered"
+    } else {
+        return Ok(None);
+    };
+    let settings = describe(
+        cluster,
+        &[Resource::Topic(&topic.name)],
+        Some(&[tiers::ENABLE]),
+    )?;
+    if settings.iter().any(|it| tiers::is_tiered(it)) {
+        return Ok(None);
+    }
+    let sizes = tiers::segment_sizes(cluster, topic)?;
+    let count = values::some(sizes.len(), "remote segment");
+    let size = values::size(sizes.iter().sum());
+    Ok((!sizes.is_empty()).then(|| format!("{count} ({size}) of {} {effect}.", topic.name)))
 }
 
 fn parse(settings: &[String]) -> Result<Changes, CommandError> {

@@ -7,6 +7,7 @@ use super::nodes::{Cluster, Partition, Place, Topic};
 use super::offsets::places;
 use super::values::some;
 use super::{CommandError, operate};
+use crate::base::{Offset, PartitionIndex, TopicPartition};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::net::client::ClientError;
 use crate::net::leaders::{COPIES_FAIL, COPY_LAG_BYTES, Isolation, REMOTE_BYTES, offsets};
@@ -49,6 +50,28 @@ pub(super) fn has_store(cluster: &mut Cluster) -> Result<bool, CommandError> {
         }
     }
     Ok(true)
+}
+
+/// The size of each finished remote segment of a topic. This reads `__remote_log_metadata`, because the leader of an untiered topic
+/// gives the same answer whether it has no remote segments or has not learned of them yet.
+pub(super) fn segment_sizes(
+    cluster: &mut Cluster,
+    topic: &Topic,
+) -> Result<Vec<u64>, CommandError> {
+    let index = match cluster.topic(REMOTE_LOG_METADATA) {
+        // Brokers delete only the finished segments that this topic lists.
+        Err(ClientError::Unknown { .. }) => return Ok(Vec::new()),
+        index => index?,
+    };
+    let catalog = operate::reindex::read_index(cluster, &index)?;
+    let segments = topic.partitions.iter().flat_map(|it| {
+        let id = TopicPartition {
+            topic: topic.id,
+            partition: PartitionIndex(it.index),
+        };
+        catalog.of(id).reaching(Offset::ZERO)
+    });
+    Ok(segments.map(|it| u64::from(it.size_bytes)).collect())
 }
 
 /// The number in an answer to one of Ringlog's own timestamps. `None` for an offset.

@@ -15,7 +15,7 @@ mod members;
 mod moves;
 mod overview;
 mod progress;
-mod reindex;
+pub(super) mod reindex;
 mod throttles;
 mod unclean;
 mod versions;

@@ -29,6 +29,7 @@ use crate::protocol::records::BatchBuilder;
 use crate::tier::event::{State, encode, ledger_partition};
 use crate::tier::keys::{split_id, topic_folder};
 use crate::tier::segment::RemoteSegment;
+pub(in crate::cluster) use survey::read_index;
 use survey::{PartitionPlan, survey};
 
 /// The segments whose records are one batch. It stays far below the usual limit of 1 MB.

@@ -139,7 +139,11 @@ fn offsets(
     places(topic).map(offset).collect()
 }
 
-fn read_index(cluster: &mut Cluster, index: &Topic) -> Result<Catalog, CommandError> {
+/// Reads all of `__remote_log_metadata`.
+pub(in crate::cluster) fn read_index(
+    cluster: &mut Cluster,
+    index: &Topic,
+) -> Result<Catalog, CommandError> {
     let starts = offsets(cluster, index, EARLIEST)?;
     let ends = offsets(cluster, index, LATEST)?;
     let unread = starts
