@@ -197,6 +197,51 @@ fn topics_that_cannot_be_read_are_named_and_stop_no_other() {
 }
 
 #[test]
+fn an_outdated_unfinished_copy_stays_until_it_has_a_successor() {
+    for has_finished_copy in [false, true] {
+        let (mut source, backup) = (start(Options::default()), Backup::new());
+        // Each run finds the previous copy outdated.
+        let settings = "cleanup=compact,delete delete.retention.ms=0";
+        expect('0', &source, &format!("topic create table -p 2 {settings}"));
+        if has_finished_copy {
+            backup.expect('0', &source, "backup");
+        }
+        write(&source, "table", 0, &["trimmed", "kept"]);
+        write(&source, "table", 1, &["before", "rotten"]);
+        let segment = source.data_dir().join(format!("table-1/{:020}.log", 0));
+        source.terminate("TERM");
+        damage(&segment, "rotten");
+        source.restart();
+        backup.expect('1', &source, "backup");
+
+        // Now only the unfinished copy has the first record of each partition.
+        expect('0', &source, "topic trim table --by 1 --yes");
+        let files = || {
+            fs::read_dir(backup.path("topics/table"))
+                .expect("a folder")
+                .count()
+        };
+        for attempt in 0..3 {
+            backup.expect('1', &source, "backup");
+            assert_eq!(files(), 4, "the newest two copies stay");
+            let line = format!("restore table --as part{attempt} --skip-damage --yes");
+            backup.expect('0', &source, &line);
+            assert_eq!(
+                read(&source, &format!("part{attempt} -p 0")),
+                "trimmed kept"
+            );
+        }
+
+        expect('0', &source, "topic trim table --before latest --yes");
+        backup.expect('0', &source, "backup");
+        assert_eq!(files(), 2);
+        backup.expect('0', &source, "restore table --as whole --yes");
+        assert_eq!(read(&source, "whole -p 0"), "trimmed kept");
+        assert_eq!(read(&source, "whole -p 1"), "before");
+    }
+}
+
+#[test]
 fn records_that_were_deleted_between_two_runs_are_named_by_a_restore() {
     let (source, backup) = (&start(Options::default()), Backup::new());
     create(source, "orders", &["saved"]);

@@ -52,6 +52,10 @@ pub(super) struct SavedTopic {
     pub settings: BTreeMap<String, String>,
     /// By index.
     pub partitions: Vec<Part>,
+    /// Only in a draft: for each partition, the file of an outdated unfinished copy that reaches furthest. It may have records that
+    /// the cluster has deleted since.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<Part>,
     pub groups: BTreeMap<String, SavedGroup>,
 }
 
@@ -95,7 +99,30 @@ pub(super) fn folder_name(topic: &str, suffix: Option<u32>) -> String {
     suffix.map_or_else(|| topic.to_owned(), |it| format!("{topic}~{it}"))
 }
 
+/// For each partition, the file that reaches the higher offset. The first copy wins a tie. A new copy begins with the records that
+/// only earlier copies have, so the other file is not needed.
+pub(super) fn furthest(first: &[Part], second: &[Part]) -> Vec<Part> {
+    let choose = |index| {
+        let both = second.get(index).into_iter().chain(first.get(index));
+        both.max_by_key(|it: &&Part| it.next).copied()
+    };
+    (0..first.len().max(second.len()))
+        .filter_map(choose)
+        .collect()
+}
+
 impl SavedTopic {
+    /// True if this copy, or an outdated copy that it replaces, has records.
+    pub(super) fn has_records(&self) -> bool {
+        let mut parts = self.partitions.iter().chain(&self.outdated);
+        parts.any(|it| it.records > 0)
+    }
+
+    /// For each partition of a draft, the earlier file that reaches furthest.
+    pub(super) fn predecessors(&self, finished: Option<&SavedTopic>) -> Vec<Part> {
+        furthest(finished.map_or(&[], |it| &it.partitions), &self.outdated)
+    }
+
     pub(super) fn folder(&self, name: &str) -> String {
         folder_name(name, self.folder_suffix)
     }
@@ -169,16 +196,29 @@ impl Manifest {
                 spare
             }
         };
-        let generation = |it: &SavedTopic| it.partitions.first().map(|it| it.generation);
-        for (name, draft) in &manifest.drafts {
-            // A later copy of a compacted topic begins anew, so it may have less than the finished one.
+        for (name, draft) in manifest.drafts.iter().filter(|it| it.1.has_records()) {
+            // A later copy of a compacted topic begins anew, so it may have less than an earlier copy.
             let finished = manifest.topics.get(name);
-            if draft.records() > 0 && finished.is_none_or(|it| generation(it) == generation(draft))
-            {
-                manifest.topics.insert(name.clone(), draft.clone());
-            }
+            let remains = SavedTopic {
+                partitions: furthest(&draft.predecessors(finished), &draft.partitions),
+                groups: finished.unwrap_or(draft).groups.clone(),
+                ..draft.clone()
+            };
+            manifest.topics.insert(name.clone(), remains);
         }
         Ok(manifest)
+    }
+
+    /// All copies of a topic whose files must stay.
+    pub(super) fn copies(&self, name: &str) -> Vec<&[Part]> {
+        let saved = self
+            .topics
+            .get(name)
+            .into_iter()
+            .chain(self.drafts.get(name));
+        saved
+            .flat_map(|it| [&it.partitions[..], &it.outdated[..]])
+            .collect()
     }
 
     /// Says what the backup lacks of these topics, or of all.

@@ -7,6 +7,7 @@
 mod bucket;
 mod directory;
 mod download;
+mod draft;
 pub(super) mod epochs;
 mod files;
 mod gaps;

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 
 use super::directory::{self, Folders};
+use super::draft::draft;
 use super::files::{self, Appender, check_present};
 use super::gaps::Gaps;
 use super::manifest::{Manifest, Part, SavedTopic, failed};
@@ -131,6 +132,7 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
         }
         let mut saved = copy.manifest.drafts.remove(&name).unwrap_or_default();
         saved.since_ms = began_ms;
+        saved.outdated.clear();
         copy.manifest.gaps.remove(&name);
         match &mut groups {
             Ok(groups) => saved.groups = groups.remove(&name).unwrap_or_default(),
@@ -151,10 +153,7 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     copy.manifest.gaps.extend(gaps.0.clone());
     copy.checkpoint()?;
     for name in finished {
-        let saved = &copy.manifest.topics[&name];
-        if let Err(why) =
-            files::remove_outdated(directory, &saved.folder(&name), &[&saved.partitions])
-        {
+        if let Err(why) = copy.remove_replaced(&name) {
             gaps.add(
                 &name,
                 format!("{name} is saved, but its older copy remains: {why}"),
@@ -167,52 +166,6 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     }
     let why = format!("{}. The other topics are saved", gaps.summarize());
     Err(failed("complete", directory, why))
-}
-
-/// What this run goes on with: an interrupted copy of the topic, a finished one, or nothing.
-fn draft(manifest: &Manifest, topic: &Topic, settings: Vec<Setting>, now_ms: i64) -> SavedTopic {
-    let value = |name: &str| settings.iter().find(|it| it.name == name)?.value.as_deref();
-    // Without a tombstone that compaction has removed meanwhile, a restore would bring back a deleted key.
-    let tombstones_ms = value("delete.retention.ms")
-        .filter(|_| value("cleanup.policy").is_some_and(|it| it.contains("compact")))
-        .and_then(|it| it.parse::<i64>().ok());
-    let is_recent = |it: &&SavedTopic| {
-        tombstones_ms.is_none_or(|kept| now_ms.saturating_sub(it.since_ms) < kept / 2)
-    };
-    let (begun, finished) = (
-        manifest.drafts.get(&topic.name),
-        manifest.topics.get(&topic.name),
-    );
-    let begun = begun.filter(|it| it.id == topic.id.to_string());
-    let mut draft = begun
-        .or(finished)
-        .filter(is_recent)
-        .cloned()
-        .unwrap_or_else(|| {
-            let before = begun.or(finished).and_then(|it| it.partitions.first());
-            SavedTopic {
-                id: finished.map_or_else(|| topic.id.to_string(), |it| it.id.clone()),
-                since_ms: now_ms,
-                partitions: vec![Part {
-                    generation: before.map_or(0, |it| it.generation.wrapping_add(1)),
-                    ..Part::default()
-                }],
-                ..SavedTopic::default()
-            }
-        });
-    let empty = Part {
-        generation: draft.partitions.first().map_or(0, |it| it.generation),
-        ..Part::default()
-    };
-    let count = topic.partitions.len().max(draft.partitions.len());
-    draft.partitions.resize(count, empty);
-    let factors = topic.partitions.iter().map(|it| it.replicas.len());
-    draft.replicas = factors.min().and_then(|it| it.try_into().ok()).unwrap_or(1);
-    let own = settings
-        .into_iter()
-        .filter(|it| it.is_own() && !it.name.ends_with(".throttled.replicas"));
-    draft.settings = own.filter_map(|it| Some((it.name, it.value?))).collect();
-    draft
 }
 
 /// The committed offsets of a topic that the backup lacks, or the reason why they do not continue it.
@@ -241,9 +194,11 @@ fn unsaved(
             None => Ok(all),
         }
     })?;
+    let earlier = saved.predecessors(finished);
     let mark = |index: i32| {
-        let of = |copy: &SavedTopic| copy.partitions.get(index as usize)?.last;
-        Some((index, of(saved).or_else(|| of(finished?))?))
+        let of = |copy: &[Part]| copy.get(index as usize)?.last;
+        let last = of(&saved.partitions).max(of(&earlier));
+        Some((index, last.or_else(|| of(&finished?.partitions))?))
     };
     let marks = topic.partitions.iter().filter_map(|it| mark(it.index));
     let forked = epochs::forked(cluster, topic, &marks.collect(), is_compacted)?;
@@ -251,7 +206,7 @@ fn unsaved(
     for (place, part) in places(topic).zip(&mut saved.partitions) {
         let (index, [start, written, end]) = (place.1, all.each_ref().map(|it| it[&place]));
         check_present(files.directory, &folder, index, part)?;
-        let old = finished.and_then(|it| it.partitions.get(index as usize));
+        let old = earlier.get(index as usize);
         if forked == Some(index) || written < part.next.max(old.map_or(0, |it| it.next)) {
             return Ok(Err(format!(
                 "{name}-{index} has lost records that the backup has"
@@ -327,7 +282,7 @@ struct Copy<'a> {
 }
 
 impl Copy<'_> {
-    /// Forgets the drafts that cannot be continued and have nothing to restore. `all` are the cluster's topics, by name.
+    /// Forgets the incomplete files of drafts, and the empty drafts of deleted topics. `all` are the cluster's topics, by name.
     fn forget_obsolete(&mut self, all: &[Topic], is_for_all: bool) {
         let exists = |name: &String| all.binary_search_by(|it| it.name.cmp(name)).is_ok();
         let Manifest {
@@ -337,12 +292,26 @@ impl Copy<'_> {
             ..
         } = &mut self.manifest;
         drafts.retain(|name, draft| {
-            // A run may have deleted the files of an outdated draft, and then have failed.
             let folder = draft.folder(name);
-            let mut parts = (0..).zip(&draft.partitions);
-            let has_files = parts
-                .all(|(index, it)| check_present(self.files.directory, &folder, index, it).is_ok());
-            has_files && (exists(name) || draft.records() > 0)
+            let is_present = |index, part: &Part| {
+                check_present(self.files.directory, &folder, index, part).is_ok()
+            };
+            // An incomplete file costs only its own partition, which falls back to the finished copy.
+            let finished = topics.get(name).map_or(&[][..], |it| &it.partitions);
+            let parts = (0..)
+                .zip(&mut draft.partitions)
+                .chain((0..).zip(&mut draft.outdated));
+            for (index, part) in parts.filter(|it| !is_present(it.0, it.1)) {
+                let generation = part.generation;
+                let same_file = finished
+                    .get(index as usize)
+                    .filter(|it| it.generation == generation);
+                *part = same_file.copied().unwrap_or(Part {
+                    generation,
+                    ..Part::default()
+                });
+            }
+            exists(name) || draft.has_records()
         });
         gaps.retain(|name, _| {
             exists(name) || topics.contains_key(name) || drafts.contains_key(name)
@@ -383,7 +352,7 @@ impl Copy<'_> {
         let finished = self.manifest.topics.get(name);
         let begun = self.manifest.drafts.get(name);
         // The draft may be all that is left of a deleted topic.
-        if begun.is_some_and(|it| it.id != topic.id.to_string() && it.records() > 0) {
+        if begun.is_some_and(|it| it.id != topic.id.to_string() && it.has_records()) {
             return Ok(Err(format!(
                 "the topic {name} was deleted and created again"
             )));
@@ -394,12 +363,8 @@ impl Copy<'_> {
         };
         let folder = draft.folder(name);
         self.folders.check_unshared(directory, &folder)?;
-        // An abandoned copy may fill the disk that this one needs.
-        let copies = [
-            &draft.partitions[..],
-            finished.map_or(&[], |it| &it.partitions),
-        ];
-        files::remove_outdated(directory, &folder, &copies)?;
+        files::check_no_links(directory, &folder)?;
+        self.remove_replaced(name)?;
         match unsaved(
             cluster,
             &mut self.files,
@@ -419,6 +384,19 @@ impl Copy<'_> {
         }
     }
 
+    /// Deletes the files of a topic that the manifest no longer names. They may fill the disk that the next copy needs.
+    fn remove_replaced(&self, name: &str) -> Result<(), CommandError> {
+        let manifest = &self.manifest;
+        let saved = manifest.topics.get(name).or(manifest.drafts.get(name));
+        saved.map_or(Ok(()), |it| {
+            files::remove_outdated(
+                self.files.directory,
+                &it.folder(name),
+                &manifest.copies(name),
+            )
+        })
+    }
+
     /// Saves as much of a topic as can be read. The inner error concerns only this topic.
     fn read_topic(
         &mut self,
@@ -426,6 +404,9 @@ impl Copy<'_> {
         reader: &mut Reader,
         on_read: &mut dyn FnMut(u64),
     ) -> Result<Result<(), CommandError>, CommandError> {
+        if let Err(why) = self.remove_replaced(&reader.topic.name) {
+            return Ok(Err(why));
+        }
         let result = self.read_rest(cluster, reader, on_read)?;
         if matches!(result, Err(CommandError::Usage(_))) {
             // A damaged batch or an unwritable file stops only its own partition.
@@ -464,6 +445,7 @@ impl Copy<'_> {
         let name = reader.topic.name.clone();
         let draft = self.manifest.drafts.entry(name.clone()).or_default();
         let folder = draft.folder(&name);
+        let earlier = draft.predecessors(self.manifest.topics.get(&name));
         let parts = &mut draft.partitions;
         let mut read = BTreeMap::<i32, Vec<u8>>::new();
         let mut before = BTreeMap::<i32, Part>::new();
@@ -500,8 +482,7 @@ impl Copy<'_> {
             }
         }
         for &index in &reader.skipped {
-            let finished = self.manifest.topics.get(&name);
-            let old = finished.and_then(|it| it.partitions.get(index as usize));
+            let old = earlier.get(index as usize);
             let (new, start) = (&mut parts[index as usize], reader.unread[&index].start);
             carry_over(&mut self.files, (&folder, index), old, new, start)?;
             new.missed += start.abs_diff(new.next);
