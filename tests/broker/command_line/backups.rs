@@ -178,8 +178,8 @@ fn topics_that_cannot_be_read_are_named_and_stop_no_other() {
     let backup = Backup::new();
     let said = backup.expect('1', &source, "backup damaged gone no-read no-settings well");
     let target = &start(Options::default());
-    let verified = backup.expect('0', target, "backup --verify");
-    let restored = backup.expect('0', target, "restore --yes");
+    let verified = backup.expect('1', target, "backup --verify");
+    let restored = backup.expect('1', target, "restore --yes");
     for topic in ["damaged", "gone", "no-read", "no-settings"] {
         let lacks = format!("the backup lacks {topic}");
         assert!(said.contains(topic), "{said}");
@@ -189,6 +189,15 @@ fn topics_that_cannot_be_read_are_named_and_stop_no_other() {
         );
     }
     assert_eq!(read(target, "well"), "record");
+    backup.expect('0', target, "restore well --yes");
+    for line in [
+        "restore",
+        "restore no-read --as other --yes",
+        "restore no-read well --skip-damage --yes",
+    ] {
+        let said = backup.expect('1', target, line);
+        assert!(said.contains("the backup lacks no-read"), "{line}: {said}");
+    }
     backup.expect('0', target, "restore damaged --skip-damage --yes");
     assert_eq!(
         [read(target, "damaged -p 0"), read(target, "damaged -p 1")],

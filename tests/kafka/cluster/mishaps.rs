@@ -141,7 +141,7 @@ fn lost_partitions_are_named_by_moves_groups_and_backups() {
         String::from_utf8_lossy(&done.stdout).contains("well")
     });
     let (code, _, notes) = cluster.try_run(&format!("backup {directory} --verify"), "");
-    assert!(code == 0 && notes.contains("lacks alone"), "{notes}");
+    assert!(code == 1 && notes.contains("lacks alone"), "{notes}");
 }
 
 #[test]

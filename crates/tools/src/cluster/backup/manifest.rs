@@ -8,6 +8,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::gaps::Gaps;
 use crate::cluster::CommandError;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values::some;
@@ -221,19 +222,21 @@ impl Manifest {
             .collect()
     }
 
-    /// Says what the backup lacks of these topics, or of all.
-    pub(super) fn warn_of_gaps(&self, wanted: &[String]) {
-        let is_wanted = |name: &&String| wanted.is_empty() || wanted.contains(name);
+    /// Warns of incomplete topics, and returns the topics that the backup lacks entirely. An empty `wanted` selects all topics.
+    pub(super) fn check_gaps(&self, wanted: &[String]) -> Gaps {
+        let is_wanted = |name: &&String| is_selected(name, wanted);
         let unfinished = BTreeSet::from_iter(self.drafts.keys().chain(self.gaps.keys()));
+        let mut missing = Gaps::default();
         for name in unfinished.into_iter().filter(is_wanted) {
-            let state = if self.topics.contains_key(name) {
-                format!("the backup of {name} is incomplete")
-            } else {
-                format!("the backup lacks {name}")
-            };
             let why = self.gaps.get(name);
             let why = why.map_or("the last run did not finish it", String::as_str);
-            terminal::note(format!("Warning: {state}: {why}."));
+            if self.topics.contains_key(name) {
+                terminal::note(format!(
+                    "Warning: the backup of {name} is incomplete: {why}."
+                ));
+            } else {
+                missing.add(name, format!("the backup lacks {name}: {why}"));
+            }
         }
         for (name, topic) in self.topics.iter().filter(|it| is_wanted(&it.0)) {
             let missed = topic.partitions.iter().map(|it| it.missed);
@@ -244,6 +247,7 @@ impl Manifest {
                 ));
             }
         }
+        missing
     }
 
     fn parse(bytes: &[u8]) -> Result<Manifest, String> {
@@ -314,6 +318,13 @@ impl Manifest {
             rows: rows.collect(),
         }
     }
+}
+
+/// An earlier release has saved `__remote_log_metadata`, too. It is restored only by name, because with it the cluster would delete
+/// the remote segments of the former cluster.
+pub(super) fn is_selected(name: &str, wanted: &[String]) -> bool {
+    wanted.is_empty() && name != topic_name::REMOTE_LOG_METADATA
+        || wanted.iter().any(|it| it == name)
 }
 
 pub(super) fn failed(verb: &str, path: &Path, why: impl std::fmt::Display) -> CommandError {

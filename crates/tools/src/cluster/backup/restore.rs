@@ -9,7 +9,7 @@ use clap::Args;
 use super::bucket::Bucket;
 use super::gaps::Gaps;
 use super::load::{Job, Origin};
-use super::manifest::{Manifest, failed};
+use super::manifest::{Manifest, failed, is_selected};
 use super::objects::Objects;
 use super::scan::OnDamage;
 use super::{salvage, settings};
@@ -19,7 +19,6 @@ use crate::cluster::nodes::Cluster;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs, values};
 use crate::io::terminal;
-use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::progress::Bar;
 
 #[derive(Clone, Debug, Args)]
@@ -76,10 +75,11 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
             return Err(CommandError::Usage(why.to_owned()));
         }
         let manifest = read_directory(args)?;
+        let missing = manifest.check_gaps(&args.topics);
         let origin = Origin::Directory(args.directory.clone(), args.on_damage());
         return args
             .server
-            .on_cluster(|cluster| from(&origin, &manifest, args, cluster, Gaps::default()));
+            .on_cluster(|cluster| from(&origin, &manifest, args, cluster, missing));
     };
     args.server.on_cluster(|cluster| {
         let objects = Objects::open(url, args.config.as_deref())?;
@@ -99,14 +99,11 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
 }
 
 fn read_directory(args: &RestoreArgs) -> Result<Manifest, CommandError> {
-    let manifest = if args.skip_damage {
-        let mut manifest = Manifest::read_remains(&args.directory)?;
-        salvage::recount(&args.directory, &mut manifest, &args.topics);
-        manifest
-    } else {
-        Manifest::read_finished(&args.directory)?
-    };
-    manifest.warn_of_gaps(&args.topics);
+    if !args.skip_damage {
+        return Manifest::read_finished(&args.directory);
+    }
+    let mut manifest = Manifest::read_remains(&args.directory)?;
+    salvage::recount(&args.directory, &mut manifest, &args.topics);
     Ok(manifest)
 }
 
@@ -118,7 +115,7 @@ fn from(
     cluster: &mut Cluster,
     mut gaps: Gaps,
 ) -> Result<ExitCode, CommandError> {
-    let jobs = jobs(args, cluster, origin, manifest)?;
+    let jobs = jobs(args, cluster, origin, manifest, &gaps)?;
     cluster.persist();
     let mut jobs = survey(jobs, args, cluster, &mut gaps)?;
     if jobs.is_empty() && !gaps.0.is_empty() {
@@ -239,11 +236,12 @@ fn jobs<'a>(
     cluster: &Cluster,
     origin: &'a Origin,
     manifest: &'a Manifest,
+    gaps: &Gaps,
 ) -> Result<Vec<Job<'a>>, CommandError> {
     if let Some(name) = args
         .topics
         .iter()
-        .find(|it| !manifest.topics.contains_key(*it))
+        .find(|it| !manifest.topics.contains_key(*it) && !gaps.0.contains_key(*it))
     {
         return Err(failed(
             "use",
@@ -260,10 +258,7 @@ fn jobs<'a>(
     let wanted = manifest
         .topics
         .iter()
-        // An earlier release has saved this one, too. With it, the cluster would delete the remote segments of the former one.
-        .filter(|it| {
-            args.topics.is_empty() && it.0 != REMOTE_LOG_METADATA || args.topics.contains(it.0)
-        });
+        .filter(|it| is_selected(it.0, &args.topics));
     let jobs = wanted.map(|(source, saved)| {
         let mut settings = saved.settings.clone();
         for (name, value) in &changes {
@@ -290,7 +285,8 @@ fn jobs<'a>(
         }
     });
     let jobs = Vec::from_iter(jobs);
-    match args.rename.is_some() && jobs.len() != 1 {
+    let named_gaps = args.topics.iter().filter(|it| gaps.0.contains_key(*it));
+    match args.rename.is_some() && jobs.len() + named_gaps.count() != 1 {
         true => Err(CommandError::Usage(
             "--as needs one topic: name it after the directory".to_owned(),
         )),

@@ -56,10 +56,21 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<ExitCode, CommandError> {
 
 fn verify(args: &BackupArgs) -> Result<ExitCode, CommandError> {
     let manifest = Manifest::read_finished(&args.directory)?;
-    manifest.warn_of_gaps(&[]);
-    salvage::verify(&args.directory, &manifest)?;
+    let missing = manifest.check_gaps(&[]);
+    salvage::verify(&args.directory, &manifest).inspect_err(|_| {
+        for why in missing.0.values() {
+            terminal::note(format!("Warning: {why}."));
+        }
+    })?;
     terminal::note("All checksums are right.");
-    args.server.show(&manifest.contents())
+    let code = args.server.show(&manifest.contents())?;
+    if missing.0.is_empty() {
+        return Ok(code);
+    }
+    Err(CommandError::Usage(format!(
+        "{}. Fix the cause, and run `ringlog backup` again",
+        missing.summarize()
+    )))
 }
 
 /// Notes the named topics that cannot be saved. Fails if that is true for all of them.
