@@ -215,6 +215,7 @@ pub struct LogDirs {
     incomplete: Mutex<BTreeSet<TopicPartition>>,
     withheld: Mutex<BTreeSet<TopicPartition>>,
     restored: Mutex<BTreeSet<TopicPartition>>,
+    restorable_strays: Mutex<BTreeSet<TopicPartition>>,
     unknown_strays: Mutex<BTreeSet<TopicPartition>>,
     /// The shards that have reported their partitions in this round of checkpoints.
     round: Mutex<BTreeSet<ShardId>>,
@@ -231,6 +232,7 @@ impl LogDirs {
             incomplete: Mutex::default(),
             withheld: Mutex::default(),
             restored: Mutex::default(),
+            restorable_strays: Mutex::default(),
             unknown_strays: Mutex::default(),
             round: Mutex::default(),
         }
@@ -270,6 +272,13 @@ impl LogDirs {
     #[doc(hidden)]
     pub fn restored(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
         self.restored.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The partitions that may have a stray directory which a later start would restore.
+    #[doc(hidden)]
+    pub fn restorable_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        let strays = self.restorable_strays.lock();
+        strays.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The partitions that have a stray directory, and that the metadata does not know. If one of them appears, other metadata

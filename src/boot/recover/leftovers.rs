@@ -38,12 +38,14 @@ impl Recovery<'_> {
         let id = save_checkpointed(log_dir, topic, index);
         let unknown = id.filter(|id| self.image.partition(id.topic, id.partition).is_none());
         self.log_dirs.unknown_strays().extend(unknown);
-        let aside = rename_to_stray(
-            &log_dir.path.join(&name),
-            topic,
-            index,
-            StrayReason::Unknown,
-        )?;
+        let info = id.and_then(|id| self.image.partition(id.topic, id.partition));
+        let reason = if info.is_some_and(|it| self.image.is_here(it)) {
+            StrayReason::Superseded
+        } else {
+            self.log_dirs.restorable_strays().extend(id);
+            StrayReason::Unknown
+        };
+        let aside = rename_to_stray(&log_dir.path.join(&name), topic, index, reason)?;
         tracing::warn!(
             target: LOGGER, directory = name, kept_as = %aside.display(),
             "renamed the directory of a partition that does not exist here: if the metadata is outdated, restart with the right \

@@ -28,6 +28,10 @@ pub enum PlaceError {
     #[doc(hidden)]
     #[error("cannot give {} the name of its partition: {why}: repair that, and try again", path.display())]
     Nameless { path: PathBuf, why: io::Error },
+    /// A later start could serve the directory.
+    #[doc(hidden)]
+    #[error("cannot rename the outdated stray directory {}: {why}: move it out of the data directory, and try again", path.display())]
+    OutdatedStray { path: PathBuf, why: io::Error },
     /// Kafka still reads such messages.
     #[error("{} {}", path.display(), old_format::ADVICE)]
     OldFormat { path: PathBuf },

@@ -1,7 +1,8 @@
 //! Gives stray directories their names back, if the metadata knows their partitions again.
 //!
 //! An earlier start may have had metadata that was too old, or that of another cluster. The topic id in a directory proves which
-//! partition it is, so no operator has to rename anything.
+//! partition it is, and its [name](stray) proves that the replica has not continued without it. Each stray directory of
+//! this node's replicas is either restored or superseded here, before the partition can change.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,11 +16,13 @@ use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicPartition};
 use crate::io::files::rename;
 use crate::log::files::partition_directory;
-use crate::metadata::{ClusterImage, Topic};
+use crate::metadata::{ClusterImage, Topic, is_named};
 use crate::node::checkpoints::strays::RestoredOffsets;
 use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::shard::storage::files::{has_records, owner};
-use crate::shard::storage::stray::{self, StrayReason};
+use crate::shard::storage::stray::{self, StrayDirectory, StrayReason};
+
+const HAS_OTHER_DIRECTORY: &str = "the partition has another directory";
 
 /// A stray directory of a partition that this node has.
 struct Candidate<'a> {
@@ -27,6 +30,7 @@ struct Candidate<'a> {
     path: PathBuf,
     topic: &'a Topic,
     id: TopicPartition,
+    is_restorable: bool,
 }
 
 /// Call this before the start looks for the directories of the partitions.
@@ -36,7 +40,14 @@ pub(super) fn restore_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<()
     }
     let mut chosen = Vec::new();
     for candidates in find_candidates(log_dirs, image)?.into_values() {
-        chosen.extend(choose(log_dirs, candidates)?);
+        let choice = choose(log_dirs, image, &candidates)?;
+        for (index, candidate) in candidates.into_iter().enumerate() {
+            match choice {
+                Ok(best) if best == index => chosen.push(candidate),
+                Ok(_) => candidate.reject(HAS_OTHER_DIRECTORY)?,
+                Err(reason) => candidate.reject(reason)?,
+            }
+        }
     }
     for log_dir in log_dirs.iter() {
         let here = chosen.iter().filter(|it| it.log_dir.id == log_dir.id);
@@ -53,80 +64,118 @@ fn find_candidates<'a>(
     for log_dir in log_dirs.iter() {
         for entry in fs::read_dir(&log_dir.path).map_err(unreadable(&log_dir.path))? {
             let path = entry.map_err(unreadable(&log_dir.path))?.path();
-            let Some(id) = stray::restorable_partition(&path) else {
+            let Some(StrayDirectory { id, is_restorable }) = stray::identify(&path) else {
                 continue;
             };
+            let info = image.partition(id.topic, id.partition);
             let topic = image.topic_by_id(id.topic);
-            let Some((topic, info)) = topic.zip(image.partition(id.topic, id.partition)) else {
-                log_dirs.unknown_strays().insert(id);
-                continue;
-            };
-            // A data directory that is missing may have a newer log.
-            let reported = info.reported_directory(image.settings().node_id);
-            let mut directories = reported.into_iter().chain([info.directory]);
-            if image.is_here(info) && !directories.any(|it| log_dirs.lacks(it)) {
+            if let Some(topic) = topic.filter(|_| info.is_some_and(|it| image.is_here(it))) {
                 found.entry(id).or_default().push(Candidate {
                     log_dir,
                     path,
                     topic,
                     id,
+                    is_restorable,
                 });
+            } else if is_restorable {
+                log_dirs.restorable_strays().insert(id);
+                log_dirs
+                    .unknown_strays()
+                    .extend(info.is_none().then_some(id));
             }
         }
     }
     Ok(found)
 }
 
-/// The longest log of one partition, unless the node has or had a newer one.
-fn choose<'a>(
+/// The index of the directory with the latest state of one partition, or the reason why there is none.
+fn choose(
     log_dirs: &LogDirs,
-    candidates: Vec<Candidate<'a>>,
-) -> Result<Option<Candidate<'a>>, PlaceError> {
-    let Some(first) = candidates.first() else {
-        return Ok(None);
-    };
-    if let Some(directory) = log_dirs.iter().find_map(|it| first.own_directory(it)) {
-        tracing::warn!(
-            directory = %directory.display(), stray = %first.path.display(),
-            "a partition also has a stray directory, which is not served: copy its records if you need them, then delete it"
-        );
-        return Ok(None);
+    image: &ClusterImage,
+    candidates: &[Candidate<'_>],
+) -> Result<Result<usize, &'static str>, PlaceError> {
+    let has_directory =
+        |stray: &Candidate<'_>| log_dirs.iter().any(|it| stray.has_own_directory(it));
+    if candidates.first().is_some_and(has_directory) {
+        return Ok(Err(HAS_OTHER_DIRECTORY));
     }
+    // An interrupted move leaves a restorable directory on each of its two disks.
+    let restorable = || {
+        candidates
+            .iter()
+            .enumerate()
+            .filter(|it| it.1.is_restorable)
+    };
     let mut measured = Vec::new();
-    for candidate in candidates {
+    for (index, candidate) in restorable() {
         let end = log_end(&candidate.path).map_err(unreadable(&candidate.path))?;
-        measured.push((end, candidate));
+        measured.push((end, index, candidate));
     }
     let best = measured.into_iter();
-    let Some((end, best)) = best.max_by_key(|(end, it)| (*end, !was_moved(&it.path))) else {
-        return Ok(None);
+    let Some((end, index, best)) = best.max_by_key(|(end, _, it)| (*end, !was_moved(&it.path)))
+    else {
+        return Ok(Err("the partition may have changed since it was set aside"));
     };
-    let synced = log_dirs.iter().filter_map(|it| best.recovery_point(it));
-    if let Some(synced) = synced.max().filter(|synced| *synced > end) {
-        tracing::warn!(
-            stray = %best.path.display(), end_offset = %end, synced_offset = %synced,
-            "a stray directory is not served, because its partition had more records later: restore the partition's own directory"
-        );
-        return Ok(None);
+    if !restorable().any(|it| it.1.is_in_assigned_directory(image)) {
+        return Ok(Err(
+            "the metadata does not have the replica in this data directory",
+        ));
     }
-    Ok(Some(best))
+    if log_dirs
+        .iter()
+        .any(|it| best.recovery_point(it) > Some(end))
+    {
+        return Ok(Err("the partition had more records later"));
+    }
+    Ok(Ok(index))
 }
 
 impl Candidate<'_> {
+    /// Keeps the directory, and makes sure that no later start serves it. That start may no longer see the reason.
+    fn reject(self, reason: &str) -> Result<(), PlaceError> {
+        let mut path = self.path.clone();
+        if self.is_restorable {
+            let renamed = stray::rename_to_stray(
+                &path,
+                &self.topic.name,
+                self.id.partition,
+                StrayReason::Superseded,
+            );
+            path = renamed.map_err(|why| PlaceError::OutdatedStray { path, why })?;
+        }
+        tracing::warn!(
+            stray = %path.display(), reason,
+            "a stray directory is not served: copy its records if you need them, then delete it"
+        );
+        Ok(())
+    }
+
+    /// False if the replica has continued elsewhere, for example while this disk was not mounted.
+    fn is_in_assigned_directory(&self, image: &ClusterImage) -> bool {
+        let info = image.partition(self.id.topic, self.id.partition);
+        let assigned = info.filter(|_| image.names_directories()).and_then(|it| {
+            if image.is_alone() {
+                Some(it.directory)
+            } else {
+                it.reported_directory(image.settings().node_id)
+            }
+        });
+        assigned.is_none_or(|it| !is_named(it) || it == self.log_dir.id)
+    }
+
     fn usual_path(&self, log_dir: &LogDir) -> PathBuf {
         let name = partition_directory(&self.topic.name, self.id.partition);
         log_dir.path.join(name)
     }
 
-    /// The directory with the partition's name, if recovery would take it for the partition.
-    fn own_directory(&self, log_dir: &LogDir) -> Option<PathBuf> {
+    /// True if recovery would take the directory with the partition's name for the partition.
+    fn has_own_directory(&self, log_dir: &LogDir) -> bool {
         let path = self.usual_path(log_dir);
-        let is_own = match owner(&path) {
+        match owner(&path) {
             Ok(Some(topic)) => topic == self.id.topic,
             Ok(None) => path.symlink_metadata().is_ok() && has_records(&path),
             Err(_) => true,
-        };
-        is_own.then_some(path)
+        }
     }
 
     /// The checkpoints have only names, so they are about another topic if that has the directory.

@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::{LeaderEpoch, Offset, TopicId, TopicPartition};
-use crate::io::clock;
+use crate::io::{blocking, clock};
 use crate::limits::WAYPOINT_DISTANCE_MIN;
 use crate::metadata::{PartitionInfo, Topic};
 use crate::node::calls::handover::{Handover, Parcel};
@@ -17,6 +17,7 @@ use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;
+use crate::shard::storage::stray;
 
 /// An operator may have put older files back. The records that are copied again would then count as compacted.
 fn forget_lost_compaction(hosted: &Rc<Hosted>) {
@@ -97,11 +98,29 @@ impl Partitions {
                  broker, which restores the directory"
             );
             state.poison(&mut Effects::new());
+        } else if self.log_dirs.restorable_strays().remove(&id) {
+            self.supersede_strays(id, topic);
         }
         let log_dir = self.log_dir(id, topic);
         let hosted = Hosted::new(id, topic.clone(), log_dir, state, &self.storage.pool, &[]);
         self.insert(hosted.clone());
         hosted
+    }
+
+    /// A replica that was reassigned has returned and begins empty, so its earlier files must never be served again.
+    fn supersede_strays(&self, id: TopicPartition, topic: &Topic) {
+        for log_dir in self.log_dirs.iter() {
+            let (log_dir, topic) = (log_dir.clone(), topic.name.clone());
+            spawn(async move {
+                let (path, name) = (log_dir.path.clone(), topic.clone());
+                if let Err(why) = blocking::run(move || stray::supersede(&path, &name, id)).await {
+                    tracing::error!(
+                        directory = %log_dir.path.display(), %topic, partition = %id.partition, %why,
+                        "cannot rename the outdated -stray directory of a partition: move it away, or a later start may serve it"
+                    );
+                }
+            });
+        }
     }
 
     /// Gives a partition the settings of its topic and its replicas.
@@ -193,6 +212,7 @@ impl Partitions {
     pub(crate) fn remove_as_stray(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         let id = hosted.id;
         hosted.is_stray.set(true);
+        self.log_dirs.restorable_strays().insert(id);
         if self.image().partition(id.topic, id.partition).is_none() {
             self.log_dirs.unknown_strays().insert(id);
         }

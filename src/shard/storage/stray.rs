@@ -1,6 +1,9 @@
 //! Sets the directories of partitions aside, with the suffix `-stray` as in Kafka. Only an operator deletes them.
 //!
 //! The checkpoint files of a data directory drop such a partition, so a file in its directory keeps its offsets.
+//!
+//! A directory that has the latest state of its replica gets a [name that says so](restorable_path). It [loses that name](supersede)
+//! when the replica continues without it. A start restores no other stray directory.
 
 use std::fs;
 use std::io;
@@ -37,6 +40,8 @@ const HIGH_WATERMARK: &str = "high-watermark";
 pub(crate) enum StrayReason {
     /// The metadata lacks the replica. The directory is restored if other metadata has it.
     Unknown,
+    /// The replica continues without this directory, which is never restored. Its number is random, as in Kafka.
+    Superseded,
     /// The log is damaged or incomplete, and is never restored. The first half of its number is zero.
     Unusable,
 }
@@ -49,11 +54,19 @@ pub(crate) fn rename_to_stray(
     reason: StrayReason,
 ) -> io::Result<PathBuf> {
     let random = u128::from_be_bytes(fresh_id().0);
-    let unique = match reason {
-        StrayReason::Unknown => random | (1 << 64),
-        StrayReason::Unusable => random >> 64,
+    let numbered = |unique| directory.with_file_name(stray_directory(topic, index, unique));
+    let aside = match (reason, owner(directory), directory.parent()) {
+        (StrayReason::Unknown, Ok(Some(topic_id)), Some(data_dir)) => {
+            let id = TopicPartition {
+                topic: topic_id,
+                partition: index,
+            };
+            supersede(data_dir, topic, id)?;
+            restorable_path(data_dir, topic, id)
+        }
+        (StrayReason::Unknown | StrayReason::Superseded, ..) => numbered(random | (1 << 64)),
+        (StrayReason::Unusable, ..) => numbered(random >> 64),
     };
-    let aside = directory.with_file_name(stray_directory(topic, index, unique));
     rename(directory, &aside)?;
     for entry in fs::read_dir(&aside)? {
         let path = entry?.path();
@@ -64,17 +77,42 @@ pub(crate) fn rename_to_stray(
     Ok(aside)
 }
 
-/// The partition of a stray directory that may be restored. Kafka and earlier releases give all of them a random number.
-pub(crate) fn restorable_partition(directory: &Path) -> Option<TopicPartition> {
+/// The path of the stray directory with the latest state of a replica.
+fn restorable_path(data_dir: &Path, topic: &str, id: TopicPartition) -> PathBuf {
+    data_dir.join(stray_directory(topic, id.partition, restorable_number(id)))
+}
+
+/// The inverted topic id. The id itself is the number of a new directory whose name was taken during a replay.
+fn restorable_number(id: TopicPartition) -> u128 {
+    !u128::from_be_bytes(id.topic.0)
+}
+
+/// Durably renames a replica's restorable stray directory, if there is one, so that no start restores it.
+pub(crate) fn supersede(data_dir: &Path, topic: &str, id: TopicPartition) -> io::Result<()> {
+    let path = restorable_path(data_dir, topic, id);
+    if !path.try_exists()? {
+        return Ok(());
+    }
+    rename_to_stray(&path, topic, id.partition, StrayReason::Superseded).map(drop)
+}
+
+pub(crate) struct StrayDirectory {
+    pub id: TopicPartition,
+    /// False if it was superseded, or if Kafka or an earlier release has set it aside. They do not record what happened later.
+    pub is_restorable: bool,
+}
+
+/// `None` unless this is a stray directory with a usable log.
+pub(crate) fn identify(directory: &Path) -> Option<StrayDirectory> {
     let name = directory.file_name()?.to_str()?.strip_suffix("-stray")?;
     let (name, unique) = name.rsplit_once('.')?;
     // The topic's name may be shortened.
     let (_, partition) = parse_partition_directory(name)?;
-    if u128::from_str_radix(unique, 16).ok()? >> 64 == 0 {
-        return None;
-    }
+    let unique = u128::from_str_radix(unique, 16).ok()?;
     let topic = owner(directory).ok()??;
-    Some(TopicPartition { topic, partition })
+    let id = TopicPartition { topic, partition };
+    let is_restorable = [restorable_number(id), u128::from_be_bytes(topic.0)].contains(&unique);
+    (is_restorable || unique >> 64 != 0).then_some(StrayDirectory { id, is_restorable })
 }
 
 /// Saves the offsets that the start has found in the checkpoints, for the directory that has this name. Returns its partition.

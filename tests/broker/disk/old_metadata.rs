@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::common::broker::Kind;
+use crate::common::cluster::Cluster;
 use crate::common::files::{copy_dir, with_extension};
 use crate::common::wire::{EARLIEST, LATEST, batch};
 use crate::common::{Broker, Options, groups, journal, topics};
@@ -148,7 +149,96 @@ fn a_stray_directory_does_not_replace_a_later_log() {
     fs::remove_dir_all(&directory).expect("a writable directory");
     broker.restart();
     broker.await_log(&["a stray directory is not served"]);
+    // The checkpoints no longer show the later log.
+    broker.stop_and_restart();
+    assert_records(&broker, "t", 0..0, "real");
     assert!(stray.exists());
+}
+
+#[test]
+fn a_stray_directory_does_not_bring_trimmed_records_back() {
+    let (mut broker, old) = start_with_copy();
+    produce(&broker, "t", "real", 5);
+    broker.terminate("TERM");
+    let right = MetadataCopy::take(&broker);
+    old.start(&mut broker);
+    broker.terminate("TERM");
+    // A careful operator copies the directory back, instead of renaming it.
+    let directory = broker.data_dir().join("t-0");
+    copy_dir(&strays(&broker.data_dir())[0], &directory);
+    right.start(&mut broker);
+    assert_eq!(
+        topics::delete_records(&mut broker.connect(), "t", 3),
+        (0, 3)
+    );
+    broker.terminate("TERM");
+    fs::remove_dir_all(&directory).expect("a writable directory");
+    for restart in [Broker::restart, Broker::stop_and_restart] {
+        restart(&mut broker);
+        assert_records(&broker, "t", 0..0, "real");
+        assert_eq!(strays(&broker.data_dir()).len(), 1);
+    }
+}
+
+#[test]
+fn the_stray_directory_of_a_reassigned_replica_is_not_served_after_its_loss() {
+    let mut cluster = Cluster::with_controller(2);
+    let succeed = |cluster: &Cluster, line: &str| {
+        let (code, said) = cluster.run(2, line);
+        assert_eq!(code, 0, "{line}: {said}");
+    };
+    cluster.create("t", [1, 2], "1");
+    cluster.write(1, "t", 10);
+    cluster.stop(1);
+    succeed(&cluster, "cluster move t -p 0 --to 2 --yes");
+    succeed(&cluster, "cluster moves --wait");
+    cluster.start(&[1]);
+    let data_dir = cluster.path(1, "data");
+    let restorable = strays(&data_dir).pop().expect("a stray directory");
+    succeed(&cluster, "topic trim t --by 5 --yes");
+    succeed(&cluster, "cluster move t -p 0 --to 1 --yes");
+    succeed(&cluster, "cluster moves --wait");
+    cluster.stop(1);
+    fs::remove_dir_all(data_dir.join("t-0")).expect("a writable directory");
+    cluster.start(&[1]);
+    cluster.assert_offline(1, "t");
+    succeed(&cluster, "cluster elect --unclean --yes");
+    assert_eq!(cluster.write(1, "t", 1), 0);
+    assert!(!restorable.exists() && strays(&data_dir).len() == 1);
+}
+
+#[test]
+fn a_stray_directory_on_a_replaced_disk_is_not_served() {
+    let disks = tempfile::tempdir().expect("a temporary directory");
+    let path = |name: &str| disks.path().join(name).display().to_string();
+    let mut broker = Broker::start_kind(
+        Kind::Ringlog,
+        Options::default()
+            .set("log.dirs", path("old"))
+            .set("metadata.log.dir", path("metadata")),
+    );
+    let swap = |from: &str, to: &str| fs::rename(path(from), path(to)).expect("a directory");
+    broker.terminate("TERM");
+    let meta = fs::read_to_string(path("old/meta.properties")).expect("a file");
+    let meta = Vec::from_iter(meta.lines().filter(|it| !it.starts_with("directory.id")));
+    fs::create_dir(path("new")).expect("a writable directory");
+    fs::write(path("new/meta.properties"), meta.join("\n")).expect("a writable directory");
+    copy_dir(path("metadata").as_ref(), path("early").as_ref());
+    broker.restart();
+    broker.connect().create_topic("t", 1, &[]);
+    produce(&broker, "t", "real", 5);
+    for (away, back) in [("right", "early"), ("early", "right")] {
+        broker.terminate("TERM");
+        swap("metadata", away);
+        swap(back, "metadata");
+        broker.restart();
+        // The start with the right metadata gets a new disk, so the partition begins empty.
+        broker.configure("log.dirs", &path("new"));
+    }
+    broker.configure("log.dirs", &[path("new"), path("old")].join(","));
+    broker.stop_and_restart();
+    assert_records(&broker, "t", 0..0, "real");
+    assert_eq!(strays(path("old").as_ref()).len(), 1);
 }
 
 /// A move was interrupted just before its copy got the partition's name, and the source is gone.
