@@ -59,8 +59,9 @@ pub(crate) const REMOTE_WRITE_MS_MAX: u64 = 30_000;
 pub(crate) const REMOTE_LEDGER_ATTEMPTS: u32 = 20;
 pub(crate) const REMOTE_LEDGER_PAUSE_MS: u64 = 250;
 
-/// The time in which the controller must confirm a leader. It may need several slow syncs, and the partition's copies wait meanwhile.
-pub(crate) const REMOTE_PROBE_MS_MAX: u64 = 5000;
+/// The time in which the controller must confirm a leader: enough for the shard's request in flight, and for the next request. The
+/// partition's copies wait meanwhile.
+pub(crate) const REMOTE_PROBE_MS_MAX: u64 = 10_000;
 
 /// The partitions of which a broker looks for a copy, to recognize its store. One is enough, but some may have lost their objects.
 pub(crate) const REMOTE_STORE_SAMPLES_MAX: usize = 8;

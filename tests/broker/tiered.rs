@@ -6,6 +6,7 @@ mod clones;
 mod clouds;
 mod damage;
 mod deletion_orders;
+mod probes;
 mod reindex;
 mod restore;
 mod s3;

@@ -1,8 +1,10 @@
 //! What a broker must know before it copies or deletes: that it has the right store, owns the objects, and still leads.
 
+use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::sync::Arc;
 
-use super::state::{Step, Tiering, Trouble, turn};
+use super::state::{Step, Tiering, Trouble};
 use crate::base::LeaderEpoch;
 use crate::base::defects::{Defect, has};
 use crate::io::blocking;
@@ -10,6 +12,7 @@ use crate::io::timer::in_time;
 use crate::limits::{REMOTE_PROBE_MS_MAX, REMOTE_STORE_SAMPLES_MAX};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::node::calls::control::IsrChange;
+use crate::shard::calls::oneshot::oneshot;
 use crate::shard::hosted::Hosted;
 use crate::shard::tiered::ownership::confirmation;
 use crate::store::{DirectoryIdentity, Failure};
@@ -44,16 +47,34 @@ impl Tiering {
         if self.hub.image().is_alone() || has(Defect::DeposedLeadersDelete) {
             return Ok(());
         }
-        let ask = async {
-            let _turn = turn(&self.probes).await;
-            let probe = IsrChange::leadership_probe(hosted.id, epoch);
-            self.hub.ask_control(vec![probe]).await
-        };
-        match in_time(REMOTE_PROBE_MS_MAX, ask).await.flatten() {
-            Some(answer) if answer.refused.is_empty() && answer.unsent.is_empty() => Ok(()),
+        let (sender, leads) = oneshot();
+        self.probes.borrow_mut().insert(hosted.id, (epoch, sender));
+        self.probe_bell.ring();
+        match in_time(REMOTE_PROBE_MS_MAX, leads).await.flatten() {
+            Some(true) => Ok(()),
             _ => Err(Trouble::Local(format!(
                 "the controller has not confirmed that this broker leads in epoch {epoch}, so it deletes no objects: check the controllers"
             ))),
+        }
+    }
+
+    /// Sends all waiting probes in one request. ISR changes use the same queue, so the next request waits for the answer, even if
+    /// its partitions have timed out.
+    pub(super) async fn run_probes(self: Rc<Self>) {
+        loop {
+            self.probe_bell.rung().await;
+            let waiting = self.probes.take();
+            let probes = waiting
+                .iter()
+                .map(|(id, (epoch, _))| IsrChange::leadership_probe(*id, *epoch));
+            let answer = self.hub.ask_control(Vec::from_iter(probes)).await;
+            let Some(answer) = answer.filter(|it| it.unsent.is_empty()) else {
+                continue;
+            };
+            let refused = BTreeSet::from_iter(answer.refused);
+            for (id, (_, sender)) in waiting {
+                sender.send(!refused.contains(&id));
+            }
         }
     }
 

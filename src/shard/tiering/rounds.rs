@@ -29,6 +29,7 @@ pub(in crate::shard) fn start(hub: &Rc<Hub>) {
     let tiering = Rc::new(Tiering::new(hub, remote));
     spawn(tiering.clone().run_regular());
     spawn(tiering.clone().run_wanted());
+    spawn(tiering.clone().run_probes());
     if hub.id.index() == 0 {
         spawn(tiering.clone().run_clearing());
         spawn(tiering.clone().run_ownership_checks());

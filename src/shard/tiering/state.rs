@@ -7,9 +7,11 @@ use std::rc::Rc;
 use thiserror::Error;
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 
-use crate::base::{LeaderEpoch, MonoMs, Offset, PartitionIndex};
+use crate::base::{LeaderEpoch, MonoMs, Offset, PartitionIndex, TopicPartition};
+use crate::io::timer::TaskBell;
 use crate::limits::{REMOTE_CHORES_MAX, REMOTE_COPIES_MAX};
 use crate::shard::calls::links::Links;
+use crate::shard::calls::oneshot::Sender;
 use crate::shard::hosted::Hosted;
 use crate::shard::hub::Hub;
 use crate::shard::remote::Remote;
@@ -26,8 +28,9 @@ pub(super) struct Tiering {
     pub reads: RefCell<BTreeMap<PartitionIndex, Rc<LastRead>>>,
     pub copies: Semaphore,
     pub chores: Semaphore,
-    /// One question to the controller at a time, because changes of the ISR wait behind it.
-    pub probes: Semaphore,
+    /// The leadership probes for the next request to the controller.
+    pub probes: RefCell<BTreeMap<TopicPartition, (LeaderEpoch, Sender<bool>)>>,
+    pub probe_bell: TaskBell,
     /// Why the store was last rejected, and until when that verdict counts.
     pub store_rejected: Mutex<Option<(MonoMs, Trouble)>>,
 }
@@ -72,7 +75,8 @@ impl Tiering {
             reads: RefCell::default(),
             copies: Semaphore::new(REMOTE_COPIES_MAX),
             chores: Semaphore::new(REMOTE_CHORES_MAX),
-            probes: Semaphore::new(1),
+            probes: RefCell::default(),
+            probe_bell: TaskBell::default(),
             store_rejected: Mutex::default(),
         }
     }

@@ -1,5 +1,6 @@
 //! Requests from shards to the control thread, and its responses.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -9,6 +10,7 @@ use crate::access::{Access, Principal};
 use crate::base::{LeaderEpoch, ShardId, TopicId, TopicPartition};
 use crate::limits::REQUEST_DECODED_BYTES_SETTING_MAX;
 use crate::metadata::controller::{Mutations, ProducerIdBlock};
+use crate::protocol::messages::alter_partition::AlterPartitionResponse;
 use crate::protocol::{ApiKey, DecodeError, Encoded, ErrorCode, LossyStrings, Message, Reader};
 use crate::replication::Proposal;
 
@@ -98,6 +100,8 @@ impl IsrChange {
 
     /// Asks the controller whether this broker leads a partition in an epoch. If it does not, the change is
     /// [refused](IsrAltered::refused). Kafka's controller and Ringlog's check the leader before the partition epoch.
+    ///
+    /// A request with probes must contain only probes, and each partition only once: the answer to a duplicate looks like a confirmation.
     pub fn leadership_probe(partition: TopicPartition, leader_epoch: LeaderEpoch) -> IsrChange {
         IsrChange {
             partition,
@@ -172,4 +176,25 @@ pub struct IsrAltered {
     pub refused: Vec<TopicPartition>,
     /// The controller has not answered.
     pub unsent: Vec<IsrChange>,
+}
+
+#[doc(hidden)]
+impl IsrAltered {
+    /// The result of leadership probes. Only the current leader gets as far as the check of the partition epoch.
+    pub fn of_probes(probes: &[IsrChange], response: &AlterPartitionResponse) -> IsrAltered {
+        let mut confirmed = BTreeSet::new();
+        for topic in &response.topics {
+            for partition in &topic.partitions {
+                if partition.error_code == ErrorCode::InvalidUpdateVersion.code() {
+                    confirmed.insert((topic.topic_id, partition.partition_index));
+                }
+            }
+        }
+        let asked = probes.iter().map(|it| it.partition);
+        let refused = asked.filter(|it| !confirmed.contains(&(it.topic, it.partition.get())));
+        IsrAltered {
+            refused: refused.collect(),
+            unsent: Vec::new(),
+        }
+    }
 }

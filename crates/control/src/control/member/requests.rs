@@ -281,7 +281,9 @@ impl Asker<'_> {
             let response: AlterPartitionResponse = answer.read()?;
             match known(response.error_code) {
                 ErrorCode::None => Ok(match changes {
-                    [probe] if probe.is_leadership_probe() => leadership_probed(&response, probe),
+                    [first, ..] if first.is_leadership_probe() => {
+                        IsrAltered::of_probes(changes, &response)
+                    }
                     _ => isr_altered(&response, changes),
                 }),
                 code => Err(io::Error::other(code.name())),
@@ -452,16 +454,6 @@ fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrA
     IsrAltered { refused, unsent }
 }
 
-/// Only the current leader gets as far as the check of the partition epoch.
-fn leadership_probed(response: &AlterPartitionResponse, probe: &IsrChange) -> IsrAltered {
-    let mut results = response.topics.iter().flat_map(|it| &it.partitions);
-    let leads = results.any(|it| known(it.error_code) == ErrorCode::InvalidUpdateVersion);
-    IsrAltered {
-        refused: Vec::from_iter((!leads).then_some(probe.partition)),
-        unsent: Vec::new(),
-    }
-}
-
 /// The result for the topic of a coordinator.
 fn ensured(results: &[(String, ErrorCode)]) -> Result<(), ErrorCode> {
     static WARNED: Once = Once::new();
@@ -557,6 +549,8 @@ mod tests {
         let IsrAltered { refused, unsent } = isr_altered(&response, &changes);
         let unsent: Vec<_> = unsent.iter().map(|it| it.partition).collect();
         assert_eq!((refused, unsent), (vec![id(2)], vec![id(3)]));
+        let probed = IsrAltered::of_probes(&changes, &response);
+        assert_eq!(probed.refused, [0, 2, 3].map(id));
     }
 
     #[test]
