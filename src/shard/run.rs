@@ -54,7 +54,7 @@ pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io
     shard.partitions.storage.start();
     shard.maintenance.start();
     shard.replication.start();
-    tiering::start(&shard);
+    tiering::start(&shard, start.shards);
     shard.spawn(shard.clone().run_wakes());
     shard.spawn(upkeep::run_group_timers(shard.clone()));
     shard.spawn(upkeep::run_periodic(shard.clone()));

@@ -46,14 +46,17 @@ struct State {
     current: Record,
     /// True once this process has seen the recorded store.
     has_seen_store: bool,
+    /// For each shard that has started: true if it has recovered a log that may have records only in remote storage.
+    remote_records: Vec<bool>,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
 struct Record {
     owner: Located,
     store: Located,
-    /// The address of an earlier store that may still have the copies, because no copy or confirmation has proven the present one.
-    former_store: String,
+    /// An earlier store that may still have the copies, because nothing has proven the present store. Its fields are empty if no
+    /// store was recorded.
+    former_store: Option<Located>,
 }
 
 impl Ownership {
@@ -77,6 +80,7 @@ impl Ownership {
                 saved: saved.unwrap_or_default(),
                 current,
                 has_seen_store: false,
+                remote_records: Vec::new(),
             }),
         };
         // A full disk must not stop the start. The rounds try again, and report the error.
@@ -105,7 +109,7 @@ impl Ownership {
         let text = json!({
             "owner": record.owner.to_json(),
             "store": record.store.to_json(),
-            "former_store": record.former_store,
+            "former_store": record.former_store.as_ref().map(Located::to_json),
         });
         replace(&self.file, format!("{text:#}\n").as_bytes())?;
         self.state().saved = record;
@@ -150,10 +154,7 @@ impl Ownership {
     pub(crate) fn knows_store(&self, found: Option<&DirectoryIdentity>) -> bool {
         let found = self.store(found);
         let mut state = self.state();
-        let known = &state.current.store;
-        let is_known = found.address == known.address
-            && found.directory.birth == known.directory.birth
-            && found.directory.mount_point == known.directory.mount_point;
+        let is_known = found.is_same_store(&state.current.store);
         state.has_seen_store |= is_known;
         is_known
     }
@@ -174,23 +175,36 @@ impl Ownership {
         }
     }
 
-    /// `is_proven` is true if the store has a recorded copy, or the operator has confirmed it.
-    pub(crate) fn accept_store(&self, found: Option<&DirectoryIdentity>, is_proven: bool) {
-        let mut state = self.state();
-        state.has_seen_store = true;
-        let record = &mut state.current;
-        let left = std::mem::replace(&mut record.store, self.store(found));
-        if record.former_store.is_empty() {
-            record.former_store = left.address;
-        }
-        if is_proven || record.former_store == self.store_address {
-            record.former_store.clear();
-        }
+    /// Each shard calls this once, before any store is accepted.
+    pub(crate) fn report_shard(&self, has_remote_records: bool) {
+        self.state().remote_records.push(has_remote_records);
     }
 
-    /// True if the address of the store has changed without proof, so that copies may be in the earlier one.
+    pub(crate) fn reported_shards(&self) -> usize {
+        self.state().remote_records.len()
+    }
+
+    /// `is_proven` is true if the store has a recorded copy, or the operator has confirmed it. A broker without remote records needs
+    /// no proof, because it cannot have left any in another store.
+    pub(crate) fn accept_store(&self, found: Option<&DirectoryIdentity>, is_proven: bool) {
+        let found = self.store(found);
+        let mut state = self.state();
+        state.has_seen_store = true;
+        let needs_proof = state.remote_records.contains(&true);
+        let record = &mut state.current;
+        let left = std::mem::replace(&mut record.store, found.clone());
+        let former = record.former_store.take().or(needs_proof.then_some(left));
+        record.former_store = former.filter(|it| !is_proven && !it.is_same_store(&found));
+    }
+
+    /// True if the store was accepted without proof, so that copies may be in an earlier store.
     pub(crate) fn has_former_store(&self) -> bool {
-        !self.state().current.former_store.is_empty()
+        self.state().current.former_store.is_some()
+    }
+
+    /// Call this when the accepted store has been proven. New uploads prove nothing, because a wrong store has them, too.
+    pub(crate) fn forget_former_store(&self) {
+        self.state().current.former_store = None;
     }
 
     /// The code with which the operator confirms this store.
@@ -227,6 +241,12 @@ impl Located {
         self.address == other.address
             && ours.birth == theirs.birth
             && (ours.path == theirs.path || ours.device == theirs.device)
+    }
+
+    fn is_same_store(&self, other: &Located) -> bool {
+        self.address == other.address
+            && self.directory.birth == other.directory.birth
+            && self.directory.mount_point == other.directory.mount_point
     }
 
     /// It fits only this directory, so a clone gains nothing from the settings of its original.
@@ -275,7 +295,10 @@ impl Record {
         Ok(Some(Record {
             owner: Located::from_json(&json["owner"]),
             store: Located::from_json(&json["store"]),
-            former_store: json["former_store"].as_str().unwrap_or_default().to_owned(),
+            former_store: json
+                .get("former_store")
+                .filter(|it| it.is_object())
+                .map(Located::from_json),
         }))
     }
 }

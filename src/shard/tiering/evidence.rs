@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::state::{Step, Tiering, Trouble};
 use crate::base::LeaderEpoch;
 use crate::base::defects::{Defect, has};
 use crate::io::blocking;
-use crate::io::timer::in_time;
-use crate::limits::{REMOTE_PROBE_MS_MAX, REMOTE_STORE_SAMPLES_MAX};
+use crate::io::timer::{in_time, sleep};
+use crate::limits::{REMOTE_PROBE_MS_MAX, REMOTE_ROUND_PAUSE_MS, REMOTE_STORE_SAMPLES_MAX};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::node::calls::control::IsrChange;
 use crate::shard::calls::oneshot::oneshot;
@@ -26,6 +27,16 @@ impl Tiering {
         }
         let checked = self.remote.node.ownership.check_owner(&self.hub.config());
         checked.map_err(Trouble::Local)
+    }
+
+    /// Reports whether the recovered logs of this shard depend on an earlier store. The log of an offline partition is unknown.
+    pub(super) fn report_remote_records(&self) {
+        let has_any = self.hub.partitions.all().iter().any(|hosted| {
+            let state = hosted.state.borrow();
+            state.log().had_remote_records()
+                || state.unavailable().is_some() && hosted.topic.borrow().is_tiered()
+        });
+        self.remote.node.ownership.report_shard(has_any);
     }
 
     /// Writes down a new owner or store.
@@ -89,10 +100,16 @@ impl Tiering {
         let found = self.identify_store().await?;
         let found = found.as_ref();
         if ownership.knows_store(found) {
+            if ownership.has_former_store() && self.is_confirmed(found) {
+                ownership.forget_former_store();
+            }
             return Ok(());
         }
         // The partitions of a shard share one examination a round.
         let mut rejected = self.store_rejected.lock().await;
+        while ownership.reported_shards() < self.shards {
+            sleep(Duration::from_millis(REMOTE_ROUND_PAUSE_MS)).await;
+        }
         if ownership.knows_store(found) {
             return Ok(());
         }
@@ -119,9 +136,6 @@ impl Tiering {
             return Ok(());
         }
         let found = self.identify_store().await?;
-        if self.is_confirmed(found.as_ref()) {
-            return Ok(());
-        }
         Err(self.wrong_store(found.as_ref()))
     }
 

@@ -22,11 +22,12 @@ use crate::store::Failure;
 const PARTITIONS_PER_TURN: usize = 64;
 
 /// Starts the tasks of a broker with remote storage. They run until the shard ends.
-pub(in crate::shard) fn start(hub: &Rc<Hub>) {
+pub(in crate::shard) fn start(hub: &Rc<Hub>, shards: usize) {
     let Some(remote) = hub.partitions.remote.get() else {
         return;
     };
-    let tiering = Rc::new(Tiering::new(hub, remote));
+    let tiering = Rc::new(Tiering::new(hub, remote, shards));
+    tiering.report_remote_records();
     spawn(tiering.clone().run_regular());
     spawn(tiering.clone().run_wanted());
     spawn(tiering.clone().run_probes());

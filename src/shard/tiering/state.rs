@@ -23,6 +23,7 @@ type LastRead = Mutex<(u64, Step)>;
 pub(super) struct Tiering {
     pub hub: Rc<Hub>,
     pub remote: Rc<Remote>,
+    pub shards: usize,
     pub links: Links,
     /// For each partition of `__remote_log_metadata`.
     pub reads: RefCell<BTreeMap<PartitionIndex, Rc<LastRead>>>,
@@ -67,10 +68,11 @@ impl Trouble {
 pub(super) type Step<T = ()> = Result<T, Trouble>;
 
 impl Tiering {
-    pub(super) fn new(hub: &Rc<Hub>, remote: &Rc<Remote>) -> Tiering {
+    pub(super) fn new(hub: &Rc<Hub>, remote: &Rc<Remote>, shards: usize) -> Tiering {
         Tiering {
             hub: hub.clone(),
             remote: remote.clone(),
+            shards,
             links: Links::new("remote"),
             reads: RefCell::default(),
             copies: Semaphore::new(REMOTE_COPIES_MAX),

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::{filled, let_rounds_pass};
+use super::{confirm, filled, let_rounds_pass};
 use crate::common::broker::Kind;
 use crate::common::codes::CORRUPT_MESSAGE;
 use crate::common::tiered::{TOPIC, objects, time_of};
@@ -14,6 +14,7 @@ use crate::common::{Broker, Options, PATIENCE, topics, wait_until};
 use crate::released::ringlog;
 
 const INDEX: &str = "__remote_log_metadata";
+const OWNER_FILE: &str = "remote-storage-owner.json";
 
 /// The exit code, the plan of the first partition, and the messages.
 fn reindex(broker: &Broker, store: &Path, words: &[&str]) -> (i32, Value, String) {
@@ -195,4 +196,51 @@ fn a_mistyped_store_does_not_end_the_segments_of_a_lost_index() {
     assert_eq!(exit, 0, "{said}");
     let numbers = broker.connect().read_numbers(0, false);
     assert_eq!(numbers, Vec::from_iter(0..55));
+}
+
+#[test]
+fn an_empty_directory_does_not_end_the_segments_of_a_lost_index() {
+    for has_owner_file in [true, false] {
+        let (mut broker, store) = filled(Options::default());
+        lose_index(&mut broker);
+        if !has_owner_file {
+            fs::remove_file(broker.data_dir().join(OWNER_FILE)).expect("writable");
+        }
+        let away = store.with_file_name("away");
+        fs::rename(&store, &away).expect("writable");
+        broker.restart();
+        broker.await_log(&["is not the store that this broker has used"]);
+        broker.terminate("TERM");
+        fs::rename(&away, &store).expect("an empty directory");
+        broker.restart();
+        broker.await_log(&["but the store has them"]);
+        await_proven_store(&broker);
+        let (exit, _, said) = reindex(&broker, &store, &["--yes"]);
+        assert_eq!(exit, 0, "{said}");
+        let numbers = broker.connect().read_numbers(0, false);
+        assert_eq!(numbers, Vec::from_iter(0..55));
+    }
+}
+
+#[test]
+fn the_confirmation_of_an_empty_store_is_recorded() {
+    let (mut broker, store) = filled(Options::default());
+    lose_index(&mut broker);
+    broker.configure(
+        "ringlog.remote.url",
+        &format!("file://{}-new", store.display()),
+    );
+    broker.restart();
+    confirm(&broker, "store");
+    wait_until("the log start", PATIENCE, || {
+        broker.connect().tiered_offset(EARLIEST) == 50
+    });
+    await_proven_store(&broker);
+}
+
+fn await_proven_store(broker: &Broker) {
+    wait_until("the proof to be recorded", PATIENCE, || {
+        let text = fs::read_to_string(broker.data_dir().join(OWNER_FILE));
+        text.is_ok_and(|it| it.contains(r#""former_store": null"#))
+    });
 }

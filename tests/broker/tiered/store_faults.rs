@@ -8,6 +8,7 @@ use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::mount::{self, Mount};
 use crate::common::s3::{Fate, S3};
 use crate::common::tiered::{EARLIEST_LOCAL, LATEST_TIERED, TOPIC, objects};
+use crate::common::wire::EARLIEST;
 use crate::common::{Broker, Options, PATIENCE, topics, wait_until};
 
 const WRONG_STORE: &str = "is not the store that this broker has used";
@@ -162,4 +163,26 @@ fn a_full_disk_drains_once_the_store_is_back() {
     let mut connection = broker.connect();
     connection.await_remote(50);
     assert_eq!(connection.read_numbers(0, false), Vec::from_iter(0..55));
+}
+
+#[test]
+fn a_broker_without_remote_records_changes_its_store_without_a_confirmation() {
+    let mut broker = Broker::start_kind(Kind::Ringlog, Options::default().with_tier());
+    let mut connection = broker.connect();
+    connection.create_tiered(&[("remote.storage.enable", "false")]);
+    connection.write_numbers(0..25);
+    connection.configure(TOPIC_RESOURCE, TOPIC, "retention.bytes", Some("1200000"));
+    wait_until("retention", PATIENCE, || {
+        connection.tiered_offset(EARLIEST) == 10
+    });
+    connection.configure(TOPIC_RESOURCE, TOPIC, "retention.bytes", Some("-1"));
+    broker.terminate("TERM");
+    let url = format!("file://{}-new", broker.data_dir().display());
+    broker.configure("ringlog.remote.url", &url);
+    broker.restart();
+    let mut connection = broker.connect();
+    connection.configure(TOPIC_RESOURCE, TOPIC, "remote.storage.enable", Some("true"));
+    connection.await_remote(20);
+    assert!(!broker.log().contains(WRONG_STORE));
+    assert_eq!(connection.tiered_offset(EARLIEST), 10);
 }

@@ -89,7 +89,9 @@ pub struct Log {
     /// Retention would delete the segments below this offset, and waits for a check that their copies still exist.
     due_end: Offset,
     /// The start in the checkpoint, while the log begins later only because it was recovered without a tier.
+    /// It is 0 without an entry: a tiered log gets its entry only when its start moves, or at a clean shutdown.
     stored_start: Option<Offset>,
+    had_remote_records: bool,
 }
 
 /// The state of a log after recovery.
@@ -140,6 +142,7 @@ impl Log {
             copied_end: Offset::ZERO,
             due_end: Offset::ZERO,
             stored_start: None,
+            had_remote_records: false,
         }
     }
 
@@ -171,11 +174,16 @@ impl Log {
             copied_end: Offset::ZERO,
             due_end: Offset::ZERO,
             stored_start: None,
+            had_remote_records: false,
         };
         log.check_order()?;
         if log.log_start_offset > log.log_end_offset {
             log.log_start_offset = Offset::ZERO;
         }
+        // Restored metadata may lack the tier. The epochs still show it, because only a tiered log keeps those of deleted segments.
+        let before = log.first_base().plus(-1);
+        log.had_remote_records =
+            log.is_remote(before) && (tier.is_some() || log.epochs.epoch_for(before).is_some());
         if tier.is_none() {
             log.stored_start = Some(log.log_start_offset);
             log.log_start_offset = log.local_start();

@@ -54,6 +54,11 @@ impl Log {
         (self.log_start_offset..self.first_base()).contains(&offset)
     }
 
+    /// True if recovery has found signs of records that only remote storage has.
+    pub fn had_remote_records(&self) -> bool {
+        self.had_remote_records
+    }
+
     /// Remote storage has verified copies of the local records below this offset.
     pub fn copied_end(&self) -> Offset {
         self.copied_end.max(self.local_start())
