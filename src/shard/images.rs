@@ -70,6 +70,9 @@ impl Shard {
             self.clients.telemetry.instances().subscribe(subscriptions);
         }
         if !update.changes.removed.is_empty() {
+            if let Some(remote) = self.partitions.remote.get() {
+                remote.deletion_bell.ring();
+            }
             for host in self.coordinators.all() {
                 host.on_topics_deleted(self);
             }

@@ -48,6 +48,8 @@ pub(crate) struct Remote {
     /// The partitions that need a round before the next regular one.
     pub wanted: RefCell<BTreeSet<TopicPartition>>,
     pub round_bell: TaskBell,
+    /// Rung when a topic has left the metadata.
+    pub deletion_bell: TaskBell,
     /// Limits the followers that look for their start.
     pub joins: Semaphore,
     pub warnings: RefCell<LogLimit<10, 60_000>>,
@@ -78,6 +80,7 @@ impl Remote {
             limits: Cell::new(limits),
             wanted: RefCell::default(),
             round_bell: TaskBell::default(),
+            deletion_bell: TaskBell::default(),
             joins: Semaphore::new(REMOTE_CHORES_MAX),
             warnings: RefCell::default(),
             read_errors: RefCell::default(),

@@ -20,6 +20,26 @@ use crate::tier::rules;
 pub(super) type UnknownTopics = BTreeMap<TopicId, u64>;
 
 impl Tiering {
+    /// Records the order to delete the segments of deleted topics. This is urgent: a start from a snapshot of the metadata forgets
+    /// which topics were deleted.
+    pub(super) async fn condemn_deleted_topics(&self) -> Step {
+        let condemns_all = has(Defect::UnknownTopicsAreDeleted);
+        let has_work = condemns_all || self.hub.image().deleted_topics().next().is_some();
+        if !has_work || self.hub.image().topic(REMOTE_LOG_METADATA).is_none() {
+            return Ok(());
+        }
+        let mut outcome = self.catch_up_with_all().await;
+        let mut partitions = self.without_topic();
+        let deleted = BTreeSet::from_iter(self.hub.image().deleted_topics());
+        partitions.retain(|it| condemns_all || deleted.contains(&it.topic));
+        let mut is_store_away = false;
+        for partition in partitions {
+            outcome = outcome.and(self.condemn(partition, &mut is_store_away).await);
+        }
+        outcome
+    }
+
+    /// Carries out the recorded orders.
     pub(super) async fn clear_deleted_topics(&self, unknown: &mut UnknownTopics) -> Step {
         if self.hub.image().topic(REMOTE_LOG_METADATA).is_none() {
             return Ok(());
@@ -29,14 +49,6 @@ impl Tiering {
         let mut deleted = BTreeSet::new();
         if !partitions.is_empty() {
             deleted.extend(self.hub.image().deleted_topics());
-        }
-        if has(Defect::UnknownTopicsAreDeleted) {
-            deleted.extend(partitions.iter().map(|it| it.topic));
-        }
-        // All orders are recorded first. The record of a topic's deletion lasts only until the next snapshot of the metadata.
-        let mut is_store_away = false;
-        for partition in partitions.iter().filter(|it| deleted.contains(&it.topic)) {
-            outcome = outcome.and(self.condemn(*partition, &mut is_store_away).await);
         }
         let condemned = |remote: &RemoteLog| {
             rules::some_of(remote.unfinished().filter(|it| it.1 == State::Deleting))

@@ -32,6 +32,7 @@ pub(in crate::shard) fn start(hub: &Rc<Hub>, shards: usize) {
     spawn(tiering.clone().run_wanted());
     spawn(tiering.clone().run_probes());
     if hub.id.index() == 0 {
+        spawn(tiering.clone().run_deletion_orders());
         spawn(tiering.clone().run_clearing());
         spawn(tiering.clone().run_ownership_checks());
         if !cfg!(feature = "sim") {
@@ -88,6 +89,17 @@ impl Tiering {
                 }
             }
             sleep(Duration::from_millis(REMOTE_ROUND_PAUSE_MS)).await;
+        }
+    }
+
+    /// A task of its own, so that an order never waits for the deletion of another topic's objects.
+    async fn run_deletion_orders(self: Rc<Self>) {
+        while !self.hub.draining.get() {
+            if let Err(trouble) = self.condemn_deleted_topics().await {
+                self.warn("(deleted)", &trouble);
+            }
+            let interval = Duration::from_millis(self.interval_ms());
+            self.remote.deletion_bell.rung_within(Some(interval)).await;
         }
     }
 

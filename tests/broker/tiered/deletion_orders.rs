@@ -9,8 +9,8 @@ use crate::common::broker::Kind;
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::files::copy_dir;
 use crate::common::tiered::{TOPIC, objects};
-use crate::common::wire::{EARLIEST, batch};
-use crate::common::{Broker, Options, PATIENCE, wait_until};
+use crate::common::wire::{EARLIEST, LATEST, batch};
+use crate::common::{Broker, Options, PATIENCE, topics, wait_until};
 
 const LEDGER: &str = "__remote_log_metadata";
 const UNKNOWN_TOPIC: &str = "segments of a topic that is not in the metadata";
@@ -167,4 +167,23 @@ fn an_incomplete_upload_without_a_record_is_reported_and_kept_for_a_day() {
     broker.await_log(&["incomplete uploads", "kept_ms=86400000"]);
     let_rounds_pass();
     assert!(upload.exists());
+}
+
+#[test]
+fn the_deletion_of_a_topic_is_recorded_before_the_next_round() {
+    let (mut broker, _store) = filled(Options::default());
+    broker.configure("remote.log.manager.task.interval.ms", "3600000");
+    broker.stop_and_restart();
+    let mut connection = broker.connect();
+    assert_eq!(connection.read_numbers(0, false).len(), 55);
+    let mut records = || -> i64 {
+        (0..3)
+            .map(|it| connection.list_offset(LEDGER, it, LATEST))
+            .sum()
+    };
+    let before = records();
+    assert_eq!(topics::delete(&mut broker.connect(), TOPIC), 0);
+    wait_until("an order for each segment", PATIENCE, || {
+        records() >= before + 5
+    });
 }
