@@ -89,6 +89,11 @@ impl Store {
         (self.copies).run(reply, |it| async move { it.verify(&segment).await });
     }
 
+    /// Checks that the segment's manifest and records exist, without downloading anything.
+    pub fn check_exists(&self, segment: Arc<RemoteSegment>, reply: Outcome<()>) {
+        (self.copies).run(reply, |it| async move { it.check_exists(&segment).await });
+    }
+
     /// Replies with the folders after the prefix.
     pub fn topics(&self, reply: Outcome<Vec<String>>) {
         (self.copies).run(reply, |it| async move { it.topics().await });

@@ -187,6 +187,12 @@ impl Transfers {
         Ok(())
     }
 
+    pub(crate) async fn check_exists(&self, segment: &RemoteSegment) -> Result<()> {
+        let (_turn, keys) = (turn(&self.chores).await, self.keys(segment)?);
+        self.objects.size(&keys.manifest).await?;
+        self.objects.size(&keys.log).await.map(drop)
+    }
+
     async fn check_indexes(&self, key: &str, manifest: &Manifest) -> Result<()> {
         if manifest.indexes_checksum.is_none() {
             return self.check_size(key, manifest.indexes_bytes()).await;

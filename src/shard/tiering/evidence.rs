@@ -184,8 +184,8 @@ impl Tiering {
     /// True if the store has one of these copies, even a damaged one.
     pub(super) async fn has_any(&self, copies: Vec<Arc<RemoteSegment>>) -> Step<bool> {
         for copy in copies {
-            let verify = |reply| self.remote.node.store.verify(copy, reply);
-            match self.remote.errands.run(verify).await {
+            let check = |reply| self.remote.node.store.check_exists(copy, reply);
+            match self.remote.errands.run(check).await {
                 Err(Failure::Missing(_)) => {}
                 Err(failure @ Failure::Unavailable(_)) => return Err(failure.into()),
                 _ => return Ok(true),

@@ -229,3 +229,24 @@ fn the_check_tries_the_store_and_explains_a_refusal() {
         );
     }
 }
+
+#[test]
+fn a_deletion_downloads_no_indexes() {
+    let Some(s3) = S3::start("a_deletion_downloads_no_indexes") else {
+        return;
+    };
+    let broker = Broker::start_kind(Kind::Ringlog, s3.options());
+    let mut connection = broker.connect();
+    connection.create_tiered(&[]);
+    connection.write_numbers(0..15);
+    connection.await_remote(10);
+    s3.follow(|request| {
+        if request.starts_with("GET") && request.contains(".indexes") {
+            Fate::Refuse
+        } else {
+            Fate::Pass
+        }
+    });
+    connection.configure(TOPIC_RESOURCE, TOPIC, "retention.bytes", Some("1"));
+    wait_until("the deletion", PATIENCE, || s3.keys().is_empty());
+}

@@ -149,10 +149,11 @@ impl Log {
                 break;
             }
             if awaits_copies && end > bounds.present {
+                // The pass that deletes this segment finds the next one.
                 due_end = due_end.max(end);
-            } else {
-                count += 1;
+                break;
             }
+            count += 1;
         }
         self.due_end = due_end;
         if must_roll {
