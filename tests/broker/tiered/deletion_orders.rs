@@ -159,8 +159,8 @@ fn an_incomplete_upload_without_a_record_is_reported_and_kept_for_a_day() {
     let (mut broker, store) = filled(Options::default());
     broker.terminate("TERM");
     let first = objects(&store).pop_first().expect("an object");
-    let upload = first.with_file_name(format!("{:020}-{}.log", 50, "A".repeat(22)));
-    fs::write(&upload, "records").expect("writable");
+    let upload = first.with_file_name(format!("{:020}-{}.indexes", 50, "A".repeat(22)));
+    fs::write(&upload, "indexes").expect("writable");
     broker.restart();
     let_rounds_pass();
     assert!(upload.exists());
