@@ -3,6 +3,7 @@
 mod aborts;
 mod late_writes;
 mod old_metadata;
+mod replicas;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -3,7 +3,8 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | what crosses between threads | [`calls`], [`mailbox`] |
-//! | the data directories | [`log_dirs`], [`checkpoints`], [`journal_folder`], [`start_history`], [`turns`] |
+//! | the data directories | [`log_dirs`], [`checkpoints`], [`journal_folder`], [`turns`] |
+//! | evidence of old or incomplete files | [`start_history`], [`skipped_damage`] |
 //! | the replicas that wait for an election | [`leaderless`] |
 //! | the counters of the shards | [`metrics`] |
 //! | answers of shards and of controllers | [`answers`] |
@@ -22,6 +23,7 @@ pub mod log_dirs;
 pub mod mailbox;
 pub mod metrics;
 pub mod services;
+pub mod skipped_damage;
 pub mod split;
 pub mod start_history;
 pub mod turns;

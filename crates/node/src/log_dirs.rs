@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::journal_folder::{self, JournalFolder};
 use super::leaderless::LeaderlessReplicas;
+use super::skipped_damage;
 use super::start_history::StartHistory;
 use super::turns::{Inflows, Turns};
 use crate::base::{ShardId, TopicId, TopicPartition};
@@ -161,6 +162,7 @@ impl LogDir {
         let is_ours = std::fs::metadata(self.path.join(META_PROPERTIES));
         let history = self.unwritten_history().take();
         let written = is_ours.and_then(|_| history.map_or(Ok(()), |it| it.write(&self.path)));
+        let written = written.and_then(|()| skipped_damage::unmark(&self.path));
         written.and_then(|()| self.checkpoints.write_reported()).inspect_err(|error| {
             if error.kind() == io::ErrorKind::NotFound {
                 self.is_gone.store(true, Ordering::Relaxed);
@@ -185,7 +187,10 @@ impl LogDir {
     fn close(&self, image: &ClusterImage) -> io::Result<()> {
         match self.is_abandoned(image) {
             true => self.leave_open(),
-            false => self.checkpoints.close()?,
+            false => {
+                skipped_damage::unmark(&self.path)?;
+                self.checkpoints.close()?;
+            }
         }
         if !journal_folder::remove_if_empty(&self.path).unwrap_or(false) {
             self.leave_open();

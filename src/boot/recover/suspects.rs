@@ -14,6 +14,7 @@ use crate::boot::data_dir::DataDirError;
 use crate::log::files::{LEADER_EPOCHS, RECOVERY_POINTS, parse_leader_epochs, partition_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
 use crate::node::log_dirs::{LogDir, LogDirs};
+use crate::node::skipped_damage;
 use crate::node::start_history::StartHistory;
 use crate::shard::storage::files::has_records;
 
@@ -69,12 +70,20 @@ pub(super) fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: 
         _ if registered.contains(&log_dir.id) => !log_dir.is_rolled_back(),
         history => history.is_none() && !log_dir.path.join(RECOVERY_POINTS).exists(),
     };
+    let skipped = log_dirs
+        .iter()
+        .filter(|it| skipped_damage::is_marked(&it.path));
+    let crashed = log_dirs
+        .iter()
+        .filter(|it| !it.was_clean && registered.contains(&it.id));
     let disks = DiskState {
         log_dirs,
         image,
         places,
         missing: Vec::from_iter(registered.iter().copied().filter(|it| log_dirs.lacks(*it))),
         current: log_dirs.iter().filter(is_current).map(|it| it.id).collect(),
+        skipped: skipped.map(|it| it.id).collect(),
+        crashed: crashed.map(|it| it.id).collect(),
     };
     let mut first = None;
     for (topic, id, info) in replicas(image) {
@@ -102,6 +111,10 @@ struct DiskState<'a> {
     missing: Vec<TopicId>,
     /// The data directories with files of that process, and the ones that no process has used.
     current: Vec<TopicId>,
+    /// The data directories whose journals have lost records in `log replay --skip-damage`.
+    skipped: Vec<TopicId>,
+    /// The data directories that the broker's last process had, and did not close.
+    crashed: Vec<TopicId>,
 }
 
 impl DiskState<'_> {
@@ -110,6 +123,10 @@ impl DiskState<'_> {
         let reported = info.reported_directory(self.image.settings().node_id);
         let reported = reported.unwrap_or(TopicId::ZERO);
         let is_only_replica = info.replicas.len() == 1;
+        // Only another replica can still have such records.
+        if !is_only_replica && self.may_lack_journal(id, reported) {
+            return true;
+        }
         let Some(place) = self.places.get(&id) else {
             if log_dirs.lacks(reported) {
                 return true;
@@ -142,6 +159,15 @@ impl DiskState<'_> {
         }
         let is_suspect = log_dirs.lacks(reported) || log_dir.is_rolled_back();
         is_suspect && !self.led_last(&directory, info)
+    }
+
+    /// True if the replica's newest records may have been in a journal that was skipped, or that was left behind when the
+    /// replica was moved by hand. Its leader epochs do not show such a loss.
+    fn may_lack_journal(&self, id: TopicPartition, reported: TopicId) -> bool {
+        let place = self.places.get(&id);
+        let was_in = |it: &TopicId| place == Some(it) || *it == reported || !is_named(reported);
+        let has_crashed = place.is_some_and(|it| self.crashed.contains(it));
+        self.skipped.iter().any(was_in) || has_crashed && self.missing.contains(&reported)
     }
 
     /// High watermarks are written more often than recovery points.

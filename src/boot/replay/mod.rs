@@ -28,6 +28,7 @@ use crate::io::fs::remove_file;
 use crate::log::files::JOURNAL_FOLDER;
 use crate::log::journal::HeadError;
 use crate::node::journal_folder::{self, JournalFolder};
+use crate::node::skipped_damage;
 use directories::Directories;
 use journals::{entries_of, files_of, missing};
 use pass::Pass;
@@ -208,6 +209,11 @@ fn replay_one(
     };
     progress.replayed.skipped.extend(skipped);
     progress.replayed.skipped.extend(made.skipped);
+    let has_lost = !progress.replayed.skipped.is_empty() || !progress.replayed.missing.is_empty();
+    if on_damage == OnDamage::Skip && has_lost {
+        // The next steps remove the only other evidence of the loss.
+        skipped_damage::mark(data_dir).map_err(at(data_dir))?;
+    }
     progress.replayed.nameless = nameless::note(data_dir, made.nameless).map_err(at(data_dir))?;
     let mut handled = left::store(data_dir, &progress.left, &progress.spare)?;
     if !progress.replayed.nameless.is_empty() {
