@@ -1,7 +1,7 @@
 //! Detects a data directory that was rolled back to a snapshot.
 //!
 //! A snapshot keeps the directory's id. So before a broker registers, it writes the id of its process into each data directory.
-//! If the cluster's last registration of the broker names a directory that does not know that process, the directory is older.
+//! If a directory does not know the last process that has registered with it, the directory is older.
 
 use std::io;
 use std::path::Path;
@@ -9,7 +9,7 @@ use std::path::Path;
 use crate::base::TopicId;
 use crate::io::files::{remove_file, replace};
 use crate::limits::STARTS_REMEMBERED_MAX;
-use crate::metadata::records_starts;
+use crate::metadata::{DirectoryUser, records_starts};
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
 /// The broker epoch as 8 bytes, big-endian, followed by the incarnation ids. Kafka ignores the file.
@@ -56,12 +56,13 @@ impl StartHistory {
         self.incarnations.contains(&registration.incarnation_id)
     }
 
-    /// True if the registered process has used a directory with this id, but not this copy of it.
+    /// True if a registered process has used a directory with this id, but not this copy of it.
     pub fn misses(&self, directory: TopicId, registration: &RegisterBrokerRecord) -> bool {
-        records_starts(registration.incarnation_id)
-            && registration.log_dirs.contains(&directory)
-            && registration.broker_epoch > self.known_epoch
-            && !self.has(registration)
+        DirectoryUser::of(directory, registration).is_some_and(|user| {
+            records_starts(user.incarnation)
+                && user.broker_epoch > self.known_epoch
+                && !self.incarnations.contains(&user.incarnation)
+        })
     }
 
     /// Writes the history durably. A broker must start on a full disk, so the old history is removed if that fails.

@@ -12,20 +12,26 @@ use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId, TopicPartition};
 use crate::boot::data_dir::DataDirError;
 use crate::log::files::{LEADER_EPOCHS, RECOVERY_POINTS, parse_leader_epochs, partition_directory};
-use crate::metadata::{ClusterImage, INCOMPLETE, PartitionInfo, Places, Topic, is_named};
+use crate::metadata::{
+    ClusterImage, DirectoryUser, INCOMPLETE, PartitionInfo, Places, Topic, is_named,
+};
 use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::node::skipped_damage;
 use crate::node::start_history::StartHistory;
 use crate::shard::storage::files::has_records;
 
-/// Marks the data directories that have missed the broker's last process. `clean_epoch` is the broker epoch of a clean shutdown.
+/// Marks the data directories that have missed their last process. `clean_epoch` is the broker epoch of a clean shutdown.
 pub(crate) fn note_rolled_back(log_dirs: &LogDirs, image: &ClusterImage, clean_epoch: Option<i64>) {
     let registration = image.registration(image.settings().node_id);
-    // A clean shutdown of the registered process shows that the directories are current.
-    let Some(registration) = registration.filter(|it| Some(it.broker_epoch) != clean_epoch) else {
+    let Some(registration) = registration else {
         return;
     };
     for log_dir in log_dirs.iter() {
+        // A clean shutdown of that process shows that the directory is current.
+        let user = DirectoryUser::of(log_dir.id, registration);
+        if user.is_some_and(|it| Some(it.broker_epoch) == clean_epoch) {
+            continue;
+        }
         let history = StartHistory::read(&log_dir.path);
         if history.is_some_and(|it| it.misses(log_dir.id, registration))
             && !has(Defect::RolledBackReplicasLead)

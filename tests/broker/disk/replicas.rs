@@ -3,6 +3,7 @@
 use std::fs;
 
 use crate::common::cluster::Cluster;
+use crate::common::files::copy_dir;
 use crate::common::journal;
 
 /// Writes ten records to `t`, and then kills its follower 2 and its leader 1. Both stay eligible.
@@ -61,4 +62,22 @@ fn a_replica_does_not_lead_after_it_was_moved_without_its_journal() {
     cluster.swap(1, "data/t-0", "other/t-0");
     cluster.configure(1, "log.dirs=other");
     assert_waits_for_other(&mut cluster, 1, 20);
+}
+
+#[test]
+fn starts_on_an_empty_directory_do_not_hide_a_rollback() {
+    let mut cluster = Cluster::with_controller(2);
+    cluster.create("t", [1, 2], "2");
+    cluster.write(1, "t", 10);
+    cluster.stop(2);
+    copy_dir(&cluster.path(2, "data"), &cluster.path(2, "snapshot"));
+    cluster.start(&[2]);
+    crash_both_replicas(&mut cluster);
+    cluster.swap(2, "data", "lost");
+    for _ in 0..2 {
+        cluster.start(&[2]);
+        cluster.stop(2);
+    }
+    cluster.swap(2, "data", "snapshot");
+    assert_waits_for_other(&mut cluster, 2, 20);
 }

@@ -12,6 +12,7 @@ pub mod config;
 pub mod controller;
 mod deleted_topics;
 mod directories;
+mod directory_users;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;
@@ -43,6 +44,8 @@ mod tests;
 pub use apply::ApplyError;
 pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
 pub use directories::{INCOMPLETE, LOST, Places, is_named, relocate, relocated};
+#[doc(hidden)]
+pub use directory_users::DirectoryUser;
 pub use image::{ApiRanges, Broker, ClusterImage, Endpoint, FEATURES, Feature, PLAINTEXT};
 #[doc(hidden)]
 pub use log_end::{LogEnd, most_complete};

@@ -11,6 +11,7 @@ use crate::kraft::{KRAFT_VERSION, METADATA_VERSION, Record};
 use crate::limits::REGISTERED_ITEMS_MAX;
 use crate::metadata::controller::ApiError;
 use crate::metadata::directories::is_named;
+use crate::metadata::directory_users::remember_users;
 use crate::metadata::image::ClusterImage;
 use crate::metadata::topic::PartitionInfo;
 use crate::protocol::ErrorCode;
@@ -61,7 +62,7 @@ impl Decider<'_> {
             min_supported_version: it.min_supported_version,
             max_supported_version: it.max_supported_version,
         });
-        records.push(Record::RegisterBroker(RegisterBrokerRecord {
+        let mut registration = RegisterBrokerRecord {
             broker_id: asked.broker_id,
             incarnation_id: asked.incarnation_id,
             broker_epoch,
@@ -75,7 +76,9 @@ impl Decider<'_> {
                 false => Vec::new(),
             },
             ..RegisterBrokerRecord::default()
-        }));
+        };
+        remember_users(image, &mut registration);
+        records.push(Record::RegisterBroker(registration));
         Ok((broker_epoch, records))
     }
 
