@@ -27,6 +27,7 @@ pub mod skipped_damage;
 pub mod split;
 pub mod start_history;
 pub mod turns;
+mod used_producer_ids;
 
 use ringlog_auth::access;
 use ringlog_base as base;

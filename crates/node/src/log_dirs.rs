@@ -12,7 +12,8 @@ use super::leaderless::LeaderlessReplicas;
 use super::skipped_damage;
 use super::start_history::StartHistory;
 use super::turns::{Inflows, Turns};
-use crate::base::{ShardId, TopicId, TopicPartition};
+use super::used_producer_ids::UsedProducerIds;
+use crate::base::{ProducerId, ShardId, TopicId, TopicPartition};
 use crate::io::files::{is_shortage, remove_file};
 use crate::log::files::{LOG_START_OFFSETS, META_PROPERTIES, future_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, LOST, is_named};
@@ -30,6 +31,7 @@ pub struct LogDir {
     pub journal_folder: JournalFolder,
     unreplayed: Mutex<BTreeSet<TopicPartition>>,
     leftovers: Mutex<Vec<PathBuf>>,
+    producer_ids: UsedProducerIds,
     has_failed: AtomicBool,
     is_gone: AtomicBool,
     is_left_open: AtomicBool,
@@ -58,6 +60,7 @@ impl LogDir {
             unreplayed: Mutex::new(journal_folder::left(path)),
             journal_folder: JournalFolder::of(path),
             leftovers: Mutex::default(),
+            producer_ids: UsedProducerIds::read(path),
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),
@@ -313,6 +316,20 @@ impl LogDirs {
         // No broker has the directory of an incomplete replica, and the controller does not elect in a missing one either.
         marks.all(|directory| self.lacks(directory))
             && self.withheld().iter().filter_map(reported).all(is_aside)
+    }
+
+    /// The end of the producer ids that each directory has recorded as used.
+    #[doc(hidden)]
+    pub fn producer_id_ends(&self) -> impl Iterator<Item = ProducerId> {
+        self.iter().map(|it| it.producer_ids.end())
+    }
+
+    /// Records durably that the producer ids below `end` are used. This blocks.
+    #[doc(hidden)]
+    pub fn record_producer_ids(&self, end: ProducerId) {
+        for log_dir in self.iter().filter(|it| !it.has_failed()) {
+            log_dir.producer_ids.raise(&log_dir.path, end);
+        }
     }
 
     /// The directory with this id. Old metadata logs do not name directories. Their partitions are in the first one.

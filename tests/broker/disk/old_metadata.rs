@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::common::broker::Kind;
 use crate::common::cluster::Cluster;
 use crate::common::files::{copy_dir, with_extension};
+use crate::common::transactions::new_producer;
 use crate::common::wire::{EARLIEST, LATEST, batch};
 use crate::common::{Broker, Options, groups, journal, topics};
 use crate::released::ringlog;
@@ -295,6 +296,19 @@ fn a_known_partition_continues_with_old_metadata() {
     produce(&broker, "early", "real", 2);
     broker.kill_and_restart();
     assert_records(&broker, "early", 0..8, "real");
+}
+
+#[test]
+fn the_id_of_a_producer_that_has_not_written_is_not_reused() {
+    let (mut broker, old) = start_with_copy();
+    let mut last = new_producer(&mut broker.connect(), None).producer_id.0;
+    for _ in 0..2 {
+        broker.terminate("KILL");
+        old.start(&mut broker);
+        let next = new_producer(&mut broker.connect(), None).producer_id.0;
+        assert!(next > last, "{next} after {last}");
+        last = next;
+    }
 }
 
 #[test]
