@@ -1,7 +1,7 @@
 //! Removes the files of deleted partitions: their directories are renamed first, and removed later. Without proof of a
 //! deletion, a directory is only [set aside](super::stray).
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, LazyCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,9 @@ use crate::io::timer::in_time;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, random};
 use crate::limits::{RENAMES_AT_ONCE, RETIRE_WAIT_MS_MAX};
-use crate::log::files::{PARTITION_METADATA, deleted_directory, partition_directory};
+use crate::log::files::{
+    PARTITION_METADATA, deleted_directory, parse_future_directory, partition_directory,
+};
 use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;
 use crate::node::checkpoints::strays::SavedOffsets;
@@ -40,6 +42,8 @@ pub struct Leaving {
     /// The directories that are renamed. They show a replay that their partition's entries are not needed.
     renamed: RefCell<BTreeSet<(TopicPartition, PathBuf)>>,
     renames: Semaphore,
+    /// Setting a directory aside scans its segments. That may take only one of the threads that appends need.
+    stray_scans: Semaphore,
 }
 
 impl Default for Leaving {
@@ -48,6 +52,7 @@ impl Default for Leaving {
             named: RefCell::default(),
             renamed: RefCell::default(),
             renames: Semaphore::new(RENAMES_AT_ONCE),
+            stray_scans: Semaphore::new(1),
         }
     }
 }
@@ -96,11 +101,18 @@ impl Storage {
             let (storage, left, ended) = (self.clone(), left.clone(), ended.clone());
             spawn(async move {
                 forget_together(&neighbours).await;
+                let strays = neighbours.iter().filter(|it| it.is_stray.get());
+                let strays: Rc<BTreeSet<_>> = Rc::new(strays.map(|it| name_of(it)).collect());
                 for hosted in neighbours {
+                    let strays = strays.clone();
                     let (storage, left, ended) = (storage.clone(), left.clone(), ended.clone());
                     spawn(async move {
                         storage.remove_files(&hosted).await;
                         storage.leaving.end(hosted.id);
+                        // Only the last task gets them.
+                        if let Some(strays) = Rc::into_inner(strays) {
+                            forget_strays(hosted.log_dir(), strays).await;
+                        }
                         left.set(left.get() - 1);
                         ended.notify();
                     });
@@ -127,6 +139,7 @@ impl Storage {
         self.files.forget_partition(hosted.id);
         self.count_unwritten(hosted);
         if hosted.is_stray.get() {
+            let _turn = self.leaving.stray_scans.acquire().await;
             return set_aside(hosted).await;
         }
         let topic = hosted.topic.borrow().clone();
@@ -244,14 +257,13 @@ async fn set_aside(hosted: &Hosted) {
         compacted: hosted.compacted.get(),
         high_watermark: Some(checkpoint.high_watermark),
     };
-    let (log_dir, directory) = (hosted.log_dir(), hosted.directory().to_owned());
+    let directory = hosted.directory().to_owned();
     let (topic, id) = (checkpoint.topic, hosted.id);
     let work = move || {
         if owner(&directory)? != Some(id.topic) {
             return Ok(None);
         }
         save_offsets(&directory, id.partition, offsets);
-        log_dir.checkpoints.forget(&topic, id.partition)?;
         rename_to_stray(&directory, &topic, id.partition, StrayReason::Unknown).map(Some)
     };
     match blocking::run(work).await {
@@ -268,6 +280,38 @@ async fn set_aside(hosted: &Hosted) {
             "cannot rename the directory of a partition that the metadata no longer has: check the disk, and restart the broker"
         ),
     }
+}
+
+/// Forgets the checkpoints of stray partitions with one write, after their directories have got a copy and a new name. Entries
+/// that stay are dropped by the next start, or by the next partition with that name.
+async fn forget_strays(log_dir: Arc<LogDir>, strays: BTreeSet<(Arc<str>, PartitionIndex)>) {
+    if strays.is_empty() {
+        return;
+    }
+    let forget = move || {
+        // A newer topic that moves here sets its offsets before it takes the name. So this check needs the checkpoints' lock.
+        let has_moves = LazyCell::new(|| has_future_directory(&log_dir.path).unwrap_or(true));
+        log_dir.checkpoints.retain(|topic, index| {
+            !strays.contains(&(topic.into(), index))
+                || *has_moves
+                || std::fs::exists(log_dir.path.join(partition_directory(topic, index)))
+                    .unwrap_or(true)
+        })
+    };
+    let _ = blocking::run(forget).await;
+}
+
+fn has_future_directory(data_dir: &Path) -> io::Result<bool> {
+    for entry in std::fs::read_dir(data_dir)? {
+        if parse_future_directory(&entry?.file_name().to_string_lossy()).is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn name_of(hosted: &Hosted) -> (Arc<str>, PartitionIndex) {
+    (hosted.topic.borrow().name.clone(), hosted.id.partition)
 }
 
 /// The time for which a renamed directory stays.
@@ -298,9 +342,8 @@ async fn forget_together(all: &[Rc<Hosted>]) {
     let [first, _, ..] = all else {
         return;
     };
-    let name = |it: &Hosted| (it.topic.borrow().name.clone(), it.id.partition);
     let deleted = all.iter().filter(|it| !it.is_stray.get());
-    let all: BTreeMap<_, _> = deleted.map(|it| (name(it), it.id.topic)).collect();
+    let all: BTreeMap<_, _> = deleted.map(|it| (name_of(it), it.id.topic)).collect();
     let log_dir = first.log_dir();
     let forget = move || {
         log_dir.checkpoints.retain(|topic, index| {

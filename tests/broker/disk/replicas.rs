@@ -1,10 +1,11 @@
 //! A broker of a cluster has old, incomplete or stray replicas on its disks.
 
 use std::fs;
+use std::process::Command;
 
-use crate::common::cluster::Cluster;
-use crate::common::files::copy_dir;
-use crate::common::journal;
+use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
+use crate::common::files::{copy_dir, segments};
+use crate::common::{journal, topics, wait_until};
 
 /// Writes ten records to `t`, and then kills its follower 2 and its leader 1. Both stay eligible.
 fn crash_both_replicas(cluster: &mut Cluster) {
@@ -80,4 +81,59 @@ fn starts_on_an_empty_directory_do_not_hide_a_rollback() {
     }
     cluster.swap(2, "data", "snapshot");
     assert_waits_for_other(&mut cluster, 2, 20);
+}
+
+#[test]
+fn slow_scans_of_stray_directories_do_not_block_other_topics() {
+    let mut cluster = Cluster::with_controller(2);
+    cluster.stop(CONTROLLER);
+    cluster.configure(
+        CONTROLLER,
+        "metadata.log.max.record.bytes.between.snapshots=2000",
+    );
+    cluster.start(&[CONTROLLER]);
+    cluster.create("other", [1, 2], "2");
+    let (strays, data) = (["a", "b"], cluster.path(2, "data"));
+    let pipe = |topic: &str| data.join(format!("{topic}-0/pipe.log"));
+    for topic in strays {
+        cluster.create(topic, [2, 1], "2");
+        cluster.write(2, topic, 2);
+        assert_eq!(
+            topics::delete_records(&mut cluster.connect(2), topic, 1).0,
+            0
+        );
+        // The scan blocks when it opens a named pipe.
+        let made = Command::new("mkfifo").arg(pipe(topic)).status();
+        assert!(made.expect("mkfifo").success());
+        fs::hard_link(pipe(topic), cluster.path(2, topic)).expect("writable");
+    }
+
+    // Broker 2 learns of the deletions only from a metadata snapshot.
+    cluster.signal(2, "STOP");
+    cluster.await_isr(1, "other", 1);
+    for topic in strays {
+        assert_eq!(topics::delete(&mut cluster.connect(1), topic), 0);
+    }
+    let logs = segments(&cluster.path(CONTROLLER, "data/__cluster_metadata-0"));
+    for number in (0..1000).take_while(|_| logs.iter().any(|it| it.exists())) {
+        topics::create(&mut cluster.connect(1), &format!("filler{number}"), 30);
+    }
+    cluster.signal(2, "CONT");
+    wait_until("a scan", LIMIT, || {
+        strays.iter().any(|it| !pipe(it).exists())
+    });
+    cluster.await_isr(1, "other", 2);
+    cluster.write(1, "other", 1);
+
+    let open = |it| {
+        fs::File::options()
+            .read(true)
+            .write(true)
+            .open(cluster.path(2, it))
+    };
+    let _writers = strays.map(|it| open(it).expect("a pipe"));
+    cluster.await_log(2, "has no record of its deletion");
+    wait_until("a checkpoint without the strays", LIMIT, || {
+        fs::read_to_string(data.join("log-start-offset-checkpoint")).is_ok_and(|it| it == "0\n0\n")
+    });
 }
