@@ -108,8 +108,12 @@ impl Connection {
     pub fn write_transactional(&mut self, producer: i64, sequence: i32, number: u32) {
         let batch = BatchBuilder::new().producer(ProducerId(producer), ProducerEpoch(0), sequence);
         let request = produce_request(TOPIC, 0, -1, batch_of(batch.transactional(), number));
-        let response = self.call(7, &request.with_transactional_id(Some(text("id").into())));
-        assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+        let request = request.with_transactional_id(Some(text("id").into()));
+        let (error, ()) = self.settled(|connection| {
+            let response = connection.call(7, &request);
+            (response.responses[0].partition_responses[0].error_code, ())
+        });
+        assert_eq!(error, 0);
     }
 
     pub fn end_transaction(&mut self, producer: i64, is_committed: bool) {

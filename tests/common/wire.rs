@@ -249,7 +249,7 @@ impl Connection {
 
     /// Retries requests as a client does. Right after a start or the creation of a topic, Kafka's leaders may answer
     /// NOT_LEADER_OR_FOLLOWER for a short time.
-    fn settled<T>(&mut self, mut ask: impl FnMut(&mut Connection) -> (i16, T)) -> (i16, T) {
+    pub fn settled<T>(&mut self, mut ask: impl FnMut(&mut Connection) -> (i16, T)) -> (i16, T) {
         wait_for("a leader that answers", ANSWER_LIMIT, || {
             let (error, answer) = ask(self);
             (!UNSETTLED.contains(&error)).then_some((error, answer))
