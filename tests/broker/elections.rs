@@ -4,6 +4,8 @@ use std::fs;
 
 use serde_json::Value;
 
+use kafka_protocol::messages::update_features_request::{FeatureUpdateKey, UpdateFeaturesRequest};
+
 use crate::common::cluster::{Cluster, LIMIT};
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::files::copy_dir;
@@ -196,6 +198,32 @@ fn an_unclean_election_takes_the_most_complete_log() {
         cluster.await_isr(2, topic, 2);
         cluster.await_records(2, topic, 100);
     }
+}
+
+#[test]
+fn a_disk_that_was_rolled_back_does_not_lead_as_the_last_member_of_the_isr() {
+    let mut cluster = Cluster::with_controller(1);
+    let downgrade = FeatureUpdateKey::default()
+        .with_feature("eligible.leader.replicas.version".into())
+        .with_upgrade_type(2);
+    let request = UpdateFeaturesRequest::default().with_feature_updates(vec![downgrade]);
+    assert_eq!(cluster.connect(1).call(2, &request).error_code, 0);
+    cluster.create("t", [1], "1");
+    cluster.write(1, "t", 10);
+    cluster.stop(1);
+    copy_dir(&cluster.path(1, "data"), &cluster.path(1, "snapshot"));
+    cluster.start(&[1]);
+    cluster.write(1, "t", 10);
+    cluster.stop(1);
+    cluster.swap(1, "data", "snapshot");
+    for _ in 0..2 {
+        cluster.start(&[1]);
+        cluster.assert_offline(1, "t");
+        cluster.stop(1);
+    }
+    cluster.swap(1, "data", "snapshot");
+    cluster.start(&[1]);
+    cluster.await_records(1, "t", 20);
 }
 
 #[test]

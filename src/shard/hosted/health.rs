@@ -14,7 +14,7 @@ pub struct Health {
     pub is_resting: Cell<bool>,
     /// The controller knows that, so the other replicas do without this one.
     pub is_aside: Cell<bool>,
-    /// It has removed damaged records, and has not reached the high watermark of a leader since.
+    /// It has removed damaged records or has started with old files, and has not reached the high watermark of a leader since.
     pub is_refilling: Cell<bool>,
     /// The leader epoch in which its log was found outdated. The next leader may still have the deletions.
     pub outdated_in: Cell<Option<LeaderEpoch>>,

@@ -69,7 +69,7 @@ struct Watched {
     is_restored: bool,
     /// The start has left its newest records in the journal's folder. New files would replace them.
     is_unreplayed: bool,
-    /// It has removed damaged records, and has not reached the high watermark of a leader since.
+    /// It has removed damaged records or has started with old files, and has not reached the high watermark of a leader since.
     is_refilling: bool,
     /// The metadata has it in a data directory that this broker lacks.
     is_directory_missing: bool,
@@ -223,6 +223,9 @@ impl Replication {
             hosted.health.is_aside.set(true);
             let is_resting = hosted.redo().is_some() || !hosted.has_directory.get();
             hosted.health.is_resting.set(is_resting);
+            // Without eligible leaders, the last leader stays in the ISR even if its files are an old snapshot.
+            let is_unproven = !is_resting && !partitions.image().has_eligible_leaders();
+            hosted.health.is_refilling.set(is_unproven);
             storage.note_unfit(&hosted);
         }
     }
@@ -291,6 +294,7 @@ impl Replication {
     fn returned(&self, hosted: &Rc<Hosted>) {
         hosted.health.end_repair();
         hosted.health.is_aside.set(false);
+        hosted.health.is_refilling.set(false);
         hosted.health.is_resting.set(false);
         self.partitions.log_dirs.withheld().remove(&hosted.id);
         self.partitions.log_dirs.restored().remove(&hosted.id);
