@@ -202,7 +202,7 @@ impl Ownership {
         self.state().current.former_store.is_some()
     }
 
-    /// Call this when the accepted store has been proven. New uploads prove nothing, because a wrong store has them, too.
+    /// Call this when the operator has confirmed the store. Its objects prove nothing, because an outdated copy has some, too.
     pub(crate) fn forget_former_store(&self) {
         self.state().current.former_store = None;
     }

@@ -162,8 +162,6 @@ impl Tiering {
         if segment.end.get() <= hosted.log_start() {
             return Ok(());
         }
-        // Only the right store has the records that the index has lost.
-        self.remote.node.ownership.forget_former_store();
         Err(Trouble::Local(format!(
             "{REMOTE_LOG_METADATA} has lost the segments before offset {offset}, but the store has them. Put that topic's files back, or \
              rebuild it with `ringlog cluster reindex`, or give them up with `ringlog topic trim --before {offset}`"

@@ -214,7 +214,13 @@ fn an_empty_directory_does_not_end_the_segments_of_a_lost_index() {
         fs::rename(&away, &store).expect("an empty directory");
         broker.restart();
         broker.await_log(&["but the store has them"]);
-        await_proven_store(&broker);
+        if has_owner_file {
+            await_proven_store(&broker);
+        } else {
+            // The store may be an old copy, which lacks the segments of other topics.
+            let_rounds_pass();
+            assert!(!is_store_proven(&broker));
+        }
         let (exit, _, said) = reindex(&broker, &store, &["--yes"]);
         assert_eq!(exit, 0, "{said}");
         let numbers = broker.connect().read_numbers(0, false);
@@ -240,7 +246,11 @@ fn the_confirmation_of_an_empty_store_is_recorded() {
 
 fn await_proven_store(broker: &Broker) {
     wait_until("the proof to be recorded", PATIENCE, || {
-        let text = fs::read_to_string(broker.data_dir().join(OWNER_FILE));
-        text.is_ok_and(|it| it.contains(r#""former_store": null"#))
+        is_store_proven(broker)
     });
+}
+
+fn is_store_proven(broker: &Broker) -> bool {
+    let text = fs::read_to_string(broker.data_dir().join(OWNER_FILE));
+    text.is_ok_and(|it| it.contains(r#""former_store": null"#))
 }
