@@ -2,7 +2,7 @@
 //!
 //! An earlier start may have had metadata that was too old, or that of another cluster. The topic id in a directory proves which
 //! partition it is, and its [name](stray) proves that the replica has not continued without it. Each stray directory of
-//! this node's replicas is either restored or superseded here, before the partition can change.
+//! this node's replicas is restored or superseded here before the partition can change, or it keeps the partition offline.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -23,6 +23,7 @@ use crate::shard::storage::files::{has_records, owner};
 use crate::shard::storage::stray::{self, StrayDirectory, StrayReason};
 
 const HAS_OTHER_DIRECTORY: &str = "the partition has another directory";
+const IS_ASSIGNED_ELSEWHERE: &str = "the metadata does not have the replica in this data directory";
 
 /// A stray directory of a partition that this node has.
 struct Candidate<'a> {
@@ -45,6 +46,11 @@ pub(super) fn restore_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<()
             match choice {
                 Ok(best) if best == index => chosen.push(candidate),
                 Ok(_) => candidate.reject(HAS_OTHER_DIRECTORY)?,
+                Err(IS_ASSIGNED_ELSEWHERE)
+                    if candidate.is_restorable && candidate.is_only_replica() =>
+                {
+                    candidate.hold_offline(log_dirs)
+                }
                 Err(reason) => candidate.reject(reason)?,
             }
         }
@@ -117,9 +123,7 @@ fn choose(
         return Ok(Err("the partition may have changed since it was set aside"));
     };
     if !restorable().any(|it| it.1.is_in_assigned_directory(image)) {
-        return Ok(Err(
-            "the metadata does not have the replica in this data directory",
-        ));
+        return Ok(Err(IS_ASSIGNED_ELSEWHERE));
     }
     if log_dirs
         .iter()
@@ -131,6 +135,16 @@ fn choose(
 }
 
 impl Candidate<'_> {
+    /// The metadata may be an old copy, or the directory was moved by hand. So it may still have the only records of its partition.
+    fn hold_offline(self, log_dirs: &LogDirs) {
+        log_dirs.unknown_strays().insert(self.id);
+        tracing::error!(
+            stray = %self.path.display(), name = %self.usual_path(self.log_dir).display(),
+            "a partition is offline, because it has only a stray directory, and the metadata names another data directory: stop the \
+             broker, then give the directory this name to serve it, or move it away to let the partition begin empty"
+        );
+    }
+
     /// Keeps the directory, and makes sure that no later start serves it. That start may no longer see the reason.
     fn reject(self, reason: &str) -> Result<(), PlaceError> {
         let mut path = self.path.clone();
@@ -161,6 +175,11 @@ impl Candidate<'_> {
             }
         });
         assigned.is_none_or(|it| !is_named(it) || it == self.log_dir.id)
+    }
+
+    fn is_only_replica(&self) -> bool {
+        let info = self.topic.partition(self.id.partition);
+        info.is_some_and(|it| it.replicas.len() == 1)
     }
 
     fn usual_path(&self, log_dir: &LogDir) -> PathBuf {

@@ -94,8 +94,8 @@ impl Partitions {
         } else if self.log_dirs.unknown_strays().contains(&id) {
             tracing::error!(
                 topic = %topic.name, partition = %id.partition,
-                "the metadata has a partition again whose directory was set aside as -stray: it is offline until you restart the \
-                 broker, which restores the directory"
+                "the metadata has a partition again whose directory was set aside as -stray: it is offline until a start of the \
+                 broker restores the directory, or logs why it does not"
             );
             state.poison(&mut Effects::new());
         } else if self.log_dirs.restorable_strays().remove(&id) {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::common::broker::Kind;
 use crate::common::cluster::Cluster;
+use crate::common::codes::KAFKA_STORAGE_ERROR;
 use crate::common::files::{copy_dir, with_extension};
 use crate::common::transactions::new_producer;
 use crate::common::wire::{EARLIEST, LATEST, batch};
@@ -238,8 +239,14 @@ fn a_stray_directory_on_a_replaced_disk_is_not_served() {
     }
     broker.configure("log.dirs", &[path("new"), path("old")].join(","));
     broker.stop_and_restart();
-    assert_records(&broker, "t", 0..0, "real");
-    assert_eq!(strays(path("old").as_ref()).len(), 1);
+    broker.await_log(&["it has only a stray directory"]);
+    assert_eq!(broker.connect().fetch("t", 0, 0).0, KAFKA_STORAGE_ERROR);
+
+    broker.terminate("TERM");
+    let stray = strays(path("old").as_ref()).remove(0);
+    fs::rename(stray, path("old/t-0")).expect("a directory");
+    broker.restart();
+    assert_records(&broker, "t", 0..5, "real");
 }
 
 /// A move was interrupted just before its copy got the partition's name, and the source is gone.
