@@ -172,8 +172,10 @@ impl DiskState<'_> {
     fn may_lack_journal(&self, id: TopicPartition, reported: TopicId) -> bool {
         let place = self.places.get(&id);
         let was_in = |it: &TopicId| place == Some(it) || *it == reported || !is_named(reported);
-        let has_crashed = place.is_some_and(|it| self.crashed.contains(it));
-        self.skipped.iter().any(was_in) || has_crashed && self.missing.contains(&reported)
+        // If the last process already lacked the directory, nothing shows how the process before it has ended.
+        let may_have_crashed = |it| self.crashed.contains(it) || !self.missing.contains(&reported);
+        self.skipped.iter().any(was_in)
+            || self.log_dirs.lacks(reported) && place.is_some_and(may_have_crashed)
     }
 
     /// High watermarks are written more often than recovery points.

@@ -109,10 +109,9 @@ fn next_step(info: &PartitionInfo, me: NodeId, watched: Watched) -> Step {
         // A fetch from before the repair may arrive late, and bring the replica into the ISR too early.
         let has_copied = is_in_sync && has_joined && !watched.is_refilling;
         // If nobody has led since this one, its records are not an incomplete copy.
-        let is_restored = info.has_led_last(me)
-            && watched.has_files
-            && watched.is_restored
-            && !watched.is_damaged;
+        let has_led_last = info.has_led_last(me) || info.leader.get() < 0 && info.isr == [me];
+        let is_restored =
+            has_led_last && watched.has_files && watched.is_restored && !watched.is_damaged;
         let may_return = has_copied || is_restored;
         return match (is_marked(&me), may_repair, may_return) {
             (false, ..) if watched.is_incomplete || watched.is_proved => Step::Mark,
@@ -501,6 +500,10 @@ mod tests {
             is_refilling: true,
             ..copying
         };
+        let restored = Watched {
+            is_restored: true,
+            ..early
+        };
         let damaged = Watched {
             is_resting: true,
             is_fit: false,
@@ -542,6 +545,7 @@ mod tests {
             (2, &[1, 2], [true, false], empty, Step::Return),
             (2, &[1, 2], [true, false], early, Step::Wait),
             (-1, &[1], [true, false], early, Step::Wait),
+            (-1, &[1], [true, false], restored, Step::Return),
             // The leader has failed just after this replica had joined.
             (-1, &[1], [true, false], copying, Step::Return),
             (2, &[2], [false, false], started, Step::Mark),

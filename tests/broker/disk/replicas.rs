@@ -62,6 +62,9 @@ fn a_replica_does_not_lead_after_it_was_moved_without_its_journal() {
     crash_both_replicas(&mut cluster);
     cluster.swap(1, "data/t-0", "other/t-0");
     cluster.configure(1, "log.dirs=other");
+    cluster.start(&[1]);
+    cluster.assert_offline(1, "t");
+    cluster.stop(1);
     assert_waits_for_other(&mut cluster, 1, 20);
 }
 
