@@ -251,6 +251,39 @@ fn an_outdated_unfinished_copy_stays_until_it_has_a_successor() {
 }
 
 #[test]
+fn an_unfinished_copy_may_lose_its_files_or_its_topic() {
+    let (mut source, finished, unfinished) =
+        (start(Options::default()), Backup::new(), Backup::new());
+    expect(
+        '0',
+        &source,
+        "topic create table -p 2 cleanup=compact delete.retention.ms=0",
+    );
+    write(&source, "table", 0, &["saved"]);
+    finished.expect('0', &source, "backup");
+    write(&source, "table", 0, &["later"]);
+    write(&source, "table", 1, &["before", "rotten"]);
+    source.terminate("TERM");
+    damage(
+        &source.data_dir().join(format!("table-1/{:020}.log", 0)),
+        "rotten",
+    );
+    source.restart();
+    finished.expect('1', &source, "backup");
+    unfinished.expect('1', &source, "backup");
+
+    fs::remove_file(finished.path("topics/table/0.1.log")).expect("the second copy");
+    finished.expect('0', &source, "restore table --as part --skip-damage --yes");
+    assert_eq!(read(&source, "part -p 0"), "saved");
+
+    expect('0', &source, "topic delete table --yes");
+    for (code, line) in [('0', "backup"), ('1', "backup --verify")] {
+        let said = unfinished.expect(code, &source, line);
+        assert!(said.contains("a new directory"), "{said}");
+    }
+}
+
+#[test]
 fn records_that_were_deleted_between_two_runs_are_named_by_a_restore() {
     let (source, backup) = (&start(Options::default()), Backup::new());
     create(source, "orders", &["saved"]);

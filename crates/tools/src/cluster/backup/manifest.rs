@@ -182,8 +182,12 @@ impl Manifest {
         Err(failed("use", directory, why))
     }
 
-    /// All that the directory has, also if a run did not finish a topic or the manifest is damaged.
-    pub(super) fn read_remains(directory: &Path) -> Result<Manifest, CommandError> {
+    /// All that the directory has, also if a run did not finish a topic or the manifest is damaged. `is_present` checks the file of a
+    /// partition in a folder.
+    pub(super) fn read_remains(
+        directory: &Path,
+        is_present: impl Fn(&str, i32, &Part) -> bool,
+    ) -> Result<Manifest, CommandError> {
         let mut manifest = match Manifest::read(directory) {
             Ok(Some(manifest)) => manifest,
             _ => {
@@ -200,8 +204,17 @@ impl Manifest {
         for (name, draft) in manifest.drafts.iter().filter(|it| it.1.has_records()) {
             // A later copy of a compacted topic begins anew, so it may have less than an earlier copy.
             let finished = manifest.topics.get(name);
+            let mut partitions = furthest(&draft.predecessors(finished), &draft.partitions);
+            let complete = finished.into_iter().flat_map(|it| &it.partitions);
+            for ((index, part), complete) in (0..).zip(&mut partitions).zip(complete) {
+                if part.generation != complete.generation
+                    && !is_present(&draft.folder(name), index, part)
+                {
+                    *part = *complete;
+                }
+            }
             let remains = SavedTopic {
-                partitions: furthest(&draft.predecessors(finished), &draft.partitions),
+                partitions,
                 groups: finished.unwrap_or(draft).groups.clone(),
                 ..draft.clone()
             };

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use clap::Args;
 
 use super::bucket::Bucket;
+use super::files::check_present;
 use super::gaps::Gaps;
 use super::load::{Job, Origin};
 use super::manifest::{Manifest, failed, is_selected};
@@ -102,7 +103,9 @@ fn read_directory(args: &RestoreArgs) -> Result<Manifest, CommandError> {
     if !args.skip_damage {
         return Manifest::read_finished(&args.directory);
     }
-    let mut manifest = Manifest::read_remains(&args.directory)?;
+    let mut manifest = Manifest::read_remains(&args.directory, |folder, index, part| {
+        check_present(&args.directory, folder, index, part).is_ok()
+    })?;
     salvage::recount(&args.directory, &mut manifest, &args.topics);
     Ok(manifest)
 }

@@ -327,6 +327,15 @@ impl Copy<'_> {
         gaps.retain(|name, _| {
             exists(name) || topics.contains_key(name) || drafts.contains_key(name)
         });
+        for name in drafts
+            .keys()
+            .filter(|it| !exists(it) && !topics.contains_key(*it))
+        {
+            let why = "it disappeared before its first copy was finished. `ringlog restore --skip-damage` restores the saved part, \
+                       and only a backup to a new directory can be complete without it";
+            terminal::note(format!("Warning: the backup lacks {name}: {why}."));
+            gaps.insert(name.clone(), why.to_owned());
+        }
         for name in topics.keys().filter(|it| is_for_all && !exists(it)) {
             terminal::note(format!(
                 "{name} stays as an earlier run has saved it: it was deleted, or this user may not describe it."
