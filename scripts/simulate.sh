@@ -19,38 +19,38 @@ proofs=(
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:4
     JournalLeavesGap:2
-    JournalNeedsNoSpace:4
-    CheckpointIsNotSynced:8
-    FailedPartitionsFreeTheJournal:54
-    TornBlocksCount:22
-    EarlierLapsCount:5
-    ReplayPassesHoles:19
-    ReplayIsNotSynced:14
-    ReplayIntoSealed:35
+    JournalNeedsNoSpace:5
+    CheckpointIsNotSynced:9
+    FailedPartitionsFreeTheJournal:67
+    TornBlocksCount:44
+    EarlierLapsCount:11
+    ReplayPassesHoles:24
+    ReplayIsNotSynced:20
+    ReplayIntoSealed:36
     WaypointsLackAborts:1
-    ReplayCreatesNoFiles:140
-    ReplayRestoresRemoved:152
-    DeletionKeepsFirstEntries:28
-    TakenNameLosesRecords:169
-    TrimBeforeFiles:13
+    ReplayCreatesNoFiles:183
+    ReplayRestoresRemoved:263
+    DeletionKeepsFirstEntries:81
+    TakenNameLosesRecords:179
+    TrimBeforeFiles:42
     HandoverKeepsEntries:4
-    DurableWriteCoversAll:2
+    DurableWriteCoversAll:3
     ReportBeforeSync:1
-    MoveKeepsEntries:7
-    ReplayPassesDamage:12
-    ReplayMissesFiles:13
-    ReplayMissesFolder:3
-    MissingIsDeleted:4
-    MissingIsSealed:4
-    ReplayOverwritesOthers:26
+    MoveKeepsEntries:24
+    ReplayPassesDamage:13
+    ReplayMissesFiles:15
+    ReplayMissesFolder:9
+    MissingIsDeleted:13
+    MissingIsSealed:5
+    ReplayOverwritesOthers:28
     ReplayLeavesGap:5
-    EntriesProveNothing:30
+    EntriesProveNothing:49
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
     MetadataIsNotSynced:1
     AnswersBeforeCommit:2
-    EmptyNodesFoundAlone:337
+    EmptyNodesFoundAlone:721
     AnyReplicaIsElected:7
     EveryLeaverIsEligible:2
     StaleProposalsCount:809
@@ -58,21 +58,28 @@ storm_proofs=(
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:1
-    HeirsLackProducers:7
+    HeirsLackProducers:17
     FailedCopiesCount:1
 )
 # The same for the mistakes of an operator.
 mistake_proofs=(
     DivergedLogsFollow:30
     FoundingIgnoresCalls:2
-    RecoveryDoesNotFence:96
-    TimeoutsIgnoreSyncs:32
-    EmptyReplicasLead:39
+    RecoveryDoesNotFence:127
+    TimeoutsIgnoreSyncs:46
+    EmptyReplicasLead:51
     RolledBackReplicasLead:111
     CrashedReplicasWait:45
     ElectionsIgnoreLogEnds:1
     LocalGoesUnchecked:12
     UnknownTopicsAreDeleted:7
+    UnrecordedUploadsAreDeleted:7
+    ClonesDeleteObjects:32
+    DeposedLeadersDelete:16
+    StraysAreNotRestored:48
+    FollowersDoNotGreet:849
+    ClonesDeposeLeaders:108
+    SlowSyncsAreNeverForgotten:46
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
