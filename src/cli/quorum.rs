@@ -163,15 +163,21 @@ impl Plan {
         Ok(ExitCode::SUCCESS)
     }
 
-    /// The number of partitions whose in-sync replicas are all on brokers that do not answer.
+    /// The number of partitions whose in-sync and eligible replicas are all on brokers that do not answer.
     fn partitions_at_risk(&self) -> usize {
         let answering = self.peers.iter().filter(|it| it.metadata.is_ok());
         let brokers = answering.filter_map(|it| it.broker);
         let brokers = Vec::from_iter(brokers.chain([self.node]));
         let partitions = self.survivor.image.topics().flat_map(|it| &it.partitions);
-        partitions
-            .filter(|it| !it.isr.iter().any(|node| brokers.contains(node)))
-            .count()
+        let at_risk = partitions.filter(|info| {
+            let eligible = info.standing.iter().flat_map(|it| &it.eligible);
+            let mut complete = eligible
+                .copied()
+                .map(NodeId)
+                .chain(info.isr.iter().copied());
+            !complete.any(|node| brokers.contains(&node))
+        });
+        at_risk.count()
     }
 
     fn text(&self) -> String {

@@ -78,13 +78,17 @@ fn one_command_recovers_the_cluster_from_the_surviving_node() {
 }
 
 #[test]
-fn the_plan_sorts_voters_that_have_joined_in_another_order() {
+fn the_plan_sorts_the_voters_and_counts_eligible_replicas() {
     let (mut cluster, _) = combined_nodes(2, |all| bootstrap_servers(&all[1..]));
     cluster.configure(2, "ringlog.quorum.enable=true");
     start_voters(&mut cluster, &[2]);
     start_voters(&mut cluster, &[1]);
-    cluster.kill(&[1, 2]);
+    // After a clean shutdown, the only replica is no longer in the ISR, but it is eligible.
+    cluster.create("t", [1], "1");
+    cluster.stop(1);
+    cluster.kill(&[2]);
     let said = cluster.run(1, PLAN).1;
+    assert!(said.contains("that answers: 0"), "{said}");
     assert!(said.contains("1, 2 now"), "{said}");
 }
 

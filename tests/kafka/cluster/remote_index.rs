@@ -84,6 +84,12 @@ fn an_index_with_one_replica_is_reported_and_rebuilt_after_its_disk_is_lost() {
         cluster.attempt("status").1.contains(&advice)
     });
     cluster.wipe_third();
+    wait_until("the advice to reindex", LIMIT, || {
+        cluster
+            .attempt("cluster elect --unclean")
+            .1
+            .contains("cluster reindex")
+    });
     cluster.perform("cluster elect --unclean --yes");
     let url = format!("file://{}", store.path().display());
     cluster.perform(&format!("cluster reindex {url} --yes"));

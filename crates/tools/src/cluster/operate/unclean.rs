@@ -14,6 +14,7 @@ use crate::cluster::values::some;
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::most_complete;
+use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::net::client::{ClientError, check};
 use crate::net::leaders::ACCEPT_LOSS;
 use crate::protocol::messages::alter_replica_log_dirs::{
@@ -57,6 +58,12 @@ pub(super) fn run(
     terminal::note(
         "The new leaders may lack acknowledged records, which are then lost. If the missing brokers or disks can return, wait for them.",
     );
+    if plan.iter().any(|it| it.place.0 == REMOTE_LOG_METADATA) {
+        terminal::note(
+            "This includes the index of tiered storage. Stop the producers of the listed topics first, and run `ringlog cluster reindex` \
+             afterwards, so that the records in the bucket keep their offsets.",
+        );
+    }
     if !server.confirms(yes) {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }

@@ -295,7 +295,7 @@ fn abort_hanging(
         )));
     };
     terminal::note(
-        "If an ACL hides its id from this user, it may be well, and then loses its records in this partition.",
+        "If an ACL hides its id from this user, the transaction may still be running. The abort then discards its records in this partition.",
     );
     if !server.is_confirmed(yes, &listed_hanging(cluster, &topics, &found)?)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
