@@ -180,7 +180,7 @@ impl Log {
         if log.log_start_offset > log.log_end_offset {
             log.log_start_offset = Offset::ZERO;
         }
-        // Restored metadata may lack the tier. The epochs still show it, because only a tiered log keeps those of deleted segments.
+        // Restored metadata may lack the tier. But only a tiered log keeps the leader epochs of deleted segments.
         let before = log.first_base().plus(-1);
         log.had_remote_records =
             log.is_remote(before) && (tier.is_some() || log.epochs.epoch_for(before).is_some());
