@@ -89,7 +89,7 @@ impl Store {
         (self.copies).run(reply, |it| async move { it.verify(&segment).await });
     }
 
-    /// Checks that the segment's manifest and records exist, without downloading anything.
+    /// Checks that the segment's manifest and records exist, without downloading its indexes.
     pub fn check_exists(&self, segment: Arc<RemoteSegment>, reply: Outcome<()>) {
         (self.copies).run(reply, |it| async move { it.check_exists(&segment).await });
     }

@@ -189,7 +189,9 @@ impl Transfers {
 
     pub(crate) async fn check_exists(&self, segment: &RemoteSegment) -> Result<()> {
         let (_turn, keys) = (turn(&self.chores).await, self.keys(segment)?);
-        self.objects.size(&keys.manifest).await?;
+        // Unlike a HEAD request, this gets the store's explanation if it fails.
+        let manifest = self.objects.get(&keys.manifest, 0..MANIFEST_BYTES_MAX);
+        manifest.await?;
         self.objects.size(&keys.log).await.map(drop)
     }
 
