@@ -119,6 +119,8 @@ for proof in "${tier_proofs[@]}"; do
     sim --tiers --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.1
 done
 sim --mistakes --seeds 200
+# A voter returns with its real disk just before the leader would replace it.
+sim --mistakes --seed 3469
 for proof in "${mistake_proofs[@]}"; do
     sim --mistakes --defect "${proof%:*}" --seed "${proof#*:}" --prove 200
 done

@@ -312,9 +312,10 @@ impl Machine {
                 {
                     voters.push(voter(*node, contact.directory, &contact.endpoints));
                 }
-                // The node has a new disk. It is added again with the next change.
+                // The node has a new disk. It is added again with the next change. If that process has ended, the old disk may be back.
                 Some(old)
                     if voters[old].voter_directory_id != contact.directory
+                        && contact.connection.is_some()
                         && contact.heard > contact.since.plus_ms(REPLACEMENT_MS) =>
                 {
                     voters.remove(old);
