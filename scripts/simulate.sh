@@ -80,6 +80,15 @@ mistake_proofs=(
     FollowersDoNotGreet:849
     ClonesDeposeLeaders:108
     SlowSyncsAreNeverForgotten:46
+    LaterEpochsWin:184
+    SkippedJournalsAreTrusted:248
+    MovedReplicasAreTrusted:152
+    EmptyStartsHideRollbacks:168
+    LastInSyncIsTrusted:376
+    LostIndexRaisesStart:24
+    UnprovenStoresRaiseStart:8
+    OrphansAreDeletedAtOnce:7
+    RecoveryReusesProducerIds:45
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then

@@ -76,12 +76,10 @@ pub(super) fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: 
         _ if registered.contains(&log_dir.id) => !log_dir.is_rolled_back(),
         history => history.is_none() && !log_dir.path.join(RECOVERY_POINTS).exists(),
     };
-    let skipped = log_dirs
-        .iter()
-        .filter(|it| skipped_damage::is_marked(&it.path));
-    let crashed = log_dirs
-        .iter()
-        .filter(|it| !it.was_clean && registered.contains(&it.id));
+    let skipped = log_dirs.iter().filter(|it| {
+        skipped_damage::is_marked(&it.path) && !has(Defect::SkippedJournalsAreTrusted)
+    });
+    let known = || log_dirs.iter().filter(|it| registered.contains(&it.id));
     let disks = DiskState {
         log_dirs,
         image,
@@ -89,7 +87,7 @@ pub(super) fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: 
         missing: Vec::from_iter(registered.iter().copied().filter(|it| log_dirs.lacks(*it))),
         current: log_dirs.iter().filter(is_current).map(|it| it.id).collect(),
         skipped: skipped.map(|it| it.id).collect(),
-        crashed: crashed.map(|it| it.id).collect(),
+        was_clean: known().next().is_some() && known().all(|it| it.was_clean),
     };
     let mut first = None;
     for (topic, id, info) in replicas(image) {
@@ -119,8 +117,8 @@ struct DiskState<'a> {
     current: Vec<TopicId>,
     /// The data directories whose journals have lost records in `log replay --skip-damage`.
     skipped: Vec<TopicId>,
-    /// The data directories that the broker's last process had, and did not close.
-    crashed: Vec<TopicId>,
+    /// True if the remaining data directories of the broker's last process show that it has shut down cleanly.
+    was_clean: bool,
 }
 
 impl DiskState<'_> {
@@ -173,9 +171,10 @@ impl DiskState<'_> {
         let place = self.places.get(&id);
         let was_in = |it: &TopicId| place == Some(it) || *it == reported || !is_named(reported);
         // If the last process already lacked the directory, nothing shows how the process before it has ended.
-        let may_have_crashed = |it| self.crashed.contains(it) || !self.missing.contains(&reported);
+        let may_have_crashed = !self.was_clean || !self.missing.contains(&reported);
+        let was_moved = self.log_dirs.lacks(reported) && place.is_some();
         self.skipped.iter().any(was_in)
-            || self.log_dirs.lacks(reported) && place.is_some_and(may_have_crashed)
+            || was_moved && may_have_crashed && !has(Defect::MovedReplicasAreTrusted)
     }
 
     /// High watermarks are written more often than recovery points.

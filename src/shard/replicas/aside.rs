@@ -17,6 +17,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, TopicId};
 use crate::io::blocking;
 use crate::io::clock;
@@ -223,7 +224,9 @@ impl Replication {
             let is_resting = hosted.redo().is_some() || !hosted.has_directory.get();
             hosted.health.is_resting.set(is_resting);
             // Without eligible leaders, the last leader stays in the ISR even if its files are an old snapshot.
-            let is_unproven = !is_resting && !partitions.image().has_eligible_leaders();
+            let is_unproven = !is_resting
+                && !partitions.image().has_eligible_leaders()
+                && !has(Defect::LastInSyncIsTrusted);
             hosted.health.is_refilling.set(is_unproven);
             storage.note_unfit(&hosted);
         }

@@ -132,7 +132,7 @@ impl Tiering {
 
     /// Fails if the absence of an object in this store proves nothing. With a lost index, a mistyped address looks like a new store.
     pub(super) async fn check_only_store(&self) -> Step {
-        if !self.remote.node.ownership.has_former_store() {
+        if !self.remote.node.ownership.has_former_store() || has(Defect::UnprovenStoresRaiseStart) {
             return Ok(());
         }
         let found = self.identify_store().await?;

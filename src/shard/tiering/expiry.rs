@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use super::state::{Step, Tiering, Trouble, turn};
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicPartition};
 use crate::shard::hosted::Hosted;
 use crate::tier::event::State;
@@ -37,7 +38,9 @@ impl Tiering {
         let checked = first();
         if let Some(offset) = checked {
             self.check_no_copy_before(hosted, offset)?;
-            self.check_nothing_before(hosted, offset).await?;
+            if !has(Defect::LostIndexRaisesStart) {
+                self.check_nothing_before(hosted, offset).await?;
+            }
             self.check_only_store().await?;
             self.prove_leadership(hosted, epoch).await?;
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::state::{Step, Tiering, Trouble, turn};
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, Offset};
 use crate::io::executor::yield_to_io;
 use crate::limits::{REMOTE_SWEEP_FIRST_ROUNDS, REMOTE_SWEEP_ROUNDS};
@@ -115,6 +116,7 @@ impl Tiering {
             match until {
                 Some(until) if until <= now => due.push(stray),
                 Some(_) => {}
+                None if has(Defect::OrphansAreDeletedAtOnce) => due.push(stray),
                 None => new.push(stray.segment.start),
             }
         }

@@ -48,6 +48,7 @@ impl Cluster {
         let plan = Plan {
             node: host,
             cluster_id: None,
+            store_url: node::STORE_URL,
             data_dir: self.disk(host).join(DATA_DIRS[0]),
             shards: random::between(1, 2) as usize,
             lag_ms_max: 1000 * random::between(3, 12),

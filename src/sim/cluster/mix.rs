@@ -108,6 +108,10 @@ impl Mix {
         Mix(self.0 & !(1 << Ingredient::Compaction as u32) | 1 << Ingredient::Tiers as u32)
     }
 
+    pub(super) fn with_separate_controllers(self) -> Mix {
+        Mix(self.0 & !(1 << Ingredient::Combined as u32))
+    }
+
     /// Only the ingredients that say which nodes the cluster has, for a simulation of mistakes.
     pub(super) fn only_layout(self) -> Mix {
         use Ingredient::*;

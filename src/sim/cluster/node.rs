@@ -35,6 +35,7 @@ use crate::sim::client::within;
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 /// The names of the data directories on a disk. The first one also has the metadata.
 pub(super) const DATA_DIRS: [&str; 2] = ["data", "more"];
+pub(super) const STORE_URL: &str = "s3://simulated";
 
 /// The facts about a node that stay the same for all of its processes.
 #[derive(Clone)]
@@ -44,6 +45,8 @@ pub(super) struct Plan {
     /// The id for a new cluster, if the settings name one.
     pub cluster_id: Option<&'static str>,
     pub data_dir: PathBuf,
+    /// `ringlog.remote.url`.
+    pub store_url: &'static str,
     pub shards: usize,
     /// `replica.lag.time.max.ms`.
     pub lag_ms_max: u64,
@@ -129,7 +132,7 @@ pub(super) fn settings(host: u32, plan: &Plan) -> BrokerConfig {
         // After a mistake, the simulation searches the objects for records.
         let compresses = host == 1 && !plan.mix.has(Ingredient::Mistakes);
         settings.extend([
-            ("ringlog.remote.url", "s3://simulated"),
+            ("ringlog.remote.url", plan.store_url),
             ("remote.log.manager.task.interval.ms", "2000"),
             ("ringlog.remote.orphan.retention.ms", "10000"),
             ("rlmm.config.remote.log.metadata.topic.num.partitions", "1"),

@@ -66,14 +66,7 @@ impl Cluster {
     }
 
     pub(super) async fn turn_off_eligible_leaders(&self) {
-        let request = UpdateFeaturesRequest {
-            feature_updates: vec![FeatureUpdateKey {
-                feature: ELIGIBLE_LEADERS,
-                upgrade_type: SAFE_DOWNGRADE,
-                ..Default::default()
-            }],
-            ..Default::default()
-        };
+        let request = without_eligible_leaders();
         while self.witness.borrow().image.features().get(ELIGIBLE_LEADERS) > Some(&0) {
             self.ask(&request).await;
             pause(100).await;
@@ -205,6 +198,18 @@ pub(super) fn creation<'a>(
     };
     CreateTopicsRequest {
         topics: vec![topic],
+        ..Default::default()
+    }
+}
+
+/// The request that turns eligible leader replicas off.
+pub(super) fn without_eligible_leaders() -> UpdateFeaturesRequest<'static> {
+    UpdateFeaturesRequest {
+        feature_updates: vec![FeatureUpdateKey {
+            feature: ELIGIBLE_LEADERS,
+            upgrade_type: SAFE_DOWNGRADE,
+            ..Default::default()
+        }],
         ..Default::default()
     }
 }

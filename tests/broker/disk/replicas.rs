@@ -69,6 +69,24 @@ fn a_replica_does_not_lead_after_it_was_moved_without_its_journal() {
 }
 
 #[test]
+fn a_replica_does_not_lead_after_it_was_moved_to_a_new_directory_without_its_journal() {
+    let mut cluster = Cluster::with_controller(2);
+    cluster.create("t", [1, 2], "2");
+    crash_both_replicas(&mut cluster);
+    let meta = fs::read_to_string(cluster.path(1, "data/meta.properties")).expect("readable");
+    let owner = meta.lines().find(|it| it.starts_with("cluster.id="));
+    let meta = format!(
+        "version=1\nnode.id=1\ndirectory.id=NewDirectoryOfBroker1w\n{}\n",
+        owner.expect("a cluster id")
+    );
+    fs::create_dir(cluster.path(1, "new")).expect("writable");
+    fs::write(cluster.path(1, "new/meta.properties"), meta).expect("writable");
+    cluster.swap(1, "data/t-0", "new/t-0");
+    cluster.configure(1, "log.dirs=new");
+    assert_waits_for_other(&mut cluster, 1, 10);
+}
+
+#[test]
 fn starts_on_an_empty_directory_do_not_hide_a_rollback() {
     let mut cluster = Cluster::with_controller(2);
     cluster.create("t", [1, 2], "2");

@@ -14,7 +14,7 @@ use super::plan::{Bystanders, Mistake, MistakePlan};
 use super::quorum::QuorumWatch;
 use super::records::{Topic, call, find_in_bytes, find_in_files};
 use super::waits::{retry, wait_until};
-use crate::base::{NodeId, TopicId};
+use crate::base::{NodeId, ProducerId, TopicId};
 use crate::control::voter::simulated::watch;
 use crate::io::alarm::sleep;
 use crate::io::executor;
@@ -58,6 +58,10 @@ pub(super) struct Aside {
     pub objects: BTreeMap<String, Bytes>,
     /// The objects of another cluster.
     pub foreign_keys: Vec<String>,
+    /// The records of the deleted index of remote segments.
+    pub index: Vec<Vec<u8>>,
+    /// An id that was handed out just before the mistake.
+    pub producer_id: Option<ProducerId>,
 }
 
 pub(super) struct Episode {
@@ -109,7 +113,12 @@ impl Episode {
         self.await_health().await;
         self.create("replicated", &beginning_with(any_broker()), &[])
             .await;
-        self.create("single", &[any_broker() as i32], &[]).await;
+        let only_replica = match self.plan.mistake {
+            // Whoever skips a journal accepts the loss for partitions without another replica.
+            Mistake::StaleBrokers(_) => self.plan.intact_brokers()[0],
+            _ => any_broker(),
+        };
+        self.create("single", &[only_replica as i32], &[]).await;
         if self.plan.has_tiers() {
             self.create("tiered", &beginning_with(any_broker()), TIERED)
                 .await;
@@ -140,6 +149,9 @@ impl Episode {
         let mut aside = Aside::default();
         match self.plan.mistake {
             Mistake::Unmounted | Mistake::Wiped | Mistake::RecoveredTooEarly => {
+                if self.plan.mistake == Mistake::Wiped {
+                    aside.producer_id = self.hide_producer_id_from_survivor().await;
+                }
                 let empty = snapshots.keys().map(|it| (*it, self.hosts.empty_volume()));
                 aside.volumes = self.replace_volumes(empty.collect()).await;
             }
@@ -157,6 +169,9 @@ impl Episode {
             Mistake::ClonedCluster => self.delete_topic_in_clone().await,
             Mistake::OldMetadata => self.start_on_old_metadata(snapshots).await,
             Mistake::ShortRetention => self.hide_correction_from_leader().await,
+            Mistake::StaleBrokers(cause) => self.return_with_stale_files(cause, snapshots).await,
+            Mistake::DeposedLeader => self.crash_after_two_failovers().await,
+            Mistake::LostIndex { has_typo } => aside = self.lose_index(has_typo).await,
         }
         aside
     }
@@ -314,9 +329,18 @@ impl Episode {
         self.topics.borrow().clone()
     }
 
+    pub(super) fn topic(&self, name: &str) -> Rc<Topic> {
+        let topic = self.topics().into_iter().find(|it| it.name == name);
+        topic.expect("it was created")
+    }
+
     pub(super) fn tiered_topic(&self) -> TopicId {
-        let tiered = self.topics().into_iter().find(|it| it.name == "tiered");
-        tiered.expect("it was created").id
+        self.topic("tiered").id
+    }
+
+    pub(super) async fn current_leader(&self, topic: &Topic) -> Option<u32> {
+        let leader = self.image().await.topic_by_id(topic.id)?.partitions[0].leader;
+        u32::try_from(leader.get()).ok()
     }
 
     pub(super) async fn active(&self) -> (u32, Arc<ClusterImage>) {
@@ -350,7 +374,7 @@ impl Episode {
         self.topics.borrow_mut().push(Rc::new(topic));
     }
 
-    async fn write_to_all(&self) {
+    pub(super) async fn write_to_all(&self) {
         for topic in self.topics() {
             for _ in 0..random::between(7, 10) {
                 self.write(&topic).await;
@@ -361,8 +385,7 @@ impl Episode {
     /// Repeats a write at the leader until it is acknowledged.
     pub(super) async fn write(&self, topic: &Topic) {
         retry(&format!("a write to {}", topic.name), async || {
-            let leader = self.image().await.topic_by_id(topic.id)?.partitions[0].leader;
-            let leader = u32::try_from(leader.get()).ok()?;
+            let leader = self.current_leader(topic).await?;
             topic.write(leader, || true).await.then_some(())
         })
         .await;

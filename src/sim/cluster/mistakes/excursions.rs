@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::episode::Episode;
 use super::hosts::Volume;
 use super::waits::retry;
+use crate::base::TopicId;
 use crate::io::alarm::sleep;
 use crate::protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use crate::protocol::messages::incremental_alter_configs::{
@@ -16,7 +17,7 @@ use crate::sim::cluster::network::cut;
 use crate::sim::world::SECOND_US;
 
 /// Local retention and several rounds of remote storage fit into this time.
-const SEVERAL_ROUNDS: Duration = Duration::from_secs(15);
+pub(super) const SEVERAL_ROUNDS: Duration = Duration::from_secs(15);
 
 /// No record is this old when the operator corrects the setting, and all are when the leader reaches the controllers again.
 const SHORT_RETENTION_MS: u64 = 60_000;
@@ -31,7 +32,12 @@ impl Episode {
         let clones = hosts.map(|it| (it, self.hosts.snapshot(it).on_other_host()));
         let originals = self.restart_together(clones.collect());
         self.await_health().await;
-        let topic_id = self.tiered_topic();
+        self.delete_topic(self.tiered_topic()).await;
+        sleep(SEVERAL_ROUNDS).await;
+        self.restart_together(originals);
+    }
+
+    pub(super) async fn delete_topic(&self, topic_id: TopicId) {
         let request = DeleteTopicsRequest {
             topics: vec![DeleteTopicState {
                 name: None,
@@ -45,8 +51,6 @@ impl Episode {
             image.topic_by_id(topic_id).is_none().then_some(())
         })
         .await;
-        sleep(SEVERAL_ROUNDS).await;
-        self.restart_together(originals);
     }
 
     /// Starts all nodes once with the metadata of these snapshots, which lacks a topic.

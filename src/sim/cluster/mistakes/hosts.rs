@@ -8,12 +8,15 @@ use std::rc::Rc;
 
 use super::plan::MistakePlan;
 use super::waits::wait_until;
+use crate::base::TopicId;
 use crate::boot::data_dir::read_meta;
 use crate::boot::recover::METADATA_DIRECTORY;
+use crate::boot::replay::{OnDamage, replay};
 use crate::control::member::position;
 use crate::control::voter::recovery::Survivor;
 use crate::io::executor::{self, Process};
-use crate::io::fs as disk;
+use crate::io::{fs as disk, random};
+use crate::log::files::{JOURNAL_FOLDER, META_PROPERTIES};
 use crate::shard::tiered::ownership::SIMULATED_HOST_FILE;
 use crate::sim::cluster::mix::Mix;
 use crate::sim::cluster::node::{self, DATA_DIRS, Plan, Progress};
@@ -38,6 +41,8 @@ pub(super) struct Hosts {
     directory: PathBuf,
     mix: Mix,
     names_cluster_id: bool,
+    /// The address of the bucket, for the next starts.
+    pub store_url: Cell<&'static str>,
     /// The last process of each host, until it is killed.
     processes: RefCell<BTreeMap<u32, (Process, Rc<Progress>)>>,
     /// It numbers processes and volumes.
@@ -50,6 +55,7 @@ impl Hosts {
             directory: directory.to_owned(),
             mix: plan.mix,
             names_cluster_id: plan.names_cluster_id,
+            store_url: Cell::new(node::STORE_URL),
             processes: RefCell::default(),
             counter: Cell::new(0),
         }
@@ -68,6 +74,7 @@ impl Hosts {
         Plan {
             node: host % CLONE_HOSTS,
             data_dir: self.mount_point(host).join(DATA_DIRS[0]),
+            store_url: self.store_url.get(),
             shards: 1,
             lag_ms_max: 10_000,
             mix: self.mix,
@@ -168,6 +175,42 @@ impl Hosts {
             }
         }
         self.mount(host, own);
+    }
+
+    /// Removes the journal of a stopped broker, and does what `ringlog log replay --skip-damage` does.
+    pub(super) fn skip_lost_journal(&self, host: u32) {
+        let volume = self.mount(host, self.empty_volume());
+        let journal = volume.0.join(DATA_DIRS[0]).join(JOURNAL_FOLDER);
+        if journal.exists() {
+            fs::remove_dir_all(journal).expect("the directory is ours");
+        }
+        self.mount(host, volume);
+        let data_dir = self.plan(host).data_dir;
+        let skip = || replay(&[&data_dir], 1, OnDamage::Skip, |_, _| {});
+        executor::within(Process { host, life: 0 }, skip).expect("the damage is skipped");
+    }
+
+    /// Formats a new data directory for a stopped broker, and moves only the directories of its partitions there.
+    pub(super) fn move_partitions_by_hand(&self, host: u32) {
+        let new = self.empty_volume();
+        let old = self.mount(host, self.empty_volume());
+        let [from, to] = [&old, &new].map(|it| it.0.join(DATA_DIRS[0]));
+        let cluster = read_meta(&from)
+            .ok()
+            .flatten()
+            .expect("an owner")
+            .cluster_id;
+        let id = TopicId(random::bytes());
+        let meta = format!("version=1\nnode.id={host}\ncluster.id={cluster}\ndirectory.id={id}\n");
+        fs::create_dir(&to).expect("there is room in memory");
+        fs::write(to.join(META_PROPERTIES), meta).expect("there is room in memory");
+        for entry in fs::read_dir(&from).expect("a directory") {
+            let name = entry.expect("an entry").file_name();
+            if name.to_string_lossy().ends_with("-0") {
+                fs::rename(from.join(&name), to.join(&name)).expect("the directory is ours");
+            }
+        }
+        self.mount(host, new);
     }
 
     /// Does what `ringlog quorum recover --yes` does on a stopped controller.

@@ -12,15 +12,19 @@
 //! | the rules for the controllers | [`quorum`] |
 //! | mistakes with the bucket | [`bucket`] |
 //! | mistakes that are undone at once | [`excursions`] |
+//! | brokers that return with stale files | [`stale_brokers`] |
+//! | the rule for producer ids | [`producer_ids`] |
 
 mod bucket;
 mod episode;
 mod excursions;
 mod hosts;
 mod plan;
+mod producer_ids;
 mod quorum;
 mod records;
 mod repair;
+mod stale_brokers;
 mod waits;
 
 use std::cell::Cell;

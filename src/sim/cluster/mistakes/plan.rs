@@ -4,6 +4,7 @@ use crate::base::defects::Defect;
 use crate::io::random;
 use crate::sim::cluster::BROKERS;
 use crate::sim::cluster::mix::{Ingredient, Mix};
+use crate::sim::cluster::operator::{any_broker, beginning_with};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Mistake {
@@ -29,6 +30,25 @@ pub(super) enum Mistake {
     OldMetadata,
     /// A retention that is too short is corrected in time, but the leader is cut off from the controllers.
     ShortRetention,
+    /// All brokers crash. The affected ones return first, with stale files.
+    StaleBrokers(StaleFiles),
+    /// All brokers crash after two failovers. A deposed leader returns first.
+    DeposedLeader,
+    /// The index of remote segments is deleted. With `has_typo`, the brokers then start with a wrong address of the bucket.
+    LostIndex { has_typo: bool },
+}
+
+/// Why the files of a broker lack its newest records.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum StaleFiles {
+    /// Its journal is lost, and the operator runs `log replay --skip-damage`.
+    SkippedJournal,
+    /// The operator moves the partitions to a new data directory, and leaves the journal behind.
+    MovedWithoutJournal,
+    /// It starts once on an empty mount point, and then on an older snapshot.
+    SnapshotAfterEmptyStart,
+    /// It starts on an older snapshot, in a cluster without eligible leader replicas.
+    SnapshotWithoutEligibleLeaders,
 }
 
 /// Mistakes with more cases appear several times.
@@ -54,6 +74,17 @@ const EXCURSIONS: [Mistake; 3] = [
     Mistake::ShortRetention,
 ];
 const SEEDS_PER_EXCURSION: u64 = 16;
+
+/// These mistakes need controllers that outlive the brokers. They get as many seeds as the excursions.
+const BROKER_MISTAKES: [Mistake; 7] = [
+    Mistake::StaleBrokers(StaleFiles::SkippedJournal),
+    Mistake::StaleBrokers(StaleFiles::MovedWithoutJournal),
+    Mistake::StaleBrokers(StaleFiles::SnapshotAfterEmptyStart),
+    Mistake::StaleBrokers(StaleFiles::SnapshotWithoutEligibleLeaders),
+    Mistake::DeposedLeader,
+    Mistake::LostIndex { has_typo: false },
+    Mistake::LostIndex { has_typo: true },
+];
 
 /// What happens to the other nodes at the moment of the mistake.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -85,6 +116,9 @@ impl MistakePlan {
     /// Starts the random numbers of a seed. The plan takes the first ones, so no change of the broker changes it.
     pub(crate) fn draw(seed: u64) -> MistakePlan {
         let layout = Mix::draw(seed).only_layout();
+        if seed % SEEDS_PER_EXCURSION == SEEDS_PER_EXCURSION / 2 {
+            return MistakePlan::draw_for_brokers(layout.with_separate_controllers());
+        }
         let is_excursion = seed.is_multiple_of(SEEDS_PER_EXCURSION);
         let mistakes: &[Mistake] = if is_excursion { &EXCURSIONS } else { &MISTAKES };
         let mistake = mistakes[random::below(mistakes.len() as u64) as usize];
@@ -128,8 +162,27 @@ impl MistakePlan {
         }
     }
 
+    fn draw_for_brokers(layout: Mix) -> MistakePlan {
+        let mistake = BROKER_MISTAKES[random::below(BROKER_MISTAKES.len() as u64) as usize];
+        let (mix, count) = match mistake {
+            Mistake::StaleBrokers(_) => (layout, random::between(1, 2) as usize),
+            Mistake::LostIndex { .. } => (layout.with_tiers(), BROKERS as usize),
+            _ => (layout, BROKERS as usize),
+        };
+        let brokers = beginning_with(any_broker()).into_iter();
+        MistakePlan {
+            mix,
+            mistake,
+            affected: brokers.take(count).map(|it| it as u32).collect(),
+            bystanders: Bystanders::ReturnLate,
+            names_cluster_id: false,
+            restarts_after_snapshot: true,
+        }
+    }
+
     /// False if the defect does no harm in this plan.
     pub(crate) fn may_show(&self, defect: Defect) -> bool {
+        let is_stale = |cause| self.mistake == Mistake::StaleBrokers(cause);
         match defect {
             Defect::FoundingIgnoresCalls => self.empties_volumes() && self.hits_most_voters(),
             Defect::DivergedLogsFollow => self.may_fork(),
@@ -146,14 +199,26 @@ impl MistakePlan {
             }
             Defect::ElectionsIgnoreLogEnds => self.mistake == Mistake::RolledBack,
             Defect::LocalGoesUnchecked => self.mistake == Mistake::WrongBucket,
-            Defect::UnknownTopicsAreDeleted | Defect::UnrecordedUploadsAreDeleted => {
-                self.mistake == Mistake::SharedBucket
-            }
+            Defect::UnknownTopicsAreDeleted
+            | Defect::UnrecordedUploadsAreDeleted
+            | Defect::OrphansAreDeletedAtOnce => self.mistake == Mistake::SharedBucket,
             Defect::ClonesDeleteObjects => self.mistake == Mistake::ClonedCluster,
             Defect::StraysAreNotRestored => self.mistake == Mistake::OldMetadata,
             Defect::DeposedLeadersDelete => self.mistake == Mistake::ShortRetention,
             Defect::FollowersDoNotGreet | Defect::ClonesDeposeLeaders => {
                 self.mistake == Mistake::Cloned
+            }
+            Defect::LaterEpochsWin => self.mistake == Mistake::DeposedLeader,
+            Defect::SkippedJournalsAreTrusted => is_stale(StaleFiles::SkippedJournal),
+            Defect::MovedReplicasAreTrusted => is_stale(StaleFiles::MovedWithoutJournal),
+            Defect::EmptyStartsHideRollbacks => is_stale(StaleFiles::SnapshotAfterEmptyStart),
+            Defect::LastInSyncIsTrusted => is_stale(StaleFiles::SnapshotWithoutEligibleLeaders),
+            Defect::LostIndexRaisesStart => self.mistake == Mistake::LostIndex { has_typo: false },
+            Defect::UnprovenStoresRaiseStart => {
+                self.mistake == Mistake::LostIndex { has_typo: true }
+            }
+            Defect::RecoveryReusesProducerIds => {
+                self.mistake == Mistake::Wiped && self.intact_hosts().len() == 1
             }
             _ => true,
         }
@@ -193,7 +258,8 @@ impl MistakePlan {
     }
 
     pub(super) fn replaces_volumes(&self) -> bool {
-        self.empties_volumes() || self.mistake == Mistake::RolledBack
+        self.empties_volumes()
+            || matches!(self.mistake, Mistake::RolledBack | Mistake::StaleBrokers(_))
     }
 
     /// True if the intact voters are no majority.

@@ -73,6 +73,17 @@ impl Topic {
         true
     }
 
+    /// Counts the records that a broker serves as acknowledged, because consumers may have acted on them.
+    pub(super) async fn expect_served_records(&self, host: u32) {
+        for (offset, value) in read_values(host, self.id).await {
+            let number = number_at(&value).expect("a value has its number");
+            self.acknowledged
+                .borrow_mut()
+                .entry(offset)
+                .or_insert(number);
+        }
+    }
+
     /// Reads what a broker serves. Returns true if that includes all acknowledged records.
     pub(super) async fn read(&self, host: u32, is_judged: impl Fn() -> bool) -> bool {
         let values = read_values(host, self.id).await;

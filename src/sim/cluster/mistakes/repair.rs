@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
+use super::bucket::return_to_bucket;
 use super::episode::{Aside, Episode, Outcome};
 use super::hosts::CLONE_HOSTS;
 use super::plan::Mistake;
+use super::producer_ids::check_not_reused;
+use super::records::Topic;
 use super::waits::retry;
 use crate::io::alarm::sleep;
 use crate::protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
@@ -22,6 +25,7 @@ impl Episode {
         let plan = &self.plan;
         let has_survivor = !plan.intact_controllers().is_empty();
         let has_forked = self.quorum.borrow().has_forked;
+        let producer_id = aside.producer_id;
         match plan.mistake {
             Mistake::Wiped | Mistake::RolledBack if has_forked => return Outcome::Kept,
             Mistake::Wiped if !has_survivor => return Outcome::Kept,
@@ -65,7 +69,12 @@ impl Episode {
                     self.hosts.kill(CLONE_HOSTS + host);
                 }
             }
-            Mistake::ClonedCluster | Mistake::OldMetadata | Mistake::ShortRetention => {}
+            Mistake::StaleBrokers(_) => self.elect_where_leaderless().await,
+            Mistake::LostIndex { has_typo } => self.restore_index(aside, has_typo).await,
+            Mistake::ClonedCluster
+            | Mistake::OldMetadata
+            | Mistake::ShortRetention
+            | Mistake::DeposedLeader => {}
             Mistake::SlowSyncs => {
                 assert!(
                     self.later_writes.get() > 0,
@@ -76,12 +85,7 @@ impl Episode {
                 }
                 self.check_fast_failover().await;
             }
-            Mistake::WrongBucket => {
-                // Copies may have gone to the wrong bucket, from which the operator brings them.
-                let mut objects = aside.objects;
-                objects.extend(store::contents());
-                store::replace_contents(objects);
-            }
+            Mistake::WrongBucket => return_to_bucket(aside.objects),
             Mistake::SharedBucket => {
                 let objects = store::contents();
                 let deleted = aside
@@ -102,6 +106,9 @@ impl Episode {
                 topic.read(any_broker(), || true).await.then_some(())
             })
             .await;
+        }
+        if let Some(used) = producer_id {
+            check_not_reused(used).await;
         }
         self.check_one_cluster();
         Outcome::Served
@@ -165,23 +172,26 @@ impl Episode {
         }
         for topic in topics.iter().filter(|it| is_lost(&it.replicas)) {
             topic.give_up();
-            let request = ElectLeadersRequest {
-                election_type: UNCLEAN,
-                topic_partitions: Some(vec![TopicPartitions {
-                    topic: topic.name,
-                    partitions: vec![0],
-                }]),
-                ..Default::default()
-            };
-            retry("an unclean election", async || {
-                self.ask_controller(&request).await;
-                let image = self.image().await;
-                let partition = &image.topic_by_id(topic.id)?.partitions[0];
-                let leader = u32::try_from(partition.leader.get()).ok()?;
-                topic.write(leader, || true).await.then_some(())
-            })
-            .await;
+            self.elect_uncleanly(topic).await;
         }
         true
+    }
+
+    /// Requests elections until the topic takes a write. They change nothing if it has a leader.
+    pub(super) async fn elect_uncleanly(&self, topic: &Topic) {
+        let request = ElectLeadersRequest {
+            election_type: UNCLEAN,
+            topic_partitions: Some(vec![TopicPartitions {
+                topic: topic.name,
+                partitions: vec![0],
+            }]),
+            ..Default::default()
+        };
+        retry("an unclean election", async || {
+            self.ask_controller(&request).await;
+            let leader = self.current_leader(topic).await?;
+            topic.write(leader, || true).await.then_some(())
+        })
+        .await;
     }
 }

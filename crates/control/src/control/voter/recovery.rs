@@ -204,8 +204,10 @@ impl Survivor {
                 batches.push(Batch::Control(quorum.records().split_off(skipped)));
             }
         }
-        let skip = skip_producer_ids(&self.image, self.image.next_producer_id());
-        batches.push(Batch::Records(vec![skip]));
+        if !has(Defect::RecoveryReusesProducerIds) {
+            let skip = skip_producer_ids(&self.image, self.image.next_producer_id());
+            batches.push(Batch::Records(vec![skip]));
+        }
         let mut stamp = Stamp {
             base: self.log_end().end,
             epoch,

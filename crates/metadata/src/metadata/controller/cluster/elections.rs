@@ -324,6 +324,7 @@ fn best_continuation<'a>(candidates: &[Candidate<'a>], trusted: Candidate<'a>) -
     let is_rival = |it: &&Candidate<'_>| {
         let logs = it.report.zip(trusted.report);
         it.broker == trusted.broker
+            || has(Defect::LaterEpochsWin)
             || logs.is_some_and(|(log, prefix)| !log.is_damaged && contains(log, prefix))
     };
     let rivals = Vec::from_iter(candidates.iter().filter(is_rival).copied());
