@@ -9,6 +9,7 @@ mod answers;
 mod balance;
 mod bench;
 mod check;
+mod closed_connections;
 mod command_line;
 mod compaction;
 mod deletion;

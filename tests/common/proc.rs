@@ -68,3 +68,18 @@ fn cpu_ms_in(stat: &str) -> u64 {
 pub fn open_files(pid: u32) -> usize {
     fs::read_dir(format!("/proc/{pid}/fd")).map_or(0, Iterator::count)
 }
+
+/// The bytes that the process has read with system calls.
+pub fn read_bytes(pid: u32) -> u64 {
+    let text = std::fs::read_to_string(format!("/proc/{pid}/io")).expect("the process runs");
+    let bytes = text.lines().find_map(|it| it.strip_prefix("rchar: "));
+    bytes.and_then(|it| it.parse().ok()).expect("a number")
+}
+
+/// The descriptors that the kernel watches for the process, in its rings and epoll instances.
+pub fn watches(pid: u32) -> usize {
+    let entries = std::fs::read_dir(format!("/proc/{pid}/fdinfo")).expect("the process runs");
+    let texts = entries.filter_map(|it| std::fs::read_to_string(it.ok()?.path()).ok());
+    let is_watch = |line: &&str| line.trim_start().starts_with("op=") || line.starts_with("tfd:");
+    texts.map(|it| it.lines().filter(is_watch).count()).sum()
+}

@@ -110,8 +110,11 @@ impl Ring {
         WatchKey(self.0.borrow_mut().queue_for(entry, receiver))
     }
 
+    /// POLL_REMOVE would fail with EALREADY while an event is pending, and leave the poll and its socket in the kernel. ASYNC_CANCEL
+    /// marks the poll in any state (`io_poll_cancel`), which then ends with ECANCELED. It fails only with ENOENT, if the poll has
+    /// already ended. A later operation with the same key is safe, because it is submitted after the cancellation.
     pub(in crate::io::linux) fn unwatch(&self, key: WatchKey) {
-        let removal = opcode::PollRemove::new(key.0).build();
+        let removal = opcode::AsyncCancel::new(key.0).build();
         self.0.borrow_mut().queue(removal.user_data(UNWATCHED));
     }
 
