@@ -163,7 +163,11 @@ pub(crate) const WAYPOINT_DISTANCE_PER_PRODUCER: usize =
 /// waypoint alone. Both then cost little beside the writes of the records.
 pub(crate) const WAYPOINT_DISK_DISTANCE: u32 = 1 << 20;
 
-/// A round takes no further waypoints after this many bytes. The first one of a large segment has its whole index.
+/// The index entries of an active segment move to its files once waypoints have more than this many. They take 5 KB of memory, and
+/// cover at least 1 MiB of records, so the two small writes cost little.
+pub(crate) const INDEX_ENTRIES_IN_MEMORY_MAX: usize = if cfg!(feature = "sim") { 1 } else { 256 };
+
+/// A round takes no further waypoints after this many bytes. The first one after a truncation has the whole index.
 pub(crate) const WAYPOINT_BYTES_PER_ROUND: usize = 1 << 20;
 
 /// How long a partition must be idle before its tail shrinks to one page.

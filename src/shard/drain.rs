@@ -164,6 +164,7 @@ async fn close(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>) -> Option<Parti
         let Some(sealed) = sealed.filter(|_| hosted.has_directory.get()) else {
             return Ok(());
         };
+        hosted.await_index_append().await;
         // An empty segment may have reserved space. Kafka does not start with such a file.
         let file = partitions
             .storage

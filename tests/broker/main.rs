@@ -5,6 +5,7 @@
 #[path = "../common/mod.rs"]
 mod common;
 
+mod active_indexes;
 mod answers;
 mod balance;
 mod bench;

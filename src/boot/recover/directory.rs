@@ -21,7 +21,7 @@ use crate::log::{LeaderEpochs, Producers, Segment};
 /// The names of the files in a partition's directory.
 #[derive(Debug)]
 pub(super) struct Directory<'a> {
-    path: &'a Path,
+    pub path: &'a Path,
     /// Base offsets of segments.
     pub segments: BTreeSet<Offset>,
     /// Offsets of producer snapshots.

@@ -13,6 +13,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::io::files::is_full;
 use crate::io::segment_file::SegmentFile;
+use crate::limits::INDEX_ENTRIES_IN_MEMORY_MAX;
 use crate::log::files::{FileKind, PARTITION_METADATA};
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::recovery::Cut;
@@ -21,6 +22,7 @@ use crate::log::transactions::{Transactions, marker_bytes};
 use crate::log::waypoints::{Chain, Waypoint};
 use crate::log::{ActiveSegment, Log, Producers, RecoveredLog, Segment};
 use crate::protocol::records::BatchHeader;
+use crate::shard::storage::active_index;
 use crate::shard::storage::files::tail_page;
 
 /// The result of recovering a directory.
@@ -216,8 +218,6 @@ impl<'a> Work<'a> {
 
     fn newest_segment(&mut self, base: Offset) -> Result<Sound, Refusal> {
         let opened = self.open(base)?;
-        let mut waypoint = opened.waypoint(self.directory, base, self.synced);
-        self.chain = waypoint.as_ref().map(|it| it.chain);
         if let Some(end) = self.job.clean_end
             && let Some(active) = opened.closed_in_order(self.directory, base, end)
             // For damage, the scan below knows the better remedy.
@@ -227,6 +227,11 @@ impl<'a> Work<'a> {
                 walk(&opened, &active.segment, |header, bytes| {
                     self.history.note(header, bytes)
                 })?;
+            }
+            // The waypoints of a large index are as large, so a new chain continues the index files instead.
+            if active.index.is_complete() {
+                let waypoint = opened.waypoint(self.directory, base, self.synced);
+                self.chain = waypoint.map(|it| it.chain);
             }
             return Ok(Sound {
                 opened,
@@ -242,14 +247,31 @@ impl<'a> Work<'a> {
         }
         // If the files of a clean shutdown do not fit, an operator may have asked for this scan. The waypoints would undo it.
         if self.job.clean_end.is_some() {
-            (waypoint, self.chain) = (None, None);
             let removed = self.directory.remove_waypoints();
             removed.map_err(|why| Refusal::io(&self.job.directory, why))?;
         }
-        let sound = self.scan(opened, base, waypoint)?;
+        let waypoint = opened.waypoint(self.directory, base, self.synced);
+        self.chain = waypoint.as_ref().map(|it| it.chain);
+        let mut sound = self.scan(opened, base, waypoint)?;
         check_end(&sound, self.synced)?;
         check_cut(&sound)?;
+        if !sound.lacks_aborts {
+            self.store_index(&mut sound.active);
+        }
         Ok(sound)
+    }
+
+    /// Moves a large index of the scanned newest segment to its files. On a full disk, it stays in memory.
+    fn store_index(&mut self, active: &mut ActiveSegment) {
+        let (base, index) = (active.segment.base_offset, &mut active.index);
+        let is_large =
+            !index.is_complete() || index.offset_entries().len() > INDEX_ENTRIES_IN_MEMORY_MAX;
+        if is_large && let Ok(paths) = active_index::append(self.directory.path, base, index) {
+            index.evict(&index.clone());
+            // A new chain of waypoints relies on these files, so they are synced with the segment.
+            self.scanned.extend(paths);
+            self.chain = None;
+        }
     }
 
     fn scan(

@@ -11,14 +11,15 @@ use super::old_format;
 use crate::base::{Offset, TimestampMs};
 use crate::io::files::replace;
 use crate::io::segment_file::SegmentFile;
-use crate::limits::CHECKED_INDEX_ENTRIES;
+use crate::limits::{CHECKED_INDEX_ENTRIES, INDEX_ENTRIES_IN_MEMORY_MAX};
 use crate::log::files::FileKind;
 use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, index_files};
 use crate::log::locate::{BatchAt, Extent, ReadAt, Scan};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::waypoints::Waypoint;
-use crate::log::{ActiveSegment, LogConfig, OffsetEntry, Segment};
+use crate::log::{ActiveSegment, LogConfig, OffsetEntry, Segment, SparseIndex};
 use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES, NO_TIMESTAMP};
+use crate::shard::storage::active_index;
 
 /// An open segment file with its length and modification time.
 pub(super) struct Opened {
@@ -49,7 +50,8 @@ impl Opened {
     ) -> Option<Waypoint> {
         let found = Waypoint::last(&directory.waypoints()?, base, synced, self.modified)?;
         let is_inside = u64::from(found.active.segment.size_bytes) <= self.len;
-        (is_inside && found.fits(&self.file)).then_some(found)
+        let has_index = active_index::continues_files(directory.path, base, &found.active.index);
+        (is_inside && has_index && found.fits(&self.file)).then_some(found)
     }
 
     /// The beginning of the segment, for a scan of all batches.
@@ -198,10 +200,7 @@ impl Opened {
             return Some(active);
         }
         active.segment = self.sealed(directory, base, end)?;
-        let offsets = fs::read(directory.file(base, FileKind::Index)).ok()?;
-        let times = fs::read(directory.file(base, FileKind::TimeIndex)).ok()?;
-        let size_bytes = active.segment.size_bytes;
-        active.index = index::load(&offsets, &times, base, size_bytes, end).ok()?;
+        active.index = load_index(directory, &active.segment, end)?;
         active.segment.first_timestamp = Some(self.first_timestamp()?);
         let indexed = active.index.offset_entries().last();
         (self.end_behind_entry(indexed.copied())? == end).then_some(active)
@@ -252,6 +251,21 @@ impl Opened {
         let header = BatchHeader::parse(bytes.get(..read)?).ok()?;
         Some(header.latest_timestamp())
     }
+}
+
+/// Loads a small index of the newest segment completely, and only the last entries of a large one.
+fn load_index(directory: &Directory<'_>, segment: &Segment, end: Offset) -> Option<SparseIndex> {
+    let (base, size_bytes) = (segment.base_offset, segment.size_bytes);
+    let (file, len) = open_index(directory.file(base, FileKind::Index))?;
+    let offsets = OffsetIndexFile::new(&file, len, base).ok()?;
+    if offsets.entries() <= INDEX_ENTRIES_IN_MEMORY_MAX as u64 {
+        let read = |kind| fs::read(directory.file(base, kind)).ok();
+        let (offsets, times) = (read(FileKind::Index)?, read(FileKind::TimeIndex)?);
+        return index::load(&offsets, &times, base, size_bytes, end).ok();
+    }
+    let (file, len) = open_index(directory.file(base, FileKind::TimeIndex))?;
+    let times = TimeIndexFile::new(&file, len, base).ok()?;
+    index::load_ends(&offsets, &times, size_bytes).ok()
 }
 
 /// The time of a file's last change.

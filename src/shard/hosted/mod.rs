@@ -77,6 +77,8 @@ pub struct Hosted {
     pub epoch_file: Cell<EpochFile>,
     /// True if the recovery point is queued for writing.
     pub point_moved: Cell<bool>,
+    /// True while a job appends to the index files of the active segment.
+    pub(crate) is_appending_index: Cell<bool>,
     /// The end of the log for which all files are complete, if the last shutdown was clean.
     pub closed_at: Cell<Option<(Offset, Offset)>>,
     /// Jobs that change files in the directory, without the I/O of the state machine.
@@ -226,6 +228,7 @@ impl Hosted {
             last_append: Cell::default(),
             epoch_file: Cell::default(),
             point_moved: Cell::default(),
+            is_appending_index: Cell::default(),
             closed_at: Cell::default(),
             jobs: Cell::default(),
             changes: Cell::default(),
@@ -327,6 +330,11 @@ impl Hosted {
         }
         self.jobs.set(self.jobs.get() + 1);
         Some(FileJob(self.clone()))
+    }
+
+    /// Waits before the index files are completed, because a late append would cut them short.
+    pub(crate) async fn await_index_append(&self) {
+        self.progress.until(|| !self.is_appending_index.get()).await;
     }
 
     /// Begins such a job as soon as the partition does not change its place. `None` once it has left its directory.

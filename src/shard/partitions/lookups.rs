@@ -13,6 +13,7 @@ use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::segment_file::SegmentFile;
 use crate::limits::SEARCH_BYTES_MAX;
+use crate::log::TIME_ENTRY_BYTES;
 use crate::log::files::FileKind;
 use crate::log::index::{OffsetIndexFile, TimeIndexFile};
 use crate::log::locate::{RecordAt, find_record_at};
@@ -357,7 +358,7 @@ async fn searched_in_file(
     Ok(found)
 }
 
-/// The position from which to search, according to the indexes of a closed segment. If an index is missing or damaged,
+/// The position from which to search, according to the index files of a segment. If an index is missing or damaged,
 /// the search begins at the front.
 fn position_by_time(directory: &Path, search: &TimeSearch) -> u32 {
     let open = |kind| -> io::Result<(SegmentFile, u64)> {
@@ -367,6 +368,8 @@ fn position_by_time(directory: &Path, search: &TimeSearch) -> u32 {
     };
     let found = || -> io::Result<u32> {
         let (times, times_len) = open(FileKind::TimeIndex)?;
+        // An entry of the active segment may be half appended.
+        let times_len = times_len - times_len % u64::from(TIME_ENTRY_BYTES);
         let (offsets, offsets_len) = open(FileKind::Index)?;
         let times =
             TimeIndexFile::new(&times, times_len, search.segment).map_err(io::Error::other)?;

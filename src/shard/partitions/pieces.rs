@@ -319,6 +319,11 @@ async fn within_file(
     if cold.segment != segment || cold.end_position <= end {
         return Ok(cold);
     }
+    if cold.scan_from == ScanFrom::IndexFile {
+        let path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
+        let position = blocking::read(move || Ok(position_before(&path, &cold))).await?;
+        cold.scan_from = ScanFrom::Position(position);
+    }
     match cold.scan_from {
         ScanFrom::Position(from)
             if cold.target < written && from.saturating_add(cold.max_bytes) < end =>

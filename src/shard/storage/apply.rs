@@ -420,6 +420,7 @@ impl Storage {
     }
 
     async fn write_beside(&self, hosted: &Rc<Hosted>, seal: &Seal) -> io::Result<()> {
+        hosted.await_index_append().await;
         let (directory, sealed) = (hosted.directory().to_owned(), seal.sealed.clone());
         let condemned = seal.condemned;
         let epochs = hosted.unwritten_epochs();

@@ -19,6 +19,7 @@ use crate::log::{LeaderEpochs, OffsetEntry, Segment};
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
+use crate::shard::storage::active_index;
 use crate::shard::storage::open_files::segment_path;
 use std::io;
 
@@ -247,8 +248,13 @@ impl Hosted {
     /// The offset index of a segment. It is empty if it cannot be read.
     async fn index_of(&self, base: Offset) -> Vec<OffsetEntry> {
         if self.end().0 == base {
-            let state = self.state.borrow();
-            return state.log().active().index.offset_entries().to_vec();
+            let active = self.state.borrow().log().active().clone();
+            let directory = self.directory().to_owned();
+            let read = blocking::background(move || {
+                let whole = active_index::reload(&directory, &active.segment, &active.index);
+                Ok(whole.unwrap_or(active.index).offset_entries().to_vec())
+            });
+            return read.await.unwrap_or_default();
         }
         let path = segment_path(&self.directory(), base, FileKind::Index);
         let read = blocking::background(move || Ok(entries(&std::fs::read(path)?)));

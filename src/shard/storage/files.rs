@@ -14,7 +14,9 @@ use crate::log::SealedSegment;
 use crate::log::files::{self as names, FileKind, FileName};
 use crate::log::index::index_files;
 use crate::log::locate::ReadAt;
+use crate::log::transactions::encode_aborted;
 use crate::node::log_dirs::LogDir;
+use crate::shard::storage::active_index;
 use crate::shard::storage::open_files::segment_path;
 
 /// A new partition without files.
@@ -225,7 +227,11 @@ pub(crate) fn leave_segment(
     if let Some(epochs) = epochs {
         fs::write(directory.join(names::LEADER_EPOCHS), epochs)?;
     }
-    write_beside(directory, sealed, |path, bytes| fs::write(path, bytes))?;
+    let write = |path: &Path, bytes: &[u8]| fs::write(path, bytes);
+    if active_index::append(directory, sealed.segment.base_offset, &sealed.index).is_err() {
+        write_whole_indexes(directory, sealed, write)?;
+    }
+    write_producers(directory, sealed, write)?;
     match directory.is_symlink() {
         // The directory may be on another file system.
         true => files::sync_file_system(directory),
@@ -260,14 +266,15 @@ pub(crate) fn write_indexes(
     if let Some(epochs) = epochs {
         files::replace(&directory.join(names::LEADER_EPOCHS), epochs.as_bytes())?;
     }
-    write_beside(directory, sealed, files::replace)?;
+    write_whole_indexes(directory, sealed, files::replace)?;
+    write_producers(directory, sealed, files::replace)?;
     files::sync_directory(directory)
 }
 
 /// Writes the producer snapshot of a segment that will be deleted. If the disk is full, the snapshot is skipped. It is
 /// only needed to detect duplicates after a restart.
 pub(crate) fn write_snapshot(directory: &Path, sealed: &SealedSegment) -> io::Result<()> {
-    // A shutdown may have left indexes of its first part. After a crash, recovery would trust them, and miss later aborts.
+    // The indexes may cover only its first part. After a crash, recovery would trust them, and miss later aborts.
     for kind in [FileKind::Index, FileKind::TimeIndex] {
         files::remove_file(&segment_path(directory, sealed.segment.base_offset, kind))?;
     }
@@ -278,14 +285,28 @@ pub(crate) fn write_snapshot(directory: &Path, sealed: &SealedSegment) -> io::Re
     }
 }
 
-fn write_beside(
+fn write_whole_indexes(
     directory: &Path,
     sealed: &SealedSegment,
     write: impl Fn(&Path, &[u8]) -> io::Result<()>,
 ) -> io::Result<()> {
     let base = sealed.segment.base_offset;
-    for (kind, bytes) in index_files(&sealed.index, &sealed.aborted) {
+    let index = active_index::reload_or_rebuild(directory, &sealed.segment, &sealed.index);
+    for (kind, bytes) in index_files(&index, &[]) {
         write(&segment_path(directory, base, kind), &bytes)?;
+    }
+    Ok(())
+}
+
+/// Writes the aborted transactions, if there are any, and the producer snapshot.
+fn write_producers(
+    directory: &Path,
+    sealed: &SealedSegment,
+    write: impl Fn(&Path, &[u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    if !sealed.aborted.is_empty() {
+        let path = segment_path(directory, sealed.segment.base_offset, FileKind::TxnIndex);
+        write(&path, &encode_aborted(&sealed.aborted))?;
     }
     let snapshot = segment_path(directory, sealed.snapshot_offset, FileKind::Snapshot);
     write(&snapshot, &sealed.producer_snapshot)

@@ -12,6 +12,7 @@
 //! | how damage is found | [`checks`] |
 
 pub(crate) mod acks;
+pub(crate) mod active_index;
 pub(crate) mod apply;
 pub(crate) mod checks;
 mod epochs;

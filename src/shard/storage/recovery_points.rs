@@ -5,7 +5,8 @@
 //! cache. An older point is still correct.
 //!
 //! The same rounds store the [waypoints](crate::log::waypoints), which keep a start short. So a busy partition passes both files to the
-//! disk now and then. It also syncs records that nobody waits for.
+//! disk now and then. It also syncs records that nobody waits for. Index entries that the waypoints have then move from memory to their
+//! [files](super::active_index).
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -19,14 +20,16 @@ use crate::io::blocking;
 use crate::io::fs::WriteFile;
 use crate::io::timer::{TaskBell, sleep};
 use crate::limits::{
-    RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND, RESCAN_BYTES, WAYPOINT_BYTES_PER_ROUND,
-    WAYPOINT_DISK_DISTANCE, WAYPOINT_DISTANCE_MIN, WAYPOINT_DISTANCE_PER_PRODUCER,
+    INDEX_ENTRIES_IN_MEMORY_MAX, RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND, RESCAN_BYTES,
+    WAYPOINT_BYTES_PER_ROUND, WAYPOINT_DISK_DISTANCE, WAYPOINT_DISTANCE_MIN,
+    WAYPOINT_DISTANCE_PER_PRODUCER,
 };
+use crate::log::SparseIndex;
 use crate::log::files::{RECOVERY_POINT, WAYPOINTS, format_recovery_point};
 use crate::log::waypoints::WaypointWrite;
 use crate::partition::Partition;
 use crate::shard::hosted::{FileJob, Hosted};
-use crate::shard::storage::Storage;
+use crate::shard::storage::{Storage, active_index};
 
 /// The partitions of a shard whose recovery points have moved.
 #[derive(Default)]
@@ -43,6 +46,8 @@ struct Points {
     directory: PathBuf,
     recovery_point: Offset,
     waypoint: Option<WaypointWrite>,
+    /// The active segment, and the entries for its index files.
+    index: Option<(Offset, SparseIndex)>,
 }
 
 impl RecoveryPoints {
@@ -62,12 +67,26 @@ impl RecoveryPoints {
 }
 
 impl Points {
-    /// Returns true if it has stored a waypoint.
-    fn store(&self) -> bool {
+    /// Returns what it has stored.
+    fn store(mut self) -> Points {
         let point = format_recovery_point(self.recovery_point);
         self.try_to_write(RECOVERY_POINT, |it| it.write_all_at(point.as_bytes(), 0));
         let waypoint = self.waypoint.as_ref();
-        waypoint.is_some_and(|it| self.try_to_write(WAYPOINTS, |file| write_waypoint(file, it)))
+        if waypoint.is_some_and(|it| !self.try_to_write(WAYPOINTS, |file| write_waypoint(file, it)))
+        {
+            self.waypoint = None;
+        }
+        if let Some((segment, index)) = &self.index
+            && let Err(error) = active_index::append(&self.directory, *segment, index)
+        {
+            tracing::debug!(
+                target: "ringlog::shard::partitions::recovery_points",
+                directory = %self.directory.display(), %error,
+                "cannot append to the index files: the entries stay in memory"
+            );
+            self.index = None;
+        }
+        self
     }
 
     /// True if the files should not wait for the kernel's write-back. A waypoint counts only with its recovery point.
@@ -137,12 +156,21 @@ impl Storage {
         loop {
             self.recovery_points.bell.rung().await;
             let (jobs, points) = self.next_points();
-            let stored = blocking::run(move || Ok(points.iter().map(Points::store).collect()));
-            let stored: Vec<bool> = stored.await.unwrap_or_default();
-            for (job, _) in jobs.into_iter().zip(stored).filter(|(_, stored)| *stored) {
-                job.hosted().state.borrow_mut().on_waypoint_stored();
-                // It may have waited for its sync so long that the next one is due.
-                self.recovery_point_moved(job.hosted());
+            let stored = blocking::run(move || Ok(points.into_iter().map(Points::store).collect()));
+            let stored: Vec<Points> = stored.await.unwrap_or_default();
+            for job in &jobs {
+                job.hosted().is_appending_index.set(false);
+            }
+            for (job, stored) in jobs.into_iter().zip(stored) {
+                let hosted = job.hosted();
+                if let Some((segment, index)) = &stored.index {
+                    hosted.state.borrow_mut().evict_index(*segment, index);
+                }
+                if stored.waypoint.is_some() {
+                    hosted.state.borrow_mut().on_waypoint_stored();
+                    // Its index entries may move now. And it may have waited for its sync so long that the next one is due.
+                    self.recovery_point_moved(hosted);
+                }
             }
             sleep(Duration::from_millis(RECOVERY_POINT_PAUSE_MS)).await;
             if !self.recovery_points.moved.borrow().is_empty() {
@@ -167,12 +195,15 @@ impl Storage {
             let distance = self.recovery_points.distance(&state);
             let waypoint = state.next_waypoint(distance);
             bytes += waypoint.as_ref().map_or(0, |it| it.bytes.len());
+            let index = state.index_to_evict(INDEX_ENTRIES_IN_MEMORY_MAX);
+            hosted.is_appending_index.set(index.is_some());
             jobs.push(job);
             points.push(Points {
                 id: hosted.id,
                 directory: hosted.directory().to_owned(),
                 recovery_point: state.recovery_point(),
                 waypoint,
+                index,
             });
         }
         (jobs, points)

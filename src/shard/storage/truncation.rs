@@ -32,6 +32,7 @@ use crate::partition::{Effects, Truncate};
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
+use crate::shard::storage::active_index;
 use crate::shard::storage::apply::SPACE_RETRY;
 use crate::shard::storage::files::{create_segment, cut, tail_page};
 use crate::shard::storage::open_files::segment_path;
@@ -295,8 +296,11 @@ fn remaining(
         (ActiveSegment::empty(base, segment.last_modified), base)
     } else {
         let file = SegmentFile::open(&segment_path(directory, base, FileKind::Log))?;
-        let index = op.index.clone();
-        let index = index.unwrap_or_else(|| stored_index(directory, segment).unwrap_or_default());
+        let index = match &op.index {
+            Some(newest) => active_index::reload(directory, segment, newest),
+            None => stored_index(directory, segment),
+        };
+        let index = index.unwrap_or_default();
         remaining_part(&file, segment, &index, op.target, &op.config)?
     };
     let producers = match op.loses_producers {

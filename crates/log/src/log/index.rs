@@ -1,7 +1,7 @@
 //! The index files of a segment, in the formats of Kafka's `OffsetIndex` and `TimeIndex`.
 //!
-//! The active segment keeps its indexes in memory ([`SparseIndex`]) and writes them when it is sealed. The indexes of a
-//! sealed segment stay in their files. Blocking reads search them there.
+//! The active segment keeps its newest entries in memory ([`SparseIndex`]). All others stay in the files, where blocking
+//! reads search them.
 
 use std::io;
 
@@ -9,6 +9,7 @@ use thiserror::Error;
 
 use super::files::FileKind;
 use super::locate::ReadAt;
+use super::sparse_index::EntryCounts;
 use super::transactions::{AbortedTxn, encode_aborted};
 use super::{OFFSET_ENTRY_BYTES, OffsetEntry, SparseIndex, TIME_ENTRY_BYTES, TimeEntry};
 use crate::base::{Offset, TimestampMs};
@@ -32,6 +33,7 @@ pub enum IndexError {
 
 /// The index files of a closed segment, with their contents. Only a segment with aborted transactions has a `.txnindex`.
 pub fn index_files(index: &SparseIndex, aborted: &[AbortedTxn]) -> Vec<(FileKind, Vec<u8>)> {
+    debug_assert!(index.is_complete());
     let mut files = vec![
         (FileKind::Index, encode_offsets(index.offset_entries())),
         (FileKind::TimeIndex, encode_times(index.time_entries())),
@@ -40,6 +42,38 @@ pub fn index_files(index: &SparseIndex, aborted: &[AbortedTxn]) -> Vec<(FileKind
         files.push((FileKind::TxnIndex, encode_aborted(aborted)));
     }
     files
+}
+
+/// Encoded entries, with their place in an index file.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct IndexPart {
+    pub kind: FileKind,
+    pub position: u64,
+    pub bytes: Vec<u8>,
+    pub entry_bytes: usize,
+}
+
+/// The entries in memory, as the ends of the `.index` and the `.timeindex`.
+#[doc(hidden)]
+pub fn parts_in_memory(index: &SparseIndex) -> [IndexPart; 2] {
+    let part = |kind, evicted: u32, entry_bytes: usize, bytes| IndexPart {
+        kind,
+        position: u64::from(evicted) * entry_bytes as u64,
+        bytes,
+        entry_bytes,
+    };
+    let offsets = encode_offsets(index.offset_entries());
+    let times = encode_times(index.time_entries());
+    [
+        part(
+            FileKind::Index,
+            index.evicted.offsets,
+            OFFSET_ENTRY,
+            offsets,
+        ),
+        part(FileKind::TimeIndex, index.evicted.times, TIME_ENTRY, times),
+    ]
 }
 
 /// The contents of an `.index` file.
@@ -77,6 +111,28 @@ pub fn load(
     let indexed = offsets.last().map_or(0, |entry| entry.position);
     let bytes_since_entry = log_bytes.saturating_sub(indexed);
     Ok(SparseIndex::from_entries(offsets, times, bytes_since_entry))
+}
+
+/// Loads only the last entries of the active segment's indexes. The caller has checked them.
+#[doc(hidden)]
+pub fn load_ends<R: ReadAt>(
+    offsets: &OffsetIndexFile<R>,
+    times: &TimeIndexFile<R>,
+    log_bytes: u32,
+) -> Result<SparseIndex, IndexError> {
+    let last = |entries: u64| {
+        u32::try_from(entries.wrapping_sub(1)).map_err(|_| IndexError::Entry(entries))
+    };
+    let evicted = EntryCounts {
+        offsets: last(offsets.entries)?,
+        times: last(times.entries)?,
+    };
+    let offset = offsets.entry(evicted.offsets.into())?;
+    let time = times.entry(evicted.times.into())?;
+    let bytes_since_entry = log_bytes.saturating_sub(offset.position);
+    let mut index = SparseIndex::from_entries(vec![offset], vec![time], bytes_since_entry);
+    index.evicted = evicted;
+    Ok(index)
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -34,7 +34,7 @@ pub struct ReadPlan {
 pub enum ScanFrom {
     /// At this position, where a batch begins.
     Position(u32),
-    /// At the position from the index file. Closed segments have no index in memory.
+    /// At the position from the index file. Only the newest entries of the active segment are in memory.
     IndexFile,
 }
 
@@ -176,7 +176,7 @@ impl Log {
         if segment.base_offset != self.active.segment.base_offset {
             return ScanFrom::IndexFile;
         }
-        ScanFrom::Position(self.active.index.position_for(segment.base_offset, target))
+        self.active.index.scan_from(segment.base_offset, target)
     }
 
     /// The place of an offset, if it is in memory: a segment, and the position of the batch that begins there.

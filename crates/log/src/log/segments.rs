@@ -1,5 +1,5 @@
-//! The segments of a log. A closed segment needs only a few words of memory, and the active one has its indexes in
-//! memory.
+//! The segments of a log. A closed segment needs only a few words of memory, and the active one also has its newest
+//! index entries.
 
 use super::batch::BatchInfo;
 use super::config::LogConfig;

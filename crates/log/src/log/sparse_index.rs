@@ -1,8 +1,9 @@
-//! The offset and time index of the active segment, in memory until the segment is sealed.
+//! The offset and time index of the active segment. Its newest entries are in memory, and older ones are evicted to its files.
 //!
 //! The entries are Kafka's. An offset entry maps the *last* offset of a batch to its position. A time entry maps the
 //! largest timestamp so far to the last offset of its batch.
 
+use super::read::ScanFrom;
 use crate::base::{Offset, TimestampMs};
 
 /// One entry of the offset index. The offset is relative to the segment's base.
@@ -29,6 +30,15 @@ pub struct SparseIndex {
     offsets: Vec<OffsetEntry>,
     times: Vec<TimeEntry>,
     bytes_since_entry: u32,
+    /// The entries before those above, which only the files have. The last entry of each list always stays in memory.
+    pub(super) evicted: EntryCounts,
+}
+
+/// A number of entries for each of the two indexes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct EntryCounts {
+    pub offsets: u32,
+    pub times: u32,
 }
 
 /// Bytes of one offset entry on disk.
@@ -52,15 +62,48 @@ impl SparseIndex {
             offsets,
             times,
             bytes_since_entry,
+            evicted: EntryCounts::default(),
         }
     }
 
+    /// The entries in memory.
     pub fn offset_entries(&self) -> &[OffsetEntry] {
         &self.offsets
     }
 
+    /// The entries in memory.
     pub fn time_entries(&self) -> &[TimeEntry] {
         &self.times
+    }
+
+    /// True if all entries are in memory.
+    #[doc(hidden)]
+    pub fn is_complete(&self) -> bool {
+        self.evicted == EntryCounts::default()
+    }
+
+    /// A copy of the entries in memory that are before this position, and up to this time.
+    pub(super) fn up_to(&self, position: u32, time: TimestampMs) -> SparseIndex {
+        let offsets = self.offsets.partition_point(|e| e.position < position);
+        let times = self.times.partition_point(|e| e.timestamp <= time);
+        SparseIndex {
+            offsets: self.offsets[..offsets].to_vec(),
+            times: self.times[..times].to_vec(),
+            bytes_since_entry: 0,
+            evicted: self.evicted,
+        }
+    }
+
+    /// Frees the memory of the oldest entries, which the files now have. The last ones of these stay.
+    #[doc(hidden)]
+    pub fn evict(&mut self, stored: &SparseIndex) {
+        debug_assert_eq!(self.evicted, stored.evicted);
+        let offsets = stored.offsets.len().saturating_sub(1);
+        let times = stored.times.len().saturating_sub(1);
+        self.offsets = self.offsets[offsets..].to_vec();
+        self.times = self.times[times..].to_vec();
+        self.evicted.offsets += offsets as u32;
+        self.evicted.times += times as u32;
     }
 
     /// Adds a batch at `position`. This creates an index entry if more than `interval_bytes` follow the last one. `max`
@@ -99,13 +142,14 @@ impl SparseIndex {
 
     /// True if either index would exceed `index_bytes`. The time index reserves one slot for its final entry.
     pub(crate) fn is_full(&self, index_bytes: u32) -> bool {
-        self.offsets.len() as u64 >= u64::from(index_bytes / OFFSET_ENTRY_BYTES)
-            || self.times.len() as u64 + 1 >= u64::from(index_bytes / TIME_ENTRY_BYTES)
+        self.evicted.offsets + self.offsets.len() as u32 >= index_bytes / OFFSET_ENTRY_BYTES
+            || self.evicted.times + self.times.len() as u32 + 1 >= index_bytes / TIME_ENTRY_BYTES
     }
 
     /// The index of the batches up to the last entry before `target`, and the position of that entry's batch. That batch is
     /// the next one to [note](Self::note_batch).
     pub(crate) fn before(&self, base_offset: Offset, target: Offset) -> (SparseIndex, u32) {
+        debug_assert!(self.is_complete());
         let is_before = |relative: u32| base_offset.plus(i64::from(relative)) < target;
         let kept = self
             .offsets
@@ -116,7 +160,7 @@ impl SparseIndex {
         let index = SparseIndex {
             offsets: self.offsets[..kept].to_vec(),
             times: self.times[..self.times.partition_point(is_covered)].to_vec(),
-            bytes_since_entry: 0,
+            ..SparseIndex::default()
         };
         (index, last.map_or(0, |entry| entry.position))
     }
@@ -136,6 +180,14 @@ impl SparseIndex {
         after.checked_sub(1).map_or(base_offset, |i| {
             base_offset.plus(i64::from(self.times[i].relative_offset))
         })
+    }
+
+    /// The start of a scan for `target`, unless its entry may be an evicted one.
+    pub(crate) fn scan_from(&self, base_offset: Offset, target: Offset) -> ScanFrom {
+        match self.position_for(base_offset, target) {
+            0 if self.evicted.offsets > 0 => ScanFrom::IndexFile,
+            position => ScanFrom::Position(position),
+        }
     }
 
     /// Asserts that offsets, positions and timestamps increase, and are inside the segment.

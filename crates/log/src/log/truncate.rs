@@ -17,7 +17,7 @@ pub struct Truncation {
     pub target: Offset,
     /// The segment that holds the target. `None` if no records remain. An empty log then begins at the target.
     pub segment: Option<Segment>,
-    /// The indexes of that segment, if they are in memory and not in files.
+    /// The indexes of that segment, if it is the active one. Their older entries may be only in the files.
     pub index: Option<SparseIndex>,
     /// The segments to delete, newest first.
     pub deleted: Vec<Offset>,

@@ -10,6 +10,9 @@
 //! | frame | CRC-32C of this and all earlier bodies (4), length of the body (4) |
 //! | body | base offset, size, end offset, first timestamp, largest timestamp and its offset (8 each), then the lists |
 //! | a list | length (4), bytes. They are the `.index`, `.timeindex`, `.txnindex`, `leader-epoch-checkpoint` and `.snapshot` |
+//!
+//! A chain may continue index files that were synced before it began. Its first frame then has only the numbers of the offset
+//! entries and time entries that it leaves out (4 each). Releases without that frame find no waypoint in such a file.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -20,6 +23,7 @@ use super::files::{format_leader_epochs, parse_leader_epochs};
 use super::index::{self, encode_offsets, encode_times};
 use super::journal::take;
 use super::locate::{Extent, ReadAt, Scan};
+use super::sparse_index::{EntryCounts, SparseIndex};
 use super::transactions::{AbortedTxn, Transactions, decode_aborted, encode_aborted};
 use super::{ActiveSegment, BatchInfo, LeaderEpochs, Log, Producers, Segment};
 use crate::base::defects::{Defect, has};
@@ -52,6 +56,19 @@ impl Chain {
             file_bytes: 0,
             checksum: crc32c(VERSION),
         }
+    }
+
+    /// The body of the intact frame after this chain, and the chain that ends with it.
+    fn next_frame(self, file: &[u8]) -> Option<(&[u8], Chain)> {
+        let mut rest = file.get(self.file_bytes as usize..)?;
+        let checksum = take(&mut rest).map(u32::from_be_bytes)?;
+        let body = take_list(&mut rest)?;
+        let next = Chain {
+            file_bytes: self.file_bytes + (FRAME_BYTES + body.len()) as u64,
+            checksum,
+            ..self
+        };
+        (crc32c_append(self.checksum, body) == checksum).then_some((body, next))
     }
 
     /// A chain whose last waypoint is at the end of `active`.
@@ -128,6 +145,20 @@ impl Log {
         }
     }
 
+    /// The index entries to append to the files, if there are more than `entries_max`. They are those that stored waypoints
+    /// have, because the next waypoint takes its entries from memory.
+    pub(crate) fn index_to_evict(&self, entries_max: usize) -> Option<SparseIndex> {
+        let (index, chain) = (&self.active.index, self.chain());
+        let is_due = index.offset_entries().get(entries_max)?.position < chain.size_bytes;
+        is_due.then(|| index.up_to(chain.size_bytes, chain.indexed_time))
+    }
+
+    pub(crate) fn evict_index(&mut self, segment: Offset, stored: &SparseIndex) {
+        if segment == self.active.segment.base_offset {
+            self.active.index.evict(stored);
+        }
+    }
+
     fn chain(&self) -> Chain {
         let base = self.active.segment.base_offset;
         let stored = self.waypoints.stored.filter(|it| it.base_offset == base);
@@ -165,11 +196,24 @@ impl Log {
             body.extend((list.len() as u32).to_be_bytes());
             body.extend(list);
         }
-        let checksum = crc32c_append(chain.checksum, &body);
-        let frame = [checksum, body.len() as u32].map(u32::to_be_bytes);
+        let (mut bytes, mut checksum) = (Vec::new(), chain.checksum);
+        let mut put_frame = |body: &[u8]| {
+            checksum = crc32c_append(checksum, body);
+            bytes.extend(
+                [checksum, body.len() as u32]
+                    .map(u32::to_be_bytes)
+                    .as_flattened(),
+            );
+            bytes.extend(body);
+        };
+        if chain.file_bytes == 0 && !index.is_complete() {
+            let EntryCounts { offsets, times } = index.evicted;
+            put_frame([offsets, times].map(u32::to_be_bytes).as_flattened());
+        }
+        put_frame(&body);
         let write = WaypointWrite {
             position: chain.file_bytes,
-            bytes: [frame.as_flattened(), &body].concat().into(),
+            bytes: bytes.into(),
             covers: chain.size_bytes..segment.size_bytes,
         };
         let file_bytes = write.position + write.bytes.len() as u64;
@@ -228,16 +272,21 @@ impl Waypoint {
     /// The last intact waypoint in a file that is of the segment at `base` and ends at or below `synced`. `modified` is the time of the
     /// segment's last change.
     pub fn last(
-        mut file: &[u8],
+        file: &[u8],
         base: Offset,
         synced: Offset,
         modified: TimestampMs,
     ) -> Option<Waypoint> {
         let (mut offsets, mut times, mut aborted) = (Vec::new(), Vec::new(), Vec::new());
         let (mut chain, mut last) = (Chain::empty(base), None);
-        while let Some(checksum) = take(&mut file).map(u32::from_be_bytes)
-            && let Some(body) = take_list(&mut file)
-            && crc32c_append(chain.checksum, body) == checksum
+        let mut evicted = EntryCounts::default();
+        if let Some((body, next)) = chain.next_frame(file)
+            && let (&[offsets, times], []) = body.as_chunks()
+        {
+            let [offsets, times] = [offsets, times].map(u32::from_be_bytes);
+            (evicted, chain) = (EntryCounts { offsets, times }, next);
+        }
+        while let Some((body, next)) = chain.next_frame(file)
             && let Some(link) = Link::parse(body, modified)
             && link.segment.base_offset == base
             && link.end <= synced
@@ -245,17 +294,17 @@ impl Waypoint {
             offsets.extend_from_slice(link.offsets);
             times.extend_from_slice(link.times);
             aborted.extend(decode_aborted(link.aborted));
-            chain.checksum = checksum;
-            chain.file_bytes += (FRAME_BYTES + body.len()) as u64;
+            chain = next;
             last = Some(link);
         }
         let last = last?;
         let Link { segment, end, .. } = last;
-        let active = ActiveSegment {
+        let mut active = ActiveSegment {
             segment,
             created: modified,
             index: index::load(&offsets, &times, base, segment.size_bytes, end).ok()?,
         };
+        active.index.evicted = evicted;
         let epochs = parse_leader_epochs(str::from_utf8(last.epochs).ok()?).ok()?;
         Some(Waypoint {
             chain: Chain::at(&active, end, chain.file_bytes, chain.checksum),

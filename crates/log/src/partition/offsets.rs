@@ -3,7 +3,7 @@
 use super::Partition;
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset, ProducerId, TimestampMs};
-use crate::log::{Dating, EpochEnd, LeaderEpochs, ReadStep, ScanFrom, SparseIndex, TimeSearch};
+use crate::log::{Dating, EpochEnd, LeaderEpochs, ReadStep, SparseIndex, TimeSearch};
 use crate::protocol::ErrorCode;
 use crate::replication::divergence;
 
@@ -79,7 +79,7 @@ impl Partition {
             }
             if let Some(index) = self.unsealed_index(cold.segment) {
                 let before = cold.target.plus(-1);
-                cold.scan_from = ScanFrom::Position(index.position_for(cold.segment, before));
+                cold.scan_from = index.scan_from(cold.segment, before);
             }
         }
         Ok(step)
@@ -123,12 +123,12 @@ impl Partition {
         let before = index.offset_before_time(search.segment, search.timestamp);
         let target = before.max(search.from_offset);
         TimeSearch {
-            scan_from: ScanFrom::Position(index.position_for(search.segment, target)),
+            scan_from: index.scan_from(search.segment, target),
             ..search
         }
     }
 
-    /// The index of a segment that takes no more appends and has no index files yet.
+    /// The index of a segment that takes no more appends and whose index files are not complete yet.
     fn unsealed_index(&self, segment: Offset) -> Option<&SparseIndex> {
         let unsealed = self.to_seal.iter();
         let unsealed = unsealed.map(|sealed| (sealed.segment.base_offset, &sealed.index));

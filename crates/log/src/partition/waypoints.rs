@@ -1,6 +1,8 @@
 //! When a replica stores its [waypoints](crate::log::waypoints).
 
 use super::{Effects, Partition};
+use crate::base::Offset;
+use crate::log::SparseIndex;
 use crate::log::waypoints::WaypointWrite;
 
 #[doc(hidden)]
@@ -37,5 +39,19 @@ impl Partition {
     /// Call this before a truncation begins to change the files.
     pub fn on_waypoint_stored(&mut self) {
         self.log.on_waypoint_stored();
+    }
+
+    /// The active segment and its index entries that should move to the files, if there are more than `entries_max`.
+    pub fn index_to_evict(&self, entries_max: usize) -> Option<(Offset, SparseIndex)> {
+        if self.unavailable().is_some() || self.is_truncating() {
+            return None;
+        }
+        let index = self.log.index_to_evict(entries_max)?;
+        Some((self.log.active().segment.base_offset, index))
+    }
+
+    /// Takes what [`index_to_evict`](Self::index_to_evict) has returned, once the files have it.
+    pub fn evict_index(&mut self, segment: Offset, stored: &SparseIndex) {
+        self.log.evict_index(segment, stored);
     }
 }

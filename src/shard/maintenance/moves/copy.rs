@@ -138,8 +138,11 @@ impl Copy {
         let first = written.first().map(|part| part.base);
         names.retain(|name| FileName::parse(name).is_none_or(|it| Some(it.offset) >= first));
         for name in names.iter().filter(|name| !is_log(name)) {
-            // Files that are named after an offset never change.
-            if FileName::parse(name).is_none() || !self.to.join(name).exists() {
+            // Of the files that are named after an offset, only the indexes of an unsealed segment change.
+            let is_unsealed = |base| self.segments.get(&base).is_some_and(|it| !it.1);
+            if FileName::parse(name).is_none_or(|it| is_unsealed(it.offset))
+                || !self.to.join(name).exists()
+            {
                 self.copy_whole(name)?;
                 fs::sync(&self.to.join(name))?;
             }

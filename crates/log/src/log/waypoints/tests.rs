@@ -117,6 +117,33 @@ proptest! {
     }
 
     #[test]
+    fn eviction_leaves_the_waypoints_complete(batches in some_batches()) {
+        let mut bench = Bench::new();
+        for (number, (time, bytes)) in batches.iter().enumerate() {
+            bench.append(number as i32 / 4, *time, *bytes);
+            if let Some(stored) = bench.log.index_to_evict(1) {
+                bench.log.evict_index(BASE, &stored);
+            }
+            prop_assert!(bench.log.active().index.offset_entries().len() <= 3);
+            bench.store();
+        }
+        prop_assert_eq!(bench.file, Bench::with(&batches).file);
+    }
+
+    #[test]
+    fn a_new_chain_continues_the_index_files(before in some_batches(), after in some_batches()) {
+        let mut bench = Bench::with(&before);
+        let stored = bench.log.active().index.clone();
+        bench.log.evict_index(BASE, &stored);
+        bench.log.waypoints = Waypoints::default();
+        for (time, bytes) in after {
+            bench.append(9, time, bytes);
+            bench.store();
+        }
+        bench.check(bench.last(Offset(i64::MAX)), bench.states.last());
+    }
+
+    #[test]
     fn damage_ends_the_chain(batches in some_batches(), at: prop::sample::Index, bit in 0..8u8, is_cut: bool) {
         let mut bench = Bench::with(&[&batches[..], &[(0, 5000)]].concat());
         let at = at.index(bench.file.len());
