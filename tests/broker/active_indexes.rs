@@ -143,3 +143,12 @@ fn index_files_that_are_removed_are_rebuilt() {
     search(&broker, end);
     assert_seals_whole_index(&broker, end);
 }
+
+#[test]
+fn a_damaged_time_entry_skips_no_records() {
+    let mut broker = start();
+    broker.stop_and_restart();
+    overwrite(&file(&broker, "timeindex"), 100 * 12 + 10, &[2]);
+    let time = FIRST_TIME + 10 * 101;
+    assert_eq!(broker.connect().list_offset("t", 0, time), 101);
+}

@@ -251,6 +251,16 @@ impl<'a> Directory<'a> {
         }
     }
 
+    /// Removes an outdated `.txnindex`. A sealed segment loses its other indexes too, so that the next start scans it. The newest one
+    /// still needs them, and is scanned anyway unless a shutdown or a seal writes the file.
+    pub(super) fn discard_aborted(&self, base: Offset) {
+        if self.segments.last() != Some(&base) {
+            self.remove_indexes(base);
+        } else if self.txn_indexes.contains(&base) {
+            remove_leftover(&self.file(base, FileKind::TxnIndex));
+        }
+    }
+
     pub(super) fn remove_indexes(&self, base: Offset) {
         self.index_files(base)
             .for_each(|path| remove_leftover(&path));

@@ -255,9 +255,7 @@ impl<'a> Work<'a> {
         let mut sound = self.scan(opened, base, waypoint)?;
         check_end(&sound, self.synced)?;
         check_cut(&sound)?;
-        if !sound.lacks_aborts {
-            self.store_index(&mut sound.active);
-        }
+        self.store_index(&mut sound.active);
         Ok(sound)
     }
 
@@ -318,8 +316,7 @@ impl<'a> Work<'a> {
         let written = self.directory.write_aborted(base, aborted);
         let is_stored = had_room(written, &self.log_file(base))?;
         if !is_stored {
-            // They are in memory. Without its indexes, the next start scans the segment again.
-            self.directory.remove_indexes(base);
+            self.directory.discard_aborted(base); // They are in memory.
         }
         Ok(is_stored)
     }

@@ -25,6 +25,9 @@ fn a_start_on_a_full_disk_knows_the_aborts() {
     let request = produce_request("t", 0, -1, open.build().expect("a batch").into());
     let response = connection.call(7, &request.with_transactional_id(Some(text("id").into())));
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+    // The shutdown leaves index files, which the newest segment depends on.
+    broker.stop_and_restart();
+    let mut connection = broker.connect();
     assert_eq!(write_marker(&mut connection, marker("t", 7)), 0);
     broker.kill();
     let ballast = mount::fill(&broker.data_dir());
@@ -41,6 +44,12 @@ fn a_start_on_a_full_disk_knows_the_aborts() {
             .map(|it| (it.producer_id.0, it.first_offset))
             .collect();
         assert_eq!((part.error_code, aborted), (0, vec![(7, 0)]));
+        assert!(
+            broker
+                .data_dir()
+                .join(format!("t-0/{:020}.index", 0))
+                .exists()
+        );
         broker.kill();
     }
 }

@@ -215,9 +215,20 @@ impl<R: ReadAt> TimeIndexFile<R> {
     pub fn offset_before(&self, target: TimestampMs) -> Result<Offset, IndexError> {
         let not_above = |entry: TimeEntry| entry.timestamp <= target;
         let floor = floor(self.entries, |at| self.entry(at).map(not_above))?;
-        floor.map_or(Ok(self.base_offset), |at| {
-            Ok(absolute(self.base_offset, self.entry(at)?.relative_offset))
-        })
+        let Some(at) = floor else {
+            return Ok(self.base_offset);
+        };
+        // A damaged entry would skip records, and no batch would contradict it. So its neighbors must agree with it.
+        let found = self.entry(at)?;
+        let follows_previous = at == 0 || self.entry(at - 1)?.timestamp < found.timestamp;
+        let precedes_next =
+            at + 1 == self.entries || found.relative_offset <= self.entry(at + 1)?.relative_offset;
+        let relative = if follows_previous && precedes_next {
+            found.relative_offset
+        } else {
+            0
+        };
+        Ok(absolute(self.base_offset, relative))
     }
 
     /// The segment's largest timestamp and the last offset of the batch that has it: the last entry of a sealed index.

@@ -59,12 +59,14 @@ pub use joining::{JoiningProducer, Ticket};
 pub use leader_epochs::{EpochEnd, EpochEntry, LeaderEpochs};
 pub use producer_snapshot::{SnapshotError, fuzz_producer_snapshot};
 pub use producer_state::{ProducerEntry, ProducerError, Producers, StoredBatch};
-pub use read::{ColdRead, ReadError, ReadPlan, ReadStep, ScanFrom};
+pub use read::{ColdRead, ReadError, ReadPlan, ReadStep};
 pub use recent::{RecentBatch, RecentBatches};
 pub use retention::{DeleteReason, Retention, SegmentToDelete};
 pub use roll::{RollPlan, SealedSegment};
 pub use segments::{ActiveSegment, Segment};
-pub use sparse_index::{OFFSET_ENTRY_BYTES, OffsetEntry, SparseIndex, TIME_ENTRY_BYTES, TimeEntry};
+pub use sparse_index::{
+    OFFSET_ENTRY_BYTES, OffsetEntry, ScanFrom, SparseIndex, TIME_ENTRY_BYTES, TimeEntry,
+};
 #[doc(hidden)]
 pub use tier::{Inheritance, Tier};
 pub use time_lookup::TimeSearch;

@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use super::Log;
 use super::segments::Segment;
+use super::sparse_index::ScanFrom;
 use crate::base::Offset;
 use crate::protocol::ErrorCode;
 
@@ -27,15 +28,6 @@ pub struct ReadPlan {
     pub len: u32,
     /// The offset after the last batch of the range.
     pub next_offset: Offset,
-}
-
-/// The start of a scan in a segment's file.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ScanFrom {
-    /// At this position, where a batch begins.
-    Position(u32),
-    /// At the position from the index file. Only the newest entries of the active segment are in memory.
-    IndexFile,
 }
 
 /// A search in a segment's file.

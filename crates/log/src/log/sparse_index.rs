@@ -3,7 +3,6 @@
 //! The entries are Kafka's. An offset entry maps the *last* offset of a batch to its position. A time entry maps the
 //! largest timestamp so far to the last offset of its batch.
 
-use super::read::ScanFrom;
 use crate::base::{Offset, TimestampMs};
 
 /// One entry of the offset index. The offset is relative to the segment's base.
@@ -22,6 +21,15 @@ pub struct TimeEntry {
     pub timestamp: TimestampMs,
     /// The last offset of the batch that holds it, relative to the segment's base offset.
     pub relative_offset: u32,
+}
+
+/// The start of a scan in a segment's file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ScanFrom {
+    /// At this position, where a batch begins.
+    Position(u32),
+    /// At the position from the index file. Only the newest entries of the active segment are in memory.
+    IndexFile,
 }
 
 /// Both indexes of one segment.

@@ -1,8 +1,8 @@
 //! Chooses the segment to search for a timestamp (ListOffsets).
 
 use super::Log;
-use super::read::ScanFrom;
 use super::segments::Segment;
+use super::sparse_index::ScanFrom;
 use crate::base::{Offset, TimestampMs};
 
 /// A search for a record by its timestamp, in one segment's file.
