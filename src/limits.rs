@@ -145,6 +145,20 @@ pub(crate) const PENDING_WRITES_SILENT_MS: u64 = 1_000;
 /// The interval of the checks during that wait. It adds to the time of each restart after a kill.
 pub(crate) const PENDING_WRITES_POLL_MS: u64 = 2;
 
+/// The budget for space that is reserved ahead of the records: these parts of the disk and of its free space, whichever is less. So
+/// records can fill a disk almost completely, and a thousand busy partitions on 100 GB still reserve megabytes at a time.
+pub(crate) const RESERVED_DISK_DIVISOR: u64 = 32;
+pub(crate) const RESERVED_FREE_DIVISOR: u64 = 8;
+
+/// The least share of a partition of an internal topic, also while it is idle. Consumers can then still commit on a full disk.
+pub(crate) const INTERNAL_SHARE_MIN_BYTES: u64 = 1 << 20;
+
+/// A partition without records for this long gives its reserved space back. Its next write may then wait for one reservation.
+pub(crate) const RESERVATION_IDLE_MS: i64 = 60_000;
+
+/// The partitions of a shard that release space in one pass. New reservations wait behind them, for some milliseconds in all.
+pub(crate) const RELEASES_PER_UPKEEP: usize = 64;
+
 /// The synced bytes that a start after a crash may have to scan for one shard. That takes a fraction of a second.
 pub(crate) const RESCAN_BYTES: usize = if cfg!(feature = "sim") { 0 } else { 128 << 20 };
 

@@ -182,6 +182,7 @@ async fn look_after_partitions(shard: &Shard, tasks: Tasks) {
     let partitions = &shard.partitions;
     let all = partitions.all();
     let mut census = Census::default();
+    partitions.storage.reservations.begin_pass();
     for step in all.chunks(STEP) {
         // Some may have left while others had their turn.
         for hosted in step
@@ -270,6 +271,8 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     if tasks.retention && !hosted.is_compacting() {
         hosted.state.borrow_mut().retention(now, &mut effects);
     }
+    let reservations = &partitions.storage.reservations;
+    reservations.adjust(hosted, now.mono, &mut effects);
     partitions.storage.apply(hosted, &mut effects);
     // A follower that lags behind has to leave the ISR.
     partitions.propose_isr(hosted, now);

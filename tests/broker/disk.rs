@@ -4,6 +4,7 @@ mod aborts;
 mod late_writes;
 mod old_metadata;
 mod replicas;
+mod reservations;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -210,6 +211,8 @@ fn on_a_full_disk_topics_can_be_deleted_and_not_made() {
     for round in 0..2 {
         let ballast = mount::fill(&broker.data_dir());
         let made = (0..1000).take_while(|n| {
+            // The broker gives reserved space back.
+            mount::fill(&broker.data_dir());
             let name = format!("more-{round}-{n}");
             let error = topics::create(&mut connection, &name, 20);
             assert!(matches!(error, 0 | KAFKA_STORAGE_ERROR), "{name}: {error}");

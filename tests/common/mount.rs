@@ -145,10 +145,14 @@ pub fn broker_on(test: &str, kind: Kind, options: Options) -> Option<(Broker, Mo
     Some((broker, mount))
 }
 
-/// Fills the file system with a file beside the partitions.
+/// Fills the file system with a file beside the partitions. Another call takes the space that was freed since.
 pub fn fill(data_dir: &Path) -> PathBuf {
     let path = data_dir.join("ballast");
-    let mut file = File::create(&path).expect("a file");
+    let mut file = File::options()
+        .create(true)
+        .append(true)
+        .open(&path)
+        .expect("a file");
     for step in [1 << 20, 4096, 1024] {
         while file.write_all(&vec![1; step]).is_ok() && file.sync_data().is_ok() {}
     }

@@ -21,6 +21,9 @@ pub const PRODUCERS_MAX: usize = 65_536;
 /// The first reservation of a new segment. It is small, so that a thousand idle partitions do not fill a disk.
 pub const RESERVE_STEP_MIN_BYTES: u64 = 64 << 10;
 
+/// The step of a partition when the disk's budget is used up. A shutdown cuts the unused part off, which makes room for the indexes.
+pub(crate) const RESERVE_SHARE_MIN_BYTES: u64 = 32 << 10;
+
 /// The largest single reservation, and so the most disk space that a partition holds without using it.
 pub const RESERVE_STEP_MAX_BYTES: u64 = 64 << 20;
 

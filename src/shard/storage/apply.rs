@@ -28,7 +28,7 @@ use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
 use crate::shard::storage::journal::EntriesKept;
-use crate::shard::storage::remote_reserve;
+use crate::shard::storage::{remote_reserve, reservations};
 
 /// Operators set levels by this released name.
 const LOGGER: &str = "ringlog::shard::partitions::apply";
@@ -95,6 +95,7 @@ impl Storage {
     pub fn apply(self: &Rc<Self>, hosted: &Rc<Hosted>, effects: &mut Effects) {
         for effect in effects.drain() {
             match effect {
+                Effect::Reserve(op) if op.to < op.from => self.release_space(hosted, op),
                 Effect::Reserve(op) => self.reserve(hosted, op),
                 Effect::Write(op) => self.write(hosted, op),
                 Effect::Journal => self.journal(hosted),
@@ -313,15 +314,36 @@ impl Storage {
             0 => self.create_segment(hosted, op.segment).await?,
             _ => self.file(hosted, op.segment).await?,
         };
-        blocking::run(move || {
+        let (allocated, volume) = blocking::run(move || {
             let allocated = file.allocate(op.from, op.to - op.from);
             if allocated.is_err() {
                 // Frees unused reserved space, because other partitions need it on a full disk.
                 file.set_len(op.from)?;
             }
-            allocated
+            Ok((allocated, reservations::measure(file.path())))
         })
-        .await
+        .await?;
+        if let Some(volume) = volume {
+            self.reservations.note_volume(hosted.log_dir().id, volume);
+        }
+        allocated
+    }
+
+    fn release_space(self: &Rc<Self>, hosted: &Rc<Hosted>, op: ReserveOp) {
+        let (storage, hosted) = (self.clone(), hosted.clone());
+        spawn(async move {
+            let released = async {
+                let file = storage.file(&hosted, op.segment).await?;
+                blocking::run(move || file.set_len(op.to)).await
+            };
+            if let Err(error) = released.await {
+                tracing::debug!(
+                    target: LOGGER, partition = %hosted.name(), %error,
+                    "cannot release unused disk space: it stays until the segment is full"
+                );
+            }
+            storage.change(&hosted, |state, effects| state.on_reserved(Ok(()), effects));
+        });
     }
 
     async fn create_segment(

@@ -24,6 +24,7 @@ pub(crate) mod producers;
 mod recovery_points;
 pub(crate) mod remote_reserve;
 pub(crate) mod removal;
+pub(crate) mod reservations;
 pub(crate) mod stray;
 mod syncs;
 mod truncation;
@@ -65,6 +66,7 @@ pub struct Storage {
     pub leaving: removal::Leaving,
     epoch_files: epochs::EpochFiles,
     recovery_points: recovery_points::RecoveryPoints,
+    pub(crate) reservations: reservations::Reservations,
     unwritten: unwritten::Unwritten,
     pub(crate) buffers: Buffers,
     pub acks: acks::WaitingProduces,
@@ -102,6 +104,7 @@ impl Storage {
             leaving: Default::default(),
             epoch_files: Default::default(),
             recovery_points: Default::default(),
+            reservations: reservations::Reservations::new(start.shards),
             unwritten: unwritten::Unwritten::new(buffers.abandoned_bytes, journal_bytes),
             buffers,
             acks: Default::default(),

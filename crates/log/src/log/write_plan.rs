@@ -67,6 +67,7 @@ pub struct ReserveOp {
     pub segment: Offset,
     /// The current end of the reserved space.
     pub from: u64,
+    /// The new end. It is lower only if the driver has asked to release space.
     pub to: u64,
 }
 
@@ -95,6 +96,8 @@ struct Lane {
     /// The end of the last batch that is completely written.
     written_batches: u32,
     reserved: u64,
+    /// Reservations follow the growth since this position: the size at the start, or when space was last released.
+    growth_from: u32,
     /// True if the segment gets no more appends.
     complete: bool,
     /// The ends of the batches that are not written yet: position and offset.
@@ -128,6 +131,8 @@ pub struct WriteQueue {
     space: Space,
     /// The largest step of a reservation. It shrinks when the disk has no room for a larger one.
     step_max: u64,
+    /// The largest step that the disk's budget allows.
+    step_share: u64,
     poisoned: bool,
     /// Offsets up to which a request waits for a sync, ascending.
     wanted: VecDeque<Offset>,
@@ -153,6 +158,7 @@ impl WriteQueue {
             reserve: None,
             space: Space::Enough,
             step_max: RESERVE_STEP_MAX_BYTES,
+            step_share: RESERVE_STEP_MAX_BYTES,
             poisoned: false,
             wanted: VecDeque::new(),
             written_offset: end_offset,
@@ -456,6 +462,7 @@ impl Lane {
             written: 0,
             written_batches: 0,
             reserved: 0,
+            growth_from: position,
             complete: false,
             ends: VecDeque::new(),
             end_offset,

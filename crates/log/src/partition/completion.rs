@@ -110,6 +110,22 @@ impl Partition {
         }
     }
 
+    /// Limits the steps in which disk space is reserved.
+    #[doc(hidden)]
+    pub fn limit_reservations(&mut self, bytes: u64) {
+        self.writes.limit_steps(bytes);
+    }
+
+    /// Gives back the unused disk space beyond `kept` bytes. Returns false if that is not possible now.
+    #[doc(hidden)]
+    pub fn release_space(&mut self, kept: u64, out: &mut Effects) -> bool {
+        if self.is_held || self.truncating.is_some() || self.unavailable().is_some() {
+            return false;
+        }
+        let release = self.writes.next_release(kept);
+        release.map(|op| out.push(Effect::Reserve(op))).is_some()
+    }
+
     /// Repeats a reservation or a seal that failed because the disk was full.
     pub fn retry_reserve(&mut self, out: &mut Effects) {
         self.writes.retry_reserve();

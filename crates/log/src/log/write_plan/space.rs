@@ -2,7 +2,7 @@
 
 use super::{Lane, ReserveError, ReserveOp, Space, WriteQueue, page_up};
 use crate::base::Offset;
-use crate::limits::{RESERVE_STEP_MAX_BYTES, RESERVE_STEP_MIN_BYTES};
+use crate::limits::{RESERVE_SHARE_MIN_BYTES, RESERVE_STEP_MAX_BYTES, RESERVE_STEP_MIN_BYTES};
 
 impl WriteQueue {
     /// The next reservation: its steps double, and it comes early enough that writes rarely wait for it. `None` while
@@ -16,15 +16,20 @@ impl WriteQueue {
         let lane = self.lanes.front().filter(|lane| !lane.is_to_seal())?;
         let needed = page_up(u64::from(lane.appended));
         let limit = self.segment_bytes.max(needed);
-        // After a clean shutdown, a file ends with its records. Leave it so until new ones arrive.
-        let low = u64::from(lane.appended) != lane.reserved
-            && needed > lane.reserved - (lane.reserved / 4).min(RESERVE_STEP_MAX_BYTES / 4);
+        let growth = lane.reserved.saturating_sub(lane.growth_from.into());
+        let step = match lane.reserved {
+            // The journal may take the first records of a partition before they have this space.
+            0 => RESERVE_STEP_MIN_BYTES,
+            _ => growth.max(RESERVE_STEP_MIN_BYTES).min(self.step_share),
+        };
+        // After a start or a release, a file may end with its records. Leave it so until new ones arrive.
+        let low = lane.appended != lane.growth_from && needed + step / 4 > lane.reserved;
         let to = if lane.complete {
             needed
         } else if self.reserve_whole {
             limit
         } else {
-            let step = lane.reserved.clamp(RESERVE_STEP_MIN_BYTES, self.step_max);
+            let step = step.min(self.step_max);
             page_up(lane.reserved.max(needed).saturating_add(step)).min(limit)
         };
         if !low || to <= lane.reserved {
@@ -40,9 +45,41 @@ impl WriteQueue {
         self.reserve
     }
 
+    pub(crate) fn limit_steps(&mut self, bytes: u64) {
+        self.step_share = bytes.clamp(RESERVE_SHARE_MIN_BYTES, RESERVE_STEP_MAX_BYTES);
+    }
+
+    /// The reserved pages of the active segment that no record has reached.
+    #[doc(hidden)]
+    pub fn unused_bytes(&self) -> u64 {
+        let unused = |it: &Lane| it.reserved.saturating_sub(page_up(it.appended.into()));
+        self.lanes.back().map_or(0, unused)
+    }
+
+    /// Gives up the unused space beyond `kept` bytes. From now on, no write and no journal entry counts on it.
+    pub(crate) fn next_release(&mut self, kept: u64) -> Option<ReserveOp> {
+        let is_busy = self.reserve.is_some() || self.lanes.len() > 1 || self.is_out_of_space();
+        if self.poisoned || self.reserve_whole || is_busy {
+            return None;
+        }
+        let lane = self.lanes.front_mut()?;
+        let to = page_up(kept.saturating_add(lane.appended.into()));
+        if to >= lane.reserved {
+            return None;
+        }
+        lane.growth_from = lane.appended;
+        self.reserve = Some(ReserveOp {
+            segment: lane.segment,
+            from: std::mem::replace(&mut lane.reserved, to),
+            to,
+        });
+        self.reserve
+    }
+
     /// The reservation completed. The disk counts as full once it has no room for the smallest step.
     pub fn on_reserved(&mut self, result: Result<(), ReserveError>) {
-        let Some(op) = self.reserve.take() else {
+        // After a failed release, the file is only longer than it needs to be.
+        let Some(op) = self.reserve.take().filter(|it| it.from < it.to) else {
             return;
         };
         self.journal.on_reserved(result.is_ok());

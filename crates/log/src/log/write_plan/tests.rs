@@ -190,7 +190,7 @@ fn fill_disk(queue: &mut WriteQueue) {
 
 #[test]
 fn a_nearly_full_disk_is_used_in_small_steps() {
-    let mut queue = WriteQueue::new(Offset(0), 1 << 30, Offset(1), 1 << 30);
+    let mut queue = WriteQueue::new(Offset(0), 0, Offset(0), 1 << 30);
     queue.appended((1 << 30) + 1, Offset(2));
     let free = 300 << 10;
     let mut steps = Vec::new();
@@ -242,7 +242,8 @@ fn a_full_disk_does_not_put_off_the_sync_of_what_is_written() {
 
 #[test]
 fn reserved_space_is_used_to_its_end_on_a_full_disk() {
-    let mut queue = WriteQueue::new(Offset(0), 7 << 20, Offset(1), 8 << 20);
+    let mut queue = WriteQueue::new(Offset(0), 0, Offset(0), 8 << 20);
+    queue.appended(7 << 20, Offset(1));
     fill_disk(&mut queue);
     assert!(queue.has_place(1 << 20));
     assert!(!queue.has_place((1 << 20) + 1));
@@ -302,4 +303,33 @@ fn a_queue_is_at_rest_once_all_is_written_and_sealed() {
     assert!(queue.next_seal().is_some() && !queue.is_at_rest());
     queue.on_sealed(Ok(()));
     assert!(queue.is_at_rest());
+}
+
+#[test]
+fn reservations_follow_the_growth_and_the_share_but_not_the_size() {
+    let mut queue = WriteQueue::new(Offset(0), 500 << 20, Offset(1), 500 << 20);
+    queue.limit_steps(1 << 20);
+    for number in 1..2000 {
+        queue.appended((500 << 20) + number * 4096, Offset(i64::from(number) + 1));
+        while queue.next_reserve().is_some() {
+            queue.on_reserved(Ok(()));
+        }
+        let allowed = (u64::from(number) * 8192 + (128 << 10)).min(1280 << 10);
+        assert!((1..=allowed).contains(&queue.unused_bytes()), "{number}");
+    }
+}
+
+#[test]
+fn released_space_is_not_used_before_it_is_reserved_again() {
+    let mut queue = WriteQueue::new(Offset(0), 5000, Offset(1), 1 << 20);
+    assert_eq!(queue.next_release(0).map(|it| it.to), Some(8192));
+    let mut idle = queue.clone();
+    idle.on_reserved(Ok(()));
+    assert_eq!((idle.next_reserve(), idle.next_release(0)), (None, None));
+
+    queue.appended(20_000, Offset(2));
+    assert_eq!(queue.next_reserve(), None);
+    assert_eq!(queue.next_write(1 << 20).map(|it| it.file_to), Some(8192));
+    queue.on_reserved(Ok(()));
+    assert_eq!(queue.next_reserve().map(|it| it.from), Some(8192));
 }

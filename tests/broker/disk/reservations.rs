@@ -1,0 +1,50 @@
+//! Disk space that is reserved ahead of the records follows their growth, and comes back.
+
+use std::time::Duration;
+
+use super::{LIMIT, small_disk};
+use crate::common::broker::Kind;
+use crate::common::files::log_bytes;
+use crate::common::wire::{LATEST, batch};
+use crate::common::{Broker, Options, wait_until};
+
+/// Appends batches to a partition of `t`, and returns their size.
+fn append(broker: &Broker, partition: i32, batches: u64) -> u64 {
+    let (mut connection, batch) = (broker.connect(), batch(&[&vec![7; 100_000]]));
+    for _ in 0..batches {
+        assert_eq!(connection.produce("t", partition, batch.clone()).0, 0);
+    }
+    batches * batch.len() as u64
+}
+
+fn file_bytes(broker: &Broker, partition: i32) -> u64 {
+    log_bytes(&broker.data_dir().join(format!("t-{partition}")))
+}
+
+#[test]
+fn a_large_segment_reserves_little_after_a_start_and_nothing_while_idle() {
+    let mut broker = Broker::start_kind(Kind::Ringlog, Options::default());
+    broker.connect().create_topic("t", 1, &[]);
+    let mut stored = append(&broker, 0, 100);
+    broker.stop_and_restart();
+    stored += append(&broker, 0, 1);
+    assert!(file_bytes(&broker, 0) < stored + (1 << 20));
+    wait_until("the unused pages to go", Duration::from_secs(180), || {
+        file_bytes(&broker, 0) == stored.next_multiple_of(4096)
+    });
+    append(&broker, 0, 1);
+    broker.kill_and_restart();
+    assert_eq!(broker.connect().list_offset("t", 0, LATEST), 102);
+}
+
+#[test]
+fn reserved_space_stays_a_small_part_of_the_disk() {
+    let Some((broker, _mount)) = small_disk("reserved_space_stays_a_small_part_of_the_disk") else {
+        return;
+    };
+    broker.connect().create_topic("t", 8, &[]);
+    let stored: u64 = (0..8).map(|it| append(&broker, it, 24)).sum();
+    wait_until("a sixteenth of the disk to be reserved", LIMIT, || {
+        (0..8).map(|it| file_bytes(&broker, it)).sum::<u64>() <= stored + (4 << 20)
+    });
+}
