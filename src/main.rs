@@ -9,6 +9,9 @@ use ringlog::cli::{self, Cli};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    if let Some(code) = ringlog_registry::sandbox::init() {
+        return code;
+    }
     match cli::run(Cli::parse(), ringlog::console::routes) {
         Ok(code) => code,
         Err(error) => {

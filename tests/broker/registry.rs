@@ -2,5 +2,6 @@
 
 mod limits;
 mod protection;
+mod sandbox;
 mod topic;
 mod validation;

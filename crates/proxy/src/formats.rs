@@ -138,7 +138,7 @@ struct Known {
 /// The conversions of one request. Its methods block.
 pub(crate) struct Converter<'a> {
     proxy: &'a Proxy,
-    caller: &'a Caller,
+    pub caller: &'a Caller,
     known: HashMap<(String, Wanted), Result<Known>>,
     /// The last two that were parsed, so that those of a key and its value do not displace each other.
     recent: [Option<Arc<Schema>>; 2],

@@ -32,6 +32,8 @@ pub struct Content {
     pub guid: Guid,
     /// The hashes of the text as this registry prints it, plain and normalized. Another one may have printed the stored text.
     pub(crate) reprints: OnceLock<Option<Box<[Guid; 2]>>>,
+    /// Stands for the text in the keys of jobs.
+    pub(crate) text_digest: OnceLock<Box<[u8; 32]>>,
 }
 
 /// A schema in a subject.
@@ -74,6 +76,7 @@ impl Content {
             contract,
             guid: Guid(hash.finalize().into()),
             reprints: OnceLock::new(),
+            text_digest: OnceLock::new(),
         }
     }
 

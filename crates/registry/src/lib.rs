@@ -6,6 +6,7 @@
 //! | a schema with its references, metadata and rules | [`content`], [`text`], [`contract`], [`sources`] |
 //! | subjects and contexts | [`names`] |
 //! | the answer to each request, and the records that it writes | [`api`] |
+//! | the work on schemas, and the child processes that do it | [`job`], `sandbox` |
 //! | how nodes read and write the topic together | [`log`] |
 //! | the way of a request | [`service`] |
 //! | the check of produced records | [`validation`] |
@@ -20,11 +21,14 @@ mod contract;
 pub mod fault;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
+mod job;
 pub mod limits;
 mod log;
 pub mod names;
 pub mod pool;
 mod record;
+#[doc(hidden)]
+pub mod sandbox;
 pub mod server;
 mod service;
 pub mod sources;

@@ -55,8 +55,53 @@ pub const RECEIPTS_MAX: usize = 4096;
 /// A node of a cluster pauses after so many writes in a row. The one nearest to the topic would otherwise win every race.
 pub const WRITES_IN_A_ROW_MAX: usize = 8;
 
-/// The threads that parse and compare schemas for requests.
+/// The threads that decide requests. They parse and compare no schemas.
 pub const WORKERS: usize = 2;
+
+/// The child processes for lookups, for compatibility checks, and for the schemas of records. A user occupies at most one child
+/// for lookups, so the second is free for other users.
+pub(crate) const LOOKUP_CHILDREN: usize = 2;
+pub(crate) const CHECK_CHILDREN: usize = 1;
+pub(crate) const RECORD_CHILDREN: usize = 1;
+
+/// The memory that a child may allocate: an eighth of the broker's, so that all children together take at most half. The minimum
+/// fits schemas with thousands of fields. The maximum makes a runaway allocation fail quickly on a large host.
+pub(crate) const CHILD_MEMORY_SHARE: u64 = 8;
+pub(crate) const CHILD_BYTES_MIN: u64 = 64 << 20;
+pub(crate) const CHILD_BYTES_MAX: u64 = 512 << 20;
+const _: () =
+    assert!(2 * (LOOKUP_CHILDREN + CHECK_CHILDREN + RECORD_CHILDREN) as u64 <= CHILD_MEMORY_SHARE);
+
+/// A child that has grown by more is replaced, which returns its memory. Starting a child costs less than a job of that size.
+pub(crate) const CHILD_GROWTH_BYTES_MAX: usize = 16 << 20;
+
+/// Users can crash a child at will, and must not fill the disk with core dumps.
+pub(crate) const CHILD_CORE_BYTES: u64 = 0;
+
+/// The highest `oom_score_adj`: if memory runs out anyway, the kernel kills a child before the broker.
+pub(crate) const CHILD_OOM_SCORE: u32 = 1000;
+
+/// How long an idle child stays. Schemas arrive in bursts, when applications start.
+pub(crate) const CHILD_IDLE_MAX: Duration = Duration::from_secs(30);
+
+/// The CPU time of one job. The longest comparisons take several seconds, and clients wait 30 or 60.
+pub(crate) const JOB_CPU_MAX: Duration = Duration::from_secs(30);
+
+/// The wall time of one job, for a child that is stopped or starved. With a quarter of a core, the CPU limit comes first.
+pub(crate) const JOB_WAIT_MAX: Duration = Duration::from_secs(130);
+
+/// After so long with a child, a request starts no further job. It may need many, or its subject may keep changing.
+pub(crate) const REQUEST_JOBS_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// The jobs between two attempts at a decision: enough for a list of the default length.
+pub(crate) const JOBS_PER_ROUND_MAX: usize = SCHEMAS_LISTED;
+
+/// The result of a job, which the broker holds. The largest is a schema with its references, escaped as JSON.
+pub(crate) const JOB_OUTPUT_BYTES_MAX: usize =
+    2 * ringlog_schemas::limits::WITH_REFERENCES_BYTES_MAX;
+
+/// The cached results for lookups. That is several thousand ordinary schemas.
+pub(crate) const RESULT_CACHE_BYTES_MAX: usize = 8 << 20;
 
 /// The faults that the answer to a produce names for one batch.
 pub const RECORD_ERRORS_MAX: usize = 10;

@@ -4,10 +4,12 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::content::{Content, Reference};
+use crate::job::{InputText, SchemaInput};
 use crate::limits::{PARSED_BYTES_MAX, REFERENCES_MAX};
-use crate::names;
-use crate::schemas::{Error, Import, Origin, Result, Schema, SchemaType, short};
+use crate::schemas::limits::SCHEMA_BYTES_MAX;
+use crate::schemas::{Error, Origin, Result, Schema, SchemaType, short};
 use crate::state::State;
+use crate::{fault, names, sandbox};
 
 /// The schemas that references lead to, each by its name, and before those that need it.
 pub(crate) struct Imports {
@@ -24,6 +26,7 @@ impl Imports {
         references: &[Reference],
     ) -> Result<Imports> {
         let (mut found, mut seen, mut followed) = (Vec::new(), BTreeSet::new(), 0);
+        let mut name_bytes = 0;
         // Each schema is on the stack twice: first to add its own references, and then to be taken.
         let mut open = Vec::from_iter(references.iter().rev().map(|it| (it, context, None)));
         while let Some((reference, context, content)) = open.pop() {
@@ -48,6 +51,13 @@ impl Imports {
                     "it needs more than {REFERENCES_MAX} other schemas"
                 )));
             }
+            // Jobs hold copies of the names.
+            name_bytes += reference.name.len();
+            if name_bytes > SCHEMA_BYTES_MAX {
+                return Err(Error::TooLarge(format!(
+                    "the names of its references have more than {SCHEMA_BYTES_MAX} bytes"
+                )));
+            }
             let context = if reference.subject.starts_with(":.") {
                 names::split(&reference.subject).0
             } else {
@@ -70,7 +80,12 @@ impl Imports {
         })
     }
 
-    pub(crate) fn parse(&self, kind: SchemaType, text: &str, origin: Origin) -> Result<Schema> {
+    pub(crate) fn input(
+        &self,
+        kind: SchemaType,
+        text: InputText,
+        origin: Origin,
+    ) -> Result<SchemaInput> {
         if let Some((name, other)) = self.all.iter().find(|it| it.1.kind() != Some(kind)) {
             return Err(Error::Invalid(format!(
                 "the reference {} has the type {}, not {}",
@@ -79,11 +94,19 @@ impl Imports {
                 kind.name()
             )));
         }
-        let imports = Vec::from_iter(self.all.iter().map(|(name, it)| Import {
-            name,
-            text: &it.text,
-        }));
-        Schema::parse(kind, text, &imports, origin)
+        let imported_bytes = self.all.iter().map(|it| it.1.text.len_bytes()).sum();
+        Schema::check_size(text.as_str(), imported_bytes)?;
+        let imports = self
+            .all
+            .iter()
+            .map(|(name, it)| (name.clone(), InputText::Stored(it.clone())))
+            .collect();
+        Ok(SchemaInput {
+            kind,
+            text,
+            imports,
+            origin,
+        })
     }
 }
 
@@ -100,16 +123,26 @@ impl Sources {
         })
     }
 
+    /// Blocks until a child process has tried it.
     pub fn parse(&self) -> Result<Schema> {
+        Ok(self.compile().map_err(|it| Error::Invalid(it.message))??.0)
+    }
+
+    fn compile(&self) -> fault::Result<Result<(Schema, usize)>> {
+        self.input()
+            .map_or_else(|why| Ok(Err(why)), sandbox::compile)
+    }
+
+    pub(crate) fn input(&self) -> Result<SchemaInput> {
         let unknown = || {
             Error::Invalid(format!(
                 "this registry cannot read schemas of the type {}",
                 short(&self.content.type_name)
             ))
         };
-        self.imports.parse(
+        self.imports.input(
             self.content.kind().ok_or_else(unknown)?,
-            &self.content.text,
+            InputText::Stored(self.content.clone()),
             Origin::Stored,
         )
     }
@@ -123,7 +156,7 @@ impl Sources {
         self.imports
             .all
             .iter()
-            .map(|it| it.1.text.len_bytes())
+            .map(|it| it.0.len() + it.1.text.len_bytes())
             .sum::<usize>()
             + self.content.text.len_bytes()
     }
@@ -149,19 +182,32 @@ impl Parsed {
         content: &Arc<Content>,
         gather: impl FnOnce() -> Result<Sources>,
     ) -> Result<Arc<Schema>> {
+        self.try_get(content, gather)
+            .map_err(|it| Error::Invalid(it.message))?
+    }
+
+    /// The outer error is temporary, and is not cached.
+    pub(crate) fn try_get(
+        &self,
+        content: &Arc<Content>,
+        gather: impl FnOnce() -> Result<Sources>,
+    ) -> fault::Result<Result<Arc<Schema>>> {
         /// Even a tiny schema takes some memory.
         const BASE_BYTES: usize = 256;
         let (key, lock) = (Arc::as_ptr(content).addr(), || {
             self.0.lock().unwrap_or_else(PoisonError::into_inner)
         });
         if let Some((_, parsed, _)) = lock().0.get(&key) {
-            return parsed.clone();
+            return Ok(parsed.clone());
         }
-        let sources = gather()?;
-        let parsed = sources.parse().map(Arc::new);
-        let weight = parsed
+        let compiled = match gather() {
+            Ok(sources) => sources.compile()?,
+            Err(why) => return Ok(Err(why)),
+        };
+        let weight = compiled
             .as_ref()
-            .map_or_else(|why| why.to_string().len(), |it| it.weight());
+            .map_or_else(|why| why.to_string().len(), |it| it.1);
+        let parsed = compiled.map(|it| Arc::new(it.0));
         let len = BASE_BYTES + content.text.len_bytes() + weight;
         let mut cache = lock();
         let (all, weight) = &mut *cache;
@@ -177,6 +223,6 @@ impl Parsed {
         drop(others);
         all.insert(key, (content.clone(), parsed.clone(), len));
         drop((cache, dropped));
-        parsed
+        Ok(parsed)
     }
 }

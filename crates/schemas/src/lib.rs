@@ -32,8 +32,11 @@ use json_schema::JsonSchema;
 pub use limits::Budget;
 use limits::{SCHEMA_BYTES_MAX, WITH_REFERENCES_BYTES_MAX};
 use protobuf::Protobuf;
+use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
+)]
 pub enum SchemaType {
     #[default]
     Avro,
@@ -67,7 +70,7 @@ impl SchemaType {
 }
 
 /// The reason why a schema or a record is refused.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Error {
     Invalid(String),
     /// It may be valid, but exceeds one of the [`limits`].
@@ -115,7 +118,7 @@ pub struct Import<'a> {
 }
 
 /// Other registries have accepted schemas that are invalid today. Those must stay usable.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Origin {
     New,
     Stored,
@@ -152,18 +155,8 @@ impl Schema {
         imports: &[Import<'_>],
         origin: Origin,
     ) -> Result<Schema> {
+        let in_all = Schema::check_size(text, imports.iter().map(|it| it.text.len()).sum())?;
         let text = text.trim_start_matches(ringlog_base::text::MARK);
-        if text.trim().is_empty() {
-            return Err(invalid("the schema is empty"));
-        }
-        let in_all = text.len() + imports.iter().map(|it| it.text.len()).sum::<usize>();
-        if text.len() > SCHEMA_BYTES_MAX || in_all > WITH_REFERENCES_BYTES_MAX {
-            return Err(Error::TooLarge(format!(
-                "the schema has {} bytes, and {in_all} with its references: the limits are {SCHEMA_BYTES_MAX} and \
-                 {WITH_REFERENCES_BYTES_MAX}",
-                text.len()
-            )));
-        }
         let parsed = match kind {
             SchemaType::Avro => Parsed::Avro(Avro::parse(text, imports, origin)?),
             SchemaType::Json => Parsed::Json(JsonSchema::parse(text, imports, origin)?),
@@ -183,6 +176,32 @@ impl Schema {
             parsed,
             text_bytes: in_all,
         })
+    }
+
+    /// The checks of [`Schema::parse`] that need no parser. Returns the size with the imports.
+    #[doc(hidden)]
+    pub fn check_size(text: &str, imported_bytes: usize) -> Result<usize> {
+        let text = text.trim_start_matches(ringlog_base::text::MARK);
+        if text.trim().is_empty() {
+            return Err(invalid("the schema is empty"));
+        }
+        let in_all = text.len() + imported_bytes;
+        if text.len() > SCHEMA_BYTES_MAX || in_all > WITH_REFERENCES_BYTES_MAX {
+            return Err(Error::TooLarge(format!(
+                "the schema has {} bytes, and {in_all} with its references: the limits are {SCHEMA_BYTES_MAX} and \
+                 {WITH_REFERENCES_BYTES_MAX}",
+                text.len()
+            )));
+        }
+        Ok(in_all)
+    }
+
+    /// Builds the codec that the first record would build. An error is kept for that record.
+    #[doc(hidden)]
+    pub fn prepare_codec(&self) {
+        if let Parsed::Avro(schema) = &self.parsed {
+            schema.prepare_codec();
+        }
     }
 
     /// The bytes of memory that it keeps alive, also after its first records. It is a rough upper estimate, and walks the schema.

@@ -27,7 +27,7 @@ const FORBIDDEN: u32 = 40301;
 const INT: &str = r#""int""#;
 const LONG: &str = r#""long""#;
 
-fn protected(protocol: &str) -> Options {
+pub(super) fn protected(protocol: &str) -> Options {
     let users = "a.PlainLoginModule required user_admin=\"secret\" user_ann=\"secret\";";
     Options::default()
         .with_registry()
@@ -50,7 +50,7 @@ fn with_https(protocol: &str) -> Broker {
 }
 
 /// A broker, and the clients of its super user and of ann.
-fn start(options: Options) -> (Broker, Http, Http) {
+pub(super) fn start(options: Options) -> (Broker, Http, Http) {
     let broker = Broker::start_kind(Kind::Ringlog, options);
     let [admin, ann] = ["admin", "ann"].map(|it| broker.registry().logged_in(it, "secret"));
     (broker, admin, ann)

@@ -20,7 +20,7 @@ use crate::common::{Broker, Options, quotas, topics, wait_until};
 const TOPIC: &str = "_schemas";
 const NOOP: &str = r#"{"keytype":"NOOP","subject":null,"magic":0}"#;
 
-fn write(connection: &mut Connection, key: &str, value: Option<Value>) {
+pub(super) fn write(connection: &mut Connection, key: &str, value: Option<Value>) {
     let (mut batch, value) = (BatchBuilder::new(), value.map(|it| it.to_string()));
     batch.push(
         TimestampMs(now_ms()),

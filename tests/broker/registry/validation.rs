@@ -32,7 +32,7 @@ fn start(validation: &str) -> (Broker, Connection) {
     (broker, connection)
 }
 
-fn validate(broker: &Broker, subject: &str, validation: &str) {
+pub(super) fn validate(broker: &Broker, subject: &str, validation: &str) {
     broker.registry().ok(
         &format!("PUT /config/{subject}"),
         json!({"validation": validation}),
@@ -59,7 +59,7 @@ fn answer(connection: &mut Connection, request: &ProduceRequest) -> PartitionPro
 }
 
 /// The reason why a topic refuses a batch, or nothing.
-fn reason(connection: &mut Connection, topic: &str, batch: Bytes) -> String {
+pub(super) fn reason(connection: &mut Connection, topic: &str, batch: Bytes) -> String {
     let answer = answer(connection, &produce_request(topic, 0, -1, batch));
     let reason = answer
         .error_message

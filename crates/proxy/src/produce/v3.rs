@@ -23,8 +23,9 @@ use crate::formats::{BASE64, Converter, Format, Scanner, Wanted};
 use crate::limits::{BODY_BYTES_MAX, ITEMS_MAX};
 use crate::links::Link;
 use crate::registry::limits::{ARRIVAL_MAX, IDLE_MAX};
+use crate::registry::sandbox;
+use crate::schemas::short;
 use crate::schemas::wire::SchemaName;
-use crate::schemas::{Origin, Schema, short};
 use crate::server::{Answer, Arriving, Exchange, Payload};
 use crate::{Proxy, lock, topics};
 
@@ -377,9 +378,9 @@ fn subject(
         }
     };
     let name = match wanted {
-        Wanted::Text(kind, text) => Schema::parse(*kind, text, &[], Origin::Stored)
-            .map_err(malformed)?
-            .name(),
+        Wanted::Text(kind, text) => {
+            sandbox::name_of(converter.caller, *kind, text)?.map_err(malformed)?
+        }
         Wanted::OfSubject(id) => converter
             .schema("", Wanted::Named(SchemaName::Id(*id)))?
             .schema

@@ -5,16 +5,17 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Call, Level};
+use super::Call;
 use crate::access::Operation;
-use crate::content::{Content, Reference, hash_of};
+use crate::content::{Content, Reference};
 use crate::contract::{Contract, check_metadata, check_rules};
 use crate::fault::{self, Fault, Result};
+use crate::job::{Comparison, InputText, Job, PrintedSchema, SchemaInput};
 use crate::limits::REFERENCES_MAX;
 use crate::names;
 use crate::schemas::limits::FINDINGS_MAX;
 use crate::schemas::wire::Guid;
-use crate::schemas::{self, Budget, Error, Origin, Roles, Schema, SchemaType, short};
+use crate::schemas::{Budget, Error, Origin, SchemaType, short};
 use crate::sources::{Imports, Sources};
 use crate::state::Version;
 
@@ -37,7 +38,8 @@ pub(super) struct Body {
 }
 
 pub(super) struct Candidate {
-    schema: Schema,
+    schema: SchemaInput,
+    top_level_fields: Vec<String>,
     /// With the metadata and the rules as they were sent.
     pub sent: Content,
     /// The same after the subject's config and its latest version have added theirs.
@@ -90,27 +92,31 @@ impl<'a> Call<'a> {
         let is_normalized = self.request.flag("normalize")
             || self.state.config(subject, "normalize") == Some(&Value::Bool(true));
         let mut references = self.resolve(subject, references, origin)?;
-        let schema = Imports::gather(self.state, names::split(subject).0, &references)?
-            .parse(kind, text, origin)?;
+        let schema = Imports::gather(self.state, names::split(subject).0, &references)?.input(
+            kind,
+            InputText::Sent(text.into()),
+            origin,
+        )?;
         if is_normalized {
             references.sort_by(|a, b| (&a.subject, a.version).cmp(&(&b.subject, b.version)));
         }
         let completed = contract.completed(latest.map(|it| &it.content.contract), &|name| {
             self.state.config(subject, name).cloned()
         });
-        let sent = Content::new(type_name, schema.text(is_normalized)?, references, contract);
         // Clients look a version up by the descriptor that they got for it, in which names and maps are spelled out.
         let is_descriptor = kind == SchemaType::Protobuf && !text.contains([';', '{']);
-        let hash = if is_descriptor && !is_normalized {
-            hash_of(&schema.text(true)?)
-        } else {
-            hash_of(&sent.text)
-        };
+        let hashes_normalized = is_normalized || is_descriptor;
+        let printed: PrintedSchema = self.request.jobs().require(Job::Print {
+            schema: schema.clone(),
+            is_normalized,
+            hashes_normalized,
+        })?;
         Ok(Candidate {
-            sent,
+            sent: Content::new(type_name, printed.text, references, contract),
             schema,
+            top_level_fields: printed.top_level_fields,
             completed,
-            hash: (hash, is_normalized || is_descriptor),
+            hash: (Guid(printed.hash), hashes_normalized),
         })
     }
 
@@ -189,16 +195,14 @@ impl<'a> Call<'a> {
                 budget.spend(1).ok()?;
                 let sources = Sources::gather(self.state, subject, content).ok()?;
                 budget.spend(sources.cost()).ok()?;
-                let print = |schema: Schema| {
-                    Some(Box::new([
-                        hash_of(&schema.text(false).ok()?),
-                        hash_of(&schema.text(true).ok()?),
-                    ]))
+                let hashes: Option<[[u8; 16]; 2]> = match sources.input() {
+                    Ok(input) => self.request.jobs().get(Job::Reprint(input))?.ok(),
+                    Err(_) => None,
                 };
                 Some(
                     content
                         .reprints
-                        .get_or_init(|| sources.parse().ok().and_then(print)),
+                        .get_or_init(|| hashes.map(|it| Box::new(it.map(Guid)))),
                 )
             };
             let mut reprints = || content.reprints.get().or_else(&mut reprint)?.as_deref();
@@ -232,62 +236,30 @@ impl<'a> Call<'a> {
         let earlier = earlier
             .filter(|it| only.is_some() || !it.is_deleted)
             .filter(is_in_group);
-        let (mut objections, mut budget) = (
-            self.reserved_names(subject, candidate),
-            Budget::for_comparisons(),
-        );
+        // The budget leaves out the versions that the job could not reach.
+        let (mut versions, mut budget) = (Vec::new(), Budget::for_comparisons());
         for version in earlier.take(level.versions()) {
-            let found = self.compare(subject, &candidate.schema, version, level, &mut budget);
-            objections.extend(found.map_err(|why| {
-                why.within(format_args!(
-                    "version {} cannot be compared",
-                    version.number
-                ))
-            })?);
-            if objections.len() >= FINDINGS_MAX {
+            let old = Sources::gather(self.state, subject, &version.content).and_then(|it| {
+                budget.spend(it.cost())?;
+                Ok((it.input()?, it.cost()))
+            });
+            let is_last = old.is_err();
+            versions.push((version.number, old));
+            if is_last {
                 break;
             }
         }
-        Ok(objections)
-    }
-
-    fn compare(
-        &self,
-        subject: &str,
-        new: &Schema,
-        version: &Version,
-        level: Level,
-        budget: &mut Budget,
-    ) -> schemas::Result<Vec<String>> {
-        let sources = Sources::gather(self.state, subject, &version.content)?;
-        budget.spend(sources.cost())?;
-        let (old, old_name, new_name) = (
-            sources.parse()?,
-            &format!("version {}", version.number),
-            "the new schema",
-        );
-        let mut found = Vec::new();
-        if level.is_backward {
-            found.extend(new.misreads(
-                &old,
-                Roles {
-                    reader: new_name,
-                    writer: old_name,
-                },
-                budget,
-            )?);
+        let objections = self.reserved_names(subject, candidate);
+        if versions.is_empty() {
+            return Ok(objections);
         }
-        if level.is_forward {
-            found.extend(old.misreads(
-                new,
-                Roles {
-                    reader: old_name,
-                    writer: new_name,
-                },
-                budget,
-            )?);
-        }
-        Ok(found)
+        Ok(self.request.jobs().require(Job::Compare(Comparison {
+            new: candidate.schema.clone(),
+            versions,
+            is_backward: level.is_backward,
+            is_forward: level.is_forward,
+            objections,
+        }))?)
     }
 
     fn reserved_names(&self, subject: &str, candidate: &Candidate) -> Vec<String> {
@@ -312,11 +284,10 @@ impl<'a> Call<'a> {
         );
         let removed = before.difference(&reserved).map(|it| format!("RESERVED_FIELD_REMOVED: the new schema has the reserved field {} removed from its metadata", short(it)));
         let used = candidate
-            .schema
-            .top_level_fields()
-            .into_iter()
-            .filter(|it| reserved.contains(it));
-        let used = used.map(|it| format!("RESERVED_FIELD_USED: a field of the new schema conflicts with the reserved field {}", short(&it)));
+            .top_level_fields
+            .iter()
+            .filter(|it| reserved.contains(*it));
+        let used = used.map(|it| format!("RESERVED_FIELD_USED: a field of the new schema conflicts with the reserved field {}", short(it)));
         removed.chain(used).take(FINDINGS_MAX).collect()
     }
 }

@@ -13,6 +13,7 @@ use serde_json::json;
 
 use crate::access::Operation;
 use crate::fault::{self, Fault, Result};
+use crate::job::{Job, JobKey};
 use crate::names;
 use crate::record::{Entry, Kind};
 use crate::schemas::{SchemaType, short};
@@ -54,6 +55,12 @@ impl Outcome {
             records,
         }
     }
+}
+
+pub(crate) enum Attempt {
+    Decided(Result<Outcome>),
+    /// Run these jobs, add their results to the request, and try again.
+    Needs(Vec<(JobKey, Job)>),
 }
 
 type Handler = fn(&Call<'_>) -> Result<Outcome>;
@@ -168,8 +175,28 @@ const ROUTES: &[(&str, &str, Nature, Handler)] = {
 };
 
 impl Call<'_> {
+    /// Parses schemas in this process, without limits on memory. The service uses [`Call::attempt`] instead.
     pub fn decide(&self) -> Result<Outcome> {
-        (self.request.handler)(self)
+        loop {
+            match self.attempt() {
+                Attempt::Decided(outcome) => return outcome,
+                Attempt::Needs(jobs) => {
+                    for (key, job) in jobs {
+                        self.request.jobs().insert(key, &job, job.run());
+                    }
+                }
+            }
+        }
+    }
+
+    pub(crate) fn attempt(&self) -> Attempt {
+        let outcome = (self.request.handler)(self);
+        let jobs = self.request.jobs().take_missing();
+        if jobs.is_empty() {
+            Attempt::Decided(outcome)
+        } else {
+            Attempt::Needs(jobs)
+        }
     }
 
     /// The subject in the path, or the one that it is an alias of. The caller must have this permission on it.

@@ -11,6 +11,7 @@ use super::request::Wanted;
 use super::{Call, Outcome, denial_of_hidden};
 use crate::access::Operation::Describe;
 use crate::fault::{self, Fault, Result};
+use crate::job::Job;
 use crate::limits::{LIST_BYTES_MAX, SCHEMAS_LISTED};
 use crate::names::{self, ANY_CONTEXT};
 use crate::schemas::json::write_string;
@@ -427,7 +428,8 @@ impl<'a> Call<'a> {
                 "a subject that the schema refers to",
             ));
         }
-        let converted = sources.parse()?.in_format(format)?;
+        let job = Job::Convert(sources.input()?, format.to_owned());
+        let converted: Option<String> = self.request.jobs().get(job).unwrap_or(Ok(None))?;
         Ok(converted.map_or(Cow::Borrowed(&content.text), Cow::Owned))
     }
 }

@@ -1,5 +1,7 @@
 //! A request with its route: the names in its path, its parameters, and its body.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use bytes::Bytes;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
@@ -7,6 +9,7 @@ use serde::de::DeserializeOwned;
 use super::{Handler, Nature, ROUTES};
 use crate::base::text::MARK;
 use crate::fault::{self, Fault, Result};
+use crate::job::JobResults;
 use crate::names::{self, DEFAULT_CONTEXT};
 use crate::schemas::short;
 
@@ -23,6 +26,9 @@ pub struct Request {
     pub(super) name: String,
     pub(super) version: Option<String>,
     query: Vec<(String, String)>,
+    /// True for the routes under `/compatibility`.
+    pub(crate) is_check: bool,
+    jobs: Mutex<JobResults>,
 }
 
 /// The version that a request names.
@@ -82,7 +88,13 @@ impl Request {
             name: step("*")?.unwrap_or_default(),
             version: step("#")?,
             query,
+            is_check: pattern.starts_with("compatibility/"),
+            jobs: Mutex::default(),
         })
+    }
+
+    pub(crate) fn jobs(&self) -> MutexGuard<'_, JobResults> {
+        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The full name of the subject in the path, or else the scope of the request's context.

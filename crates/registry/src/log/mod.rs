@@ -88,7 +88,7 @@ pub(crate) struct Log {
     pub progress: watch::Sender<Progress>,
     mirror: RwLock<Mirror>,
     /// Long readers hold this, and the follower takes it before the mirror. So quick readers never queue behind a follower that
-    /// waits for a comparison.
+    /// waits for a long list.
     steady: RwLock<()>,
     /// The last answer about the end of the topic, with the time of its question. Requests that came before share it.
     end: tokio::sync::Mutex<Option<(Instant, End)>>,

@@ -1,7 +1,8 @@
 //! The way of a request. A look-up by id that succeeds is answered from memory, on the server's thread. Every other request first
-//! waits for the end of the topic, and is then decided by a worker. [`change`] writes the records of that decision.
+//! waits for the end of the topic, and is then decided by a worker ([`decide`]). [`change`] writes the records of that decision.
 
 mod change;
+mod decide;
 
 use std::io;
 use std::sync::Arc;
@@ -12,13 +13,13 @@ use tokio::sync::watch;
 
 use crate::access::{Access, CLUSTER, Operation, ResourceType};
 use crate::admin::gate::Caller;
-use crate::api::{Call, Level, Nature, Outcome, Request};
+use crate::api::{Attempt, Call, Level, Nature, Request};
 use crate::audit::{self, Event};
 use crate::content::Content;
 use crate::fault::{self, Fault, Result};
 use crate::limits::{BODY_BYTES_MAX, CATCH_UP_MAX, LOAD_WAIT_MAX, WORKERS};
 use crate::log::foreign::FORWARDED;
-use crate::log::{Log, Mirror, Position};
+use crate::log::{Log, Mirror};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::AuditKind;
 use crate::names;
@@ -173,9 +174,10 @@ impl Registry {
         request: &Arc<Request>,
         authorization: Option<String>,
     ) -> Result<Answer> {
-        let at_once = |call: &Call<'_>| call.is_plain_look_up().then(|| call.decide());
+        let at_once = |call: &Call<'_>| call.is_plain_look_up().then(|| call.attempt());
         if request.nature == Nature::Lasting
-            && let Some(Ok(outcome)) = self.with_call(caller, request, &self.log.glance(), at_once)
+            && let Some(Attempt::Decided(Ok(outcome))) =
+                self.with_call(caller, request, &self.log.glance(), at_once)
         {
             return Ok(Answer::of(outcome.body));
         }
@@ -223,29 +225,6 @@ impl Registry {
                     .max(CATCH_UP_MAX),
             )
             .await
-    }
-
-    async fn decide_on_worker(
-        self: &Arc<Self>,
-        caller: &Caller,
-        request: &Arc<Request>,
-    ) -> Result<(Outcome, Position)> {
-        if self.log.progress.borrow().position.is_none() {
-            return Err(Fault::new(
-                fault::STORE,
-                "The registry has not read its topic yet",
-            ));
-        }
-        let (registry, caller, request) = (self.clone(), caller.clone(), request.clone());
-        let decide = move || {
-            registry.log.study(|mirror| {
-                Ok((
-                    registry.with_call(&caller, &request, mirror, |it| it.decide())?,
-                    mirror.position,
-                ))
-            })
-        };
-        self.workers.run(decide).await
     }
 
     fn with_call<T>(

@@ -22,6 +22,8 @@ pub(super) struct Findings {
     checked: usize,
     errors: Vec<RecordError>,
     time: Duration,
+    /// Why a schema cannot be parsed right now. The producer should retry.
+    outage: Option<String>,
     /// True if a record names a schema that this node does not know for its subject.
     pub is_doubtful: bool,
 }
@@ -77,6 +79,9 @@ impl Check<'_> {
                     let checked = record.map_err(invalid).and_then(|record| {
                         rules.iter_mut().try_for_each(|rule| self.record(rule, &record, &mut steps))
                     });
+                    if let Some(why) = self.findings.outage.take() {
+                        return Ok(Some(refusal(ErrorCode::RequestTimedOut, why)));
+                    }
                     checked.unwrap_or_else(|why| self.refuse(why.to_string()));
                     self.findings.checked += 1;
                     if !is_readable || self.findings.errors.len() >= RECORD_ERRORS_MAX {
@@ -175,9 +180,9 @@ impl Check<'_> {
             )));
         };
         let parse = || {
-            self.parsed.get(&content, || {
-                Sources::gather(&log.glance().state, subject, &content)
-            })
+            let gather = || Sources::gather(&log.glance().state, subject, &content);
+            let parsed = self.parsed.try_get(&content, gather);
+            parsed.map_err(|it| invalid(self.findings.outage.insert(it.message)))?
         };
         let parsed = rule.is_strict.then(parse).transpose();
         parsed.map_err(|why| why.within(format_args!("schema {name} cannot be used")))

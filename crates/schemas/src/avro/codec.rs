@@ -76,6 +76,10 @@ pub(super) fn symbol_name(at: usize) -> String {
 }
 
 impl Avro {
+    pub(crate) fn prepare_codec(&self) {
+        _ = self.codec();
+    }
+
     pub(super) fn codec(&self) -> Result<&Codec> {
         self.codec
             .get_or_init(|| self.build_codec())

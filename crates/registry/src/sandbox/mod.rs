@@ -1,0 +1,73 @@
+//! Runs [jobs](crate::job) in child processes with limits, so that a crash or a runaway allocation fails only one request.
+//!
+//! A [`queue`] has threads, each thread has a [`worker`], and each worker starts a [`child`]. The queues belong to the whole
+//! process, because the console and the proxy also parse schemas when the registry is off.
+
+mod child;
+mod queue;
+mod worker;
+
+use std::process::ExitCode;
+use std::sync::atomic::Ordering;
+
+use crate::admin::gate::Caller;
+use crate::fault;
+use crate::job::{InputText, Job, ResultCache, SchemaInput, decode};
+use crate::limits::{CHECK_CHILDREN, LOOKUP_CHILDREN, RECORD_CHILDREN};
+use crate::schemas::{Origin, Result, Schema, SchemaType};
+use queue::Queue;
+pub(crate) use worker::Worker;
+
+/// For finding a request's schema among the stored ones, and for other formats of stored schemas.
+pub(crate) static LOOKUPS: Queue = Queue::new("schema-lookup", LOOKUP_CHILDREN);
+/// For compatibility checks, including those of registrations.
+pub(crate) static CHECKS: Queue = Queue::new("schema-check", CHECK_CHILDREN);
+/// For the schemas that validate, encode and decode records.
+static RECORDS: Queue = Queue::new("schema-compile", RECORD_CHILDREN);
+
+pub(crate) static CACHE: ResultCache = ResultCache::new();
+
+/// Call this first in `main`, and exit with the code if it returns one: the process was a child. A program that does not call
+/// it cannot act as the child, so it parses schemas in its own process.
+pub fn init() -> Option<ExitCode> {
+    let mut arguments = std::env::args_os().skip(1);
+    if arguments.next().is_some_and(|it| it == child::COMMAND) {
+        return Some(child::main(arguments.next()?.to_str()?.parse().ok()?));
+    }
+    worker::HAS_CHILD_COMMAND.store(true, Ordering::Relaxed);
+    None
+}
+
+/// The [`Schema::name`] of a text without references. It blocks. The outer error is temporary, and not the schema's fault.
+pub fn name_of(
+    caller: &Caller,
+    kind: SchemaType,
+    text: &str,
+) -> fault::Result<Result<Option<String>>> {
+    let job = Job::Name(SchemaInput {
+        kind,
+        text: InputText::Sent(text.into()),
+        imports: Vec::new(),
+        origin: Origin::Stored,
+    });
+    let key = job.key();
+    if let Some(json) = CACHE.get(&key) {
+        return Ok(decode(&json));
+    }
+    let reply = LOOKUPS.run_blocking(&caller.principal.name, move |worker| worker.run(&job))?;
+    let output = reply.output.inspect(|it| CACHE.insert(key, it));
+    Ok(output.and_then(|it| decode(&it)))
+}
+
+/// Parses a schema in this process, after a child has done the same within its limits. Also returns the schema's weight.
+/// It blocks. The outer error is temporary, and not the schema's fault.
+pub(crate) fn compile(input: SchemaInput) -> fault::Result<Result<(Schema, usize)>> {
+    RECORDS.run_blocking("", move |worker| {
+        let reply = worker.run(&Job::Compile(input.clone()))?;
+        Ok(reply.output.and_then(|_| input.parse()).map(|schema| {
+            // The estimate does not see what a parser has multiplied.
+            let weight = schema.weight().max(reply.grown_bytes.unwrap_or(0));
+            (schema, weight)
+        }))
+    })
+}

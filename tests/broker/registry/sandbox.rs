@@ -1,0 +1,241 @@
+//! Schemas are parsed and compared in child processes. No schema takes the broker down, and lookups do not wait for checks.
+
+use std::{fs, thread};
+
+use serde_json::{Value, json};
+
+use super::protection::{self, protected};
+use super::topic::write;
+use super::validation::{reason, validate};
+use crate::common::broker::{Kind, send_signal};
+use crate::common::http::Http;
+use crate::common::wire::batch;
+use crate::common::{Broker, Options, PATIENCE, wait_until};
+
+const TOO_LARGE: u32 = 42209;
+const CHECK: &str = "POST /compatibility/subjects/a/versions";
+const OVER_LIMIT: &str = "MiB of memory";
+const INT: &str = r#""int""#;
+
+/// A broker that aborts if it parses one of the [`bombs`] itself.
+fn capped() -> Broker {
+    let options = Options::default().with_registry().with_proxy();
+    Broker::start_kind(
+        Kind::Ringlog,
+        options.started_by(&["prlimit", "--data=2000000000", "--core=0"]),
+    )
+}
+
+/// Schemas within all limits of size, which make the parser or the linker multiply two sizes.
+fn bombs() -> [String; 3] {
+    let long = "x".repeat(600_000);
+    let fields = |count: u32| {
+        String::from_iter((1..=count).map(|it| format!("optional int32 f{it} = {it};")))
+    };
+    let ranges = Vec::from_iter((1..=4000).map(|it| format!("{it} to {it}"))).join(",");
+    let overlapping = vec!["1 to 9999"; 2300].join(",");
+    [
+        format!("syntax = \"proto2\"; extend {long} {{ {} }}", fields(4000)),
+        format!("message A {{ reserved {overlapping}; {} }}", fields(2300)),
+        format!("syntax = \"proto2\"; message A {{ extensions {ranges} [(a) = \"{long}\"]; }}"),
+    ]
+}
+
+fn protobuf(schema: &str) -> Value {
+    json!({"schemaType": "PROTOBUF", "schema": schema})
+}
+
+fn proc_file(pid: u32, name: &str) -> String {
+    fs::read_to_string(format!("/proc/{pid}/{name}")).unwrap_or_default()
+}
+
+/// The first word after a label in a file of /proc.
+fn proc_value(pid: u32, name: &str, label: &str) -> Option<String> {
+    let text = proc_file(pid, name);
+    Some(
+        text.split_once(label)?
+            .1
+            .split_whitespace()
+            .next()?
+            .to_owned(),
+    )
+}
+
+fn children(broker: &Broker) -> Vec<u32> {
+    let entries = fs::read_dir("/proc").unwrap();
+    let pids = entries.filter_map(|it| it.ok()?.file_name().to_str()?.parse().ok());
+    pids.filter(|it| proc_value(*it, "status", "PPid:") == Some(broker.pid().to_string()))
+        .collect()
+}
+
+/// The child that `request` starts.
+fn new_child<T>(broker: &Broker, request: impl FnOnce() -> T) -> u32 {
+    let before = children(broker);
+    request();
+    children(broker)
+        .into_iter()
+        .find(|it| !before.contains(it))
+        .expect("a new child")
+}
+
+/// Runs `others` while several requests wait for a stopped child.
+fn while_stuck(broker: &Broker, child: u32, request: impl Fn() + Sync, others: impl FnOnce()) {
+    let connections = || broker.metric("ringlog_registry_connections");
+    send_signal(child, "STOP");
+    wait_until("no connections", PATIENCE, || connections() == 0);
+    thread::scope(|scope| {
+        let stuck = [(); 4].map(|()| scope.spawn(&request));
+        wait_until("the requests", PATIENCE, || connections() == 4);
+        others();
+        assert!(stuck.iter().all(|it| !it.is_finished()));
+        send_signal(child, "CONT");
+    });
+}
+
+#[test]
+fn a_schema_that_exhausts_memory_fails_only_its_request() {
+    let broker = capped();
+    let registry = broker.registry();
+    registry.register("a", INT);
+    for bomb in bombs() {
+        for line in [CHECK, "POST /subjects/a", "POST /subjects/b/versions"] {
+            let why = registry.refused(line, protobuf(&bomb), TOO_LARGE);
+            assert!(why.contains(OVER_LIMIT), "{why}");
+        }
+    }
+    assert_eq!(registry.register("a", r#""long""#), 2);
+}
+
+#[test]
+fn the_proxy_survives_such_a_schema() {
+    let broker = capped();
+    broker.connect().create_topic("t", 1, &[]);
+    let proxy = broker.proxy();
+    let id = &proxy.get("/v3/clusters")["data"][0]["cluster_id"];
+    let line = format!(
+        "POST /v3/clusters/{}/topics/t/records",
+        id.as_str().unwrap()
+    );
+    for strategy in ["RECORD_NAME", "TOPIC_NAME"] {
+        let value = json!({"type": "PROTOBUF", "schema": bombs()[0], "subject_name_strategy": strategy, "data": {}});
+        let answer = proxy.ok(&line, json!({"value": value})).to_string();
+        assert!(answer.contains(OVER_LIMIT), "{answer}");
+    }
+}
+
+#[test]
+fn such_a_schema_in_the_topic_fails_only_its_uses() {
+    let broker = capped();
+    let (registry, mut connection) = (broker.registry(), broker.connect());
+    connection.create_topic("t", 1, &[]);
+    let record = || batch(&[b"\0\0\0\0\x01\0"]);
+    assert_eq!(reason(&mut connection, "t", record()), "");
+    validate(&broker, "t-value", "STRICT");
+    let key = r#"{"keytype":"SCHEMA","subject":"t-value","version":1,"magic":1}"#;
+    let value = json!({"subject": "t-value", "version": 1, "id": 1, "schemaType": "PROTOBUF", "schema": bombs()[0]});
+    write(&mut connection, key, Some(value));
+    wait_until("the schema", PATIENCE, || {
+        registry.get("/subjects") == json!(["t-value"])
+    });
+    let shown = Http::at(broker.admin()).get("/api/records?topic=t");
+    assert!(shown.is_object(), "{shown}");
+    broker.await_log(&["rejected a schema", OVER_LIMIT]);
+    let small = protobuf("message A {}");
+    let mut importer = protobuf("import \"a.proto\"; message B {}");
+    importer["references"] = json!([{"name": "a.proto", "subject": "t-value", "version": 1}]);
+    registry.refused("POST /subjects/t-value", small.clone(), 40403);
+    for why in [
+        reason(&mut connection, "t", record()),
+        registry.refused(
+            "GET /schemas/ids/1?format=serialized",
+            Value::Null,
+            TOO_LARGE,
+        ),
+        registry.refused("POST /subjects/t-value/versions", small, TOO_LARGE),
+        registry.refused(CHECK, importer, TOO_LARGE),
+    ] {
+        assert!(why.contains(OVER_LIMIT), "{why}");
+    }
+}
+
+#[test]
+fn lookups_and_other_changes_do_not_wait_for_checks() {
+    let broker = capped();
+    let registry = broker.registry();
+    registry.register("a", INT);
+    let check = || {
+        assert_eq!(
+            registry.ok(CHECK, json!({"schema": INT}))["is_compatible"],
+            true
+        )
+    };
+    while_stuck(&broker, new_child(&broker, check), check, || {
+        // A check that held the state would block this write, and every read after it.
+        assert_eq!(registry.register("b", r#""long""#), 2);
+        assert_eq!(registry.register("a", r#"{"type": "int"}"#), 1);
+        assert_eq!(
+            registry.ok("POST /subjects/a", json!({"schema": INT}))["id"],
+            1
+        );
+        assert_eq!(registry.get("/subjects/a/versions/latest")["id"], 1);
+    });
+}
+
+#[test]
+fn lookups_do_not_wait_for_the_new_schemas_of_another_user() {
+    let options = protected("SASL_PLAINTEXT").set("allow.everyone.if.no.acl.found", true);
+    let (broker, admin, ann) = protection::start(options);
+    let child = new_child(&broker, || ann.register("a", INT));
+    let register = || assert_eq!(ann.register("b", r#""long""#), 2);
+    while_stuck(&broker, child, register, || {
+        assert_eq!(admin.register("a", r#"{"type": "int"}"#), 1);
+        // A repeated text needs no child, so not even the same user waits.
+        assert_eq!(ann.register("a", INT), 1);
+    });
+}
+
+#[test]
+fn a_child_is_confined_reused_and_replaced_and_dies_with_the_broker() {
+    // The broker inherits a file descriptor, and runs from a copy of the binary.
+    let script = r#"cp "$0" copy && exec ./copy "$@" 9<copy"#;
+    let options = Options::default()
+        .with_registry()
+        .started_by(&["sh", "-c", script]);
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    fs::remove_file(broker.data_dir().with_file_name("copy")).unwrap();
+    let registry = broker.registry();
+    let check = || registry.ok(CHECK, json!({"schema": INT}));
+    let child = new_child(&broker, check);
+    check();
+    assert_eq!(children(&broker), [child]);
+    assert_eq!(proc_file(child, "oom_score_adj"), "1000\n");
+    let limit = |name| proc_value(child, "limits", name).unwrap();
+    assert_eq!(limit("Max core file size"), "0");
+    assert_ne!(limit("Max cpu time"), "unlimited");
+    // Only root may list them: the three standard streams, and a duplicate of the socket.
+    if let Ok(descriptors) = fs::read_dir(format!("/proc/{child}/fd")) {
+        assert_eq!(descriptors.count(), 4);
+    }
+
+    send_signal(child, "KILL");
+    let child = new_child(&broker, check);
+    send_signal(child, "XCPU");
+    let has_exited = |pid| proc_value(pid, "status", "State:").is_none_or(|it| it == "Z");
+    wait_until("the child's exit", PATIENCE, || has_exited(child));
+    let why = registry.refused(CHECK, json!({"schema": INT}), TOO_LARGE);
+    assert!(why.contains("of CPU time"), "{why}");
+
+    // A stopped child, like a busy one, does not notice that its socket is closed.
+    let child = new_child(&broker, check);
+    send_signal(child, "STOP");
+    broker.kill();
+    wait_until("the child's exit", PATIENCE, || has_exited(child));
+}
+
+#[test]
+fn an_idle_child_exits() {
+    let broker = capped();
+    new_child(&broker, || broker.registry().register("a", INT));
+    wait_until("no children", PATIENCE, || children(&broker).is_empty());
+    assert_eq!(broker.registry().register("b", r#""long""#), 2);
+}
