@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::{LIMIT, small_disk};
+use super::{DISK_MIB, LIMIT, fill_until_refused, small_disk};
 use crate::common::broker::Kind;
 use crate::common::files::log_bytes;
+use crate::common::groups::{await_commit, await_coordinator, commit_request};
 use crate::common::wire::{LATEST, batch};
-use crate::common::{Broker, Options, wait_until};
+use crate::common::{Broker, Options, mount, wait_until};
 
 /// Appends batches to a partition of `t`, and returns their size.
 fn append(broker: &Broker, partition: i32, batches: u64) -> u64 {
@@ -47,4 +48,28 @@ fn reserved_space_stays_a_small_part_of_the_disk() {
     wait_until("a sixteenth of the disk to be reserved", LIMIT, || {
         (0..8).map(|it| file_bytes(&broker, it)).sum::<u64>() <= stored + (4 << 20)
     });
+}
+
+#[test]
+fn a_partition_of_committed_offsets_keeps_its_space_on_a_full_disk() {
+    let test = "a_partition_of_committed_offsets_keeps_its_space_on_a_full_disk";
+    let options = Options::default().set("offsets.topic.num.partitions", 1);
+    let Some((broker, _mount)) = mount::broker_on(test, mount::Kind::Ext4(DISK_MIB), options)
+    else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    await_coordinator(&mut connection, "g", 0);
+    let request = commit_request("g", "t", 0, &"m".repeat(4000));
+    let offsets = broker.data_dir().join("__consumer_offsets-0");
+    while !offsets.exists() || log_bytes(&offsets) < 1 << 20 {
+        await_commit(&mut connection, 7, &request);
+    }
+    let reserved = log_bytes(&offsets);
+    let _: [i64; 1] = fill_until_refused(&mut connection, "t");
+    // The budget is applied once a second.
+    std::thread::sleep(Duration::from_secs(3));
+    assert!(log_bytes(&offsets) >= reserved);
+    await_commit(&mut connection, 7, &request);
 }
