@@ -100,6 +100,14 @@ pub(crate) const JOBS_PER_ROUND_MAX: usize = SCHEMAS_LISTED;
 pub(crate) const JOB_OUTPUT_BYTES_MAX: usize =
     2 * ringlog_schemas::limits::WITH_REFERENCES_BYTES_MAX;
 
+/// The job results and the decision that a waiting request may keep. Thousands can wait, and 25 KB can print as 2 MB.
+pub(crate) const WAITING_BYTES_MAX: usize = 64 << 10;
+
+/// If a child dies while compiling a schema, the failure is cached for this multiple of the time spent, and at least for the
+/// minimum. Near a limit the next attempt may succeed, but a hopeless schema must not keep the child busy.
+pub(crate) const COMPILE_BACKOFF_FACTOR: u32 = 10;
+pub(crate) const COMPILE_BACKOFF_MIN: Duration = Duration::from_secs(2);
+
 /// The cached results for lookups. That is several thousand ordinary schemas.
 pub(crate) const RESULT_CACHE_BYTES_MAX: usize = 8 << 20;
 

@@ -6,10 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::content::{Content, Reference};
 use crate::job::{InputText, SchemaInput};
 use crate::limits::{PARSED_BYTES_MAX, REFERENCES_MAX};
+use crate::sandbox::{Compiled, Expiry, RECORDS, compile};
 use crate::schemas::limits::SCHEMA_BYTES_MAX;
 use crate::schemas::{Error, Origin, Result, Schema, SchemaType, short};
 use crate::state::State;
-use crate::{fault, names, sandbox};
+use crate::{fault, names};
 
 /// The schemas that references lead to, each by its name, and before those that need it.
 pub(crate) struct Imports {
@@ -125,12 +126,9 @@ impl Sources {
 
     /// Blocks until a child process has tried it.
     pub fn parse(&self) -> Result<Schema> {
-        Ok(self.compile().map_err(|it| Error::Invalid(it.message))??.0)
-    }
-
-    fn compile(&self) -> fault::Result<Result<(Schema, usize)>> {
-        self.input()
-            .map_or_else(|why| Ok(Err(why)), sandbox::compile)
+        let input = self.input()?;
+        let compiled = RECORDS.run_blocking("", move |worker| compile(worker, &input));
+        compiled.map_err(|it| Error::Invalid(it.message))?.schema
     }
 
     pub(crate) fn input(&self) -> Result<SchemaInput> {
@@ -170,10 +168,10 @@ impl Sources {
 
 /// The parsed schemas of recent records. When it is full, arbitrary ones make room.
 #[derive(Default)]
-pub struct Parsed(Mutex<(ByAddress, usize)>);
+pub struct Parsed(Arc<Mutex<(ByAddress, usize)>>);
 
 /// Each entry holds its content, so that no other one gets that address, and has its weight.
-type ByAddress = HashMap<usize, (Arc<Content>, Result<Arc<Schema>>, usize)>;
+type ByAddress = HashMap<usize, (Arc<Content>, Result<Arc<Schema>>, usize, Option<Expiry>)>;
 
 impl Parsed {
     /// `gather` is called only if the schema is not parsed yet.
@@ -192,24 +190,33 @@ impl Parsed {
         content: &Arc<Content>,
         gather: impl FnOnce() -> Result<Sources>,
     ) -> fault::Result<Result<Arc<Schema>>> {
-        /// Even a tiny schema takes some memory.
-        const BASE_BYTES: usize = 256;
-        let (key, lock) = (Arc::as_ptr(content).addr(), || {
-            self.0.lock().unwrap_or_else(PoisonError::into_inner)
-        });
-        if let Some((_, parsed, _)) = lock().0.get(&key) {
-            return Ok(parsed.clone());
+        if let Some(parsed) = self.cached(content) {
+            return Ok(parsed);
         }
-        let compiled = match gather() {
-            Ok(sources) => sources.compile()?,
+        let input = match gather().and_then(|it| it.input()) {
+            Ok(input) => input,
             Err(why) => return Ok(Err(why)),
         };
-        let weight = compiled
-            .as_ref()
-            .map_or_else(|why| why.to_string().len(), |it| it.1);
-        let parsed = compiled.map(|it| Arc::new(it.0));
-        let len = BASE_BYTES + content.text.len_bytes() + weight;
-        let mut cache = lock();
+        let (cache, content) = (Parsed(self.0.clone()), content.clone());
+        // A task that was ahead in the queue may have compiled the same schema.
+        RECORDS.run_blocking("", move |worker| match cache.cached(&content) {
+            Some(parsed) => Ok(parsed),
+            None => Ok(cache.insert(content, compile(worker, &input)?)),
+        })
+    }
+
+    fn cached(&self, content: &Arc<Content>) -> Option<Result<Arc<Schema>>> {
+        let cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (_, parsed, _, expiry) = cache.0.get(&Arc::as_ptr(content).addr())?;
+        expiry.is_none_or(Expiry::is_ahead).then(|| parsed.clone())
+    }
+
+    fn insert(&self, content: Arc<Content>, compiled: Compiled) -> Result<Arc<Schema>> {
+        /// Even a tiny schema takes some memory.
+        const BASE_BYTES: usize = 256;
+        let (key, parsed) = (Arc::as_ptr(&content).addr(), compiled.schema.map(Arc::new));
+        let len = BASE_BYTES + content.text.len_bytes() + compiled.weight;
+        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (all, weight) = &mut *cache;
         let mut dropped = Vec::from_iter(all.remove(&key));
         *weight = *weight + len - dropped.first().map_or(0, |it| it.2);
@@ -221,8 +228,8 @@ impl Parsed {
             dropped.push(other);
         }
         drop(others);
-        all.insert(key, (content.clone(), parsed.clone(), len));
+        all.insert(key, (content, parsed.clone(), len, compiled.expiry));
         drop((cache, dropped));
-        Ok(parsed)
+        parsed
     }
 }

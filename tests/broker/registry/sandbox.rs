@@ -1,5 +1,7 @@
 //! Schemas are parsed and compared in child processes. No schema takes the broker down, and lookups do not wait for checks.
 
+use std::os::unix::fs::PermissionsExt;
+use std::sync::mpsc;
 use std::{fs, thread};
 
 use serde_json::{Value, json};
@@ -230,6 +232,189 @@ fn a_child_is_confined_reused_and_replaced_and_dies_with_the_broker() {
     send_signal(child, "STOP");
     broker.kill();
     wait_until("the child's exit", PATIENCE, || has_exited(child));
+}
+
+/// A schema that grows by 1 KB per field when it is normalized.
+fn expanding(fields: u32) -> Value {
+    let fields = String::from_iter((1..=fields).map(|it| format!("A f{it}={it};")));
+    let package = "p".repeat(950);
+    protobuf(&format!(
+        "syntax=\"proto3\";package {package};message A{{{fields}}}"
+    ))
+}
+
+fn await_connections(broker: &Broker, service: &str, count: u64) {
+    let name = format!("ringlog_{service}_connections");
+    wait_until(&name, PATIENCE, || broker.metric(&name) == count);
+}
+
+/// Writes the first version of a subject directly to the topic.
+fn store(broker: &Broker, subject: &str, id: i32, mut value: Value) {
+    let key = json!({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1});
+    (value["subject"], value["version"], value["id"]) = (subject.into(), 1.into(), id.into());
+    write(&mut broker.connect(), &key.to_string(), Some(value));
+    broker.registry().get(&format!("/schemas/ids/{id}"));
+}
+
+/// Writes a number to `t` through the proxy.
+fn produce(broker: &Broker, id: i64) -> (u16, Value) {
+    let proxy = broker
+        .proxy()
+        .with("content-type", "application/vnd.kafka.avro.v2+json");
+    proxy.call(
+        "POST /topics/t",
+        json!({"value_schema_id": id, "records": [{"value": 1}]}),
+    )
+}
+
+/// A broker with the topic `t`, and its child for records.
+fn with_compile_child() -> (Broker, u32) {
+    let broker = capped();
+    broker.connect().create_topic("t", 1, &[]);
+    broker.registry().register("t-value", INT);
+    let child = new_child(&broker, || assert_eq!(produce(&broker, 1).0, 200));
+    (broker, child)
+}
+
+/// The child's next job will seem to have exceeded the CPU limit.
+fn exhaust(child: u32) {
+    send_signal(child, "XCPU");
+    wait_until("the child's exit", PATIENCE, || {
+        proc_value(child, "status", "State:").is_none_or(|it| it == "Z")
+    });
+}
+
+#[test]
+fn waiting_registrations_hold_no_large_results() {
+    let broker = capped();
+    let (registry, body) = (broker.registry(), expanding(1999).to_string());
+    registry.register("a", INT);
+    let child = new_child(&broker, || registry.ok(CHECK, json!({"schema": INT})));
+    send_signal(child, "STOP");
+    let [before, after] = [0..6, 6..30].map(|requests| {
+        for at in requests {
+            let (http, body) = (broker.registry(), body.clone());
+            thread::spawn(move || http.try_text("POST /subjects/a/versions?normalize=true", &body));
+            // An uncached lookup waits until the earlier schemas are printed.
+            registry.ok("POST /subjects/a", json!({"schema": " ".repeat(at) + INT}));
+        }
+        broker.rss_kib()
+    });
+    // The 24 results have 45 MB.
+    assert!(after < before + 25_000, "from {before} to {after} KiB");
+}
+
+#[test]
+fn concurrent_large_registrations_all_succeed() {
+    let broker = capped();
+    thread::scope(|scope| {
+        for at in 0..8 {
+            let (registry, line) = (
+                broker.registry(),
+                format!("POST /subjects/s{at}/versions?normalize=true"),
+            );
+            scope.spawn(move || assert_eq!(registry.ok(&line, expanding(100))["id"], 1));
+        }
+    });
+}
+
+#[test]
+fn other_changes_do_not_wait_for_the_losers_of_a_race() {
+    const RACERS: u64 = 32;
+    let broker = capped();
+    let registry = broker.registry();
+    let register = |at: u64| {
+        let field = json!({"name": format!("f{at}"), "type": "int", "default": 0});
+        registry.register(
+            "a",
+            &json!({"type": "record", "name": "R", "fields": [field]}).to_string(),
+        )
+    };
+    register(0);
+    let child = new_child(&broker, || registry.ok(CHECK, json!({"schema": INT})));
+    send_signal(child, "STOP");
+    let (sender, ids) = mpsc::channel();
+    thread::scope(|scope| {
+        for at in 1..=RACERS {
+            let sender = &sender;
+            scope.spawn(move || sender.send(register(at)).unwrap());
+        }
+        await_connections(&broker, "registry", RACERS);
+        for at in 0..8 {
+            send_signal(child, "CONT");
+            ids.recv_timeout(PATIENCE).unwrap();
+            send_signal(child, "STOP");
+            registry.ok(
+                &format!("PUT /config/other{at}"),
+                json!({"compatibility": "NONE"}),
+            );
+        }
+        send_signal(child, "CONT");
+    });
+    assert_eq!(
+        registry.get("/subjects/a/versions/latest")["version"],
+        RACERS + 1
+    );
+}
+
+#[test]
+fn the_proxy_reports_an_unavailable_child_as_retriable() {
+    let options = Options::default().with_registry().with_proxy();
+    let script = r#"cp "$0" copy && exec ./copy "$@""#;
+    let broker = Broker::start_kind(Kind::Ringlog, options.started_by(&["sh", "-c", script]));
+    broker.connect().create_topic("t", 1, &[]);
+    let id = broker.registry().register("t-value", INT);
+    let binary = broker.data_dir().with_file_name("copy");
+    let set_mode = |mode| fs::set_permissions(&binary, fs::Permissions::from_mode(mode)).unwrap();
+    set_mode(0o600);
+    assert_eq!(produce(&broker, id).1["error_code"], 50001);
+    set_mode(0o700);
+    assert_eq!(produce(&broker, id).0, 200);
+}
+
+#[test]
+fn concurrent_first_uses_compile_a_schema_once() {
+    let (broker, child) = with_compile_child();
+    // Each attempt to compile this schema is logged.
+    store(&broker, "b", 2, protobuf(&bombs()[0]));
+    send_signal(child, "STOP");
+    thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| assert_eq!(produce(&broker, 2).0, 422));
+        }
+        await_connections(&broker, "proxy", 4);
+        send_signal(child, "CONT");
+    });
+    broker.await_log(&["rejected a schema"]);
+    assert_eq!(broker.log().matches("rejected a schema").count(), 1);
+}
+
+#[test]
+fn a_schema_is_compiled_again_after_a_child_died_on_it() {
+    let (broker, child) = with_compile_child();
+    let id = broker.registry().register("t-value", r#""long""#);
+    exhaust(child);
+    assert_eq!(produce(&broker, id).0, 422);
+    wait_until("another attempt", PATIENCE, || {
+        produce(&broker, id).0 == 200
+    });
+}
+
+#[test]
+fn the_death_of_a_child_creates_no_duplicate_version() {
+    let broker = capped();
+    let registry = broker.registry();
+    // This caches the printed text, so the next job is to reprint the stored version.
+    let child = new_child(&broker, || registry.register("a", INT));
+    store(&broker, "b", 2, json!({"schema": r#"{"type": "int"}"#}));
+    exhaust(child);
+    registry.refused(
+        "POST /subjects/b/versions",
+        json!({"schema": INT}),
+        TOO_LARGE,
+    );
+    assert_eq!(registry.register("b", INT), 2);
+    assert_eq!(registry.get("/subjects/b/versions"), json!([1]));
 }
 
 #[test]

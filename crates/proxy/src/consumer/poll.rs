@@ -347,6 +347,7 @@ impl Polled<'_> {
                 self.records.truncate(begin);
                 let (code, advice) = match fault.status() {
                     403 | 503 => (fault.code, ""),
+                    _ if fault.code == fault::STORE => (fault.code, ""),
                     _ => (KAFKA, ". To skip it, set the position"),
                 };
                 let why = format_args!(

@@ -162,19 +162,20 @@ impl<'a> Call<'a> {
         Ok(references)
     }
 
-    /// The newest version of a subject that is this schema, with a contract that `fits`.
+    /// The newest version of a subject that is this schema, with a contract that `fits`. It fails if there is no match and a
+    /// child died on a version that could be one.
     pub(super) fn find_same(
         &self,
         subject: &str,
         candidate: &Candidate,
         fits: &dyn Fn(&Version) -> bool,
-    ) -> Option<&'a Version> {
+    ) -> Result<Option<&'a Version>> {
         let (versions, sent) = (self.state.versions(subject), &candidate.sent);
         if let Some(found) = versions
             .iter()
             .rfind(|it| it.content.text == sent.text && it.content.has_frame_of(sent) && fits(it))
         {
-            return Some(found);
+            return Ok(Some(found));
         }
         // Another registry, or another client's `normalize`, may have printed it differently.
         let ((hash, is_normalized), mut budget) = (candidate.hash, Budget::for_comparisons());
@@ -189,14 +190,20 @@ impl<'a> Call<'a> {
             it.has_frame_of(sent)
                 || is_normalized && it.type_name == sent.type_name && sorted(it) == sorted(sent)
         };
-        versions.iter().rfind(|it| {
+        let mut failure = None;
+        let found = versions.iter().rfind(|it| {
             let content = &it.content;
             let mut reprint = || {
                 budget.spend(1).ok()?;
                 let sources = Sources::gather(self.state, subject, content).ok()?;
                 budget.spend(sources.cost()).ok()?;
                 let hashes: Option<[[u8; 16]; 2]> = match sources.input() {
-                    Ok(input) => self.request.jobs().get(Job::Reprint(input))?.ok(),
+                    Ok(input) => {
+                        let output = self.request.jobs().get(Job::Reprint(input))?;
+                        output
+                            .map_err(|why| failure = Some((it.number, why)))
+                            .ok()?
+                    }
                     Err(_) => None,
                 };
                 Some(
@@ -207,9 +214,15 @@ impl<'a> Call<'a> {
             };
             let mut reprints = || content.reprints.get().or_else(&mut reprint)?.as_deref();
             has_frame(content)
-                && reprints().is_some_and(|it| it[usize::from(is_normalized)] == hash)
                 && fits(it)
-        })
+                && reprints().is_some_and(|it| it[usize::from(is_normalized)] == hash)
+        });
+        match (found, failure) {
+            (None, Some((number, why))) => Err(why
+                .within(format_args!("version {number} cannot be compared"))
+                .into()),
+            _ => Ok(found),
+        }
     }
 
     /// The reasons why a schema may not follow a subject's versions, or just this one.

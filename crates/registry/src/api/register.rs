@@ -29,6 +29,7 @@ impl<'a> Call<'a> {
             self.find_same(&subject, &candidate, &|it| {
                 (includes_deleted || !it.is_deleted) && fits(it)
             })
+            .unwrap_or_default()
         };
         // A serializer knows only the schema, and not the metadata that somebody has added to it.
         let found = find(&|it| has_contract(&candidate, it))
@@ -98,7 +99,7 @@ impl<'a> Call<'a> {
         };
         if let Some(found) = self.find_same(&subject, &candidate, &|it| {
             !it.is_deleted && is_wanted(it) && has_contract(&candidate, it)
-        }) {
+        })? {
             return self.registered(&subject, found).map(Outcome::of);
         }
         objection.map_or(Ok(()), Err)?;
@@ -234,7 +235,7 @@ impl<'a> Call<'a> {
                         "Overwrite new schema with id {id} is not permitted: another schema has that id"
                     ))
                 };
-                self.find_same(other, &candidate, &is_same)
+                self.find_same(other, &candidate, &is_same)?
                     .map(|_| known.content.clone())
                     .ok_or_else(why)?
             }

@@ -29,7 +29,7 @@ pub(crate) enum Job {
         is_normalized: bool,
         hashes_normalized: bool,
     },
-    /// Returns the hashes of the plain and of the normalized text.
+    /// Returns the hashes of the plain and of the normalized text, or `None` for an invalid schema. An error means that the child died.
     Reprint(SchemaInput),
     /// Returns [`Schema::in_format`].
     Convert(SchemaInput, String),
@@ -37,7 +37,7 @@ pub(crate) enum Job {
     Name(SchemaInput),
     /// Returns the objections.
     Compare(Comparison),
-    /// Builds everything that records need, and returns nothing.
+    /// Builds everything that records need, and returns a `Result<()>`. An outer error means that the child died.
     Compile(SchemaInput),
 }
 
@@ -75,19 +75,15 @@ impl Job {
                 })
             }
             Job::Reprint(schema) => {
-                let schema = schema.parse()?;
-                encode(&[
-                    hash_of(&schema.text(false)?).0,
-                    hash_of(&schema.text(true)?).0,
-                ])
+                let hashes = schema
+                    .parse()
+                    .and_then(|it| Ok([hash_of(&it.text(false)?).0, hash_of(&it.text(true)?).0]));
+                encode(&hashes.ok())
             }
             Job::Convert(schema, format) => encode(&schema.parse()?.in_format(format)?),
             Job::Name(schema) => encode(&schema.parse()?.name()),
             Job::Compare(comparison) => encode(&comparison.run()?),
-            Job::Compile(schema) => {
-                schema.parse()?.prepare_codec();
-                encode(&())
-            }
+            Job::Compile(schema) => encode(&schema.parse().map(|it| it.prepare_codec())),
         }
     }
 }

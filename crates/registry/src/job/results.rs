@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::{Job, JobKey, JobOutput};
-use crate::limits::{JOBS_PER_ROUND_MAX, RESULT_CACHE_BYTES_MAX};
+use crate::limits::{JOBS_PER_ROUND_MAX, RESULT_CACHE_BYTES_MAX, WAITING_BYTES_MAX};
 use crate::schemas::{Error, Result};
 
 /// The results for one request.
@@ -59,6 +59,27 @@ impl JobResults {
             cache.insert(key, json);
         }
         self.known.insert(key, output);
+    }
+
+    pub(crate) fn len_bytes(&self) -> usize {
+        self.known.values().map(output_bytes).sum()
+    }
+
+    /// Call this before the request waits. The jobs run again if their results are still needed.
+    pub(crate) fn drop_large(&mut self) {
+        let mut room = WAITING_BYTES_MAX;
+        self.known.retain(|_, output| {
+            let rest = room.checked_sub(output_bytes(output));
+            room = rest.unwrap_or(room);
+            rest.is_some()
+        });
+    }
+}
+
+fn output_bytes(output: &JobOutput) -> usize {
+    match output {
+        Ok(json) => json.get().len(),
+        Err(Error::Invalid(why) | Error::TooLarge(why)) => why.len(),
     }
 }
 

@@ -9,11 +9,14 @@ mod worker;
 
 use std::process::ExitCode;
 use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use crate::admin::gate::Caller;
 use crate::fault;
 use crate::job::{InputText, Job, ResultCache, SchemaInput, decode};
-use crate::limits::{CHECK_CHILDREN, LOOKUP_CHILDREN, RECORD_CHILDREN};
+use crate::limits::{
+    CHECK_CHILDREN, COMPILE_BACKOFF_FACTOR, COMPILE_BACKOFF_MIN, LOOKUP_CHILDREN, RECORD_CHILDREN,
+};
 use crate::schemas::{Origin, Result, Schema, SchemaType};
 use queue::Queue;
 pub(crate) use worker::Worker;
@@ -23,7 +26,7 @@ pub(crate) static LOOKUPS: Queue = Queue::new("schema-lookup", LOOKUP_CHILDREN);
 /// For compatibility checks, including those of registrations.
 pub(crate) static CHECKS: Queue = Queue::new("schema-check", CHECK_CHILDREN);
 /// For the schemas that validate, encode and decode records.
-static RECORDS: Queue = Queue::new("schema-compile", RECORD_CHILDREN);
+pub(crate) static RECORDS: Queue = Queue::new("schema-compile", RECORD_CHILDREN);
 
 pub(crate) static CACHE: ResultCache = ResultCache::new();
 
@@ -59,15 +62,42 @@ pub fn name_of(
     Ok(output.and_then(|it| decode(&it)))
 }
 
-/// Parses a schema in this process, after a child has done the same within its limits. Also returns the schema's weight.
-/// It blocks. The outer error is temporary, and not the schema's fault.
-pub(crate) fn compile(input: SchemaInput) -> fault::Result<Result<(Schema, usize)>> {
-    RECORDS.run_blocking("", move |worker| {
-        let reply = worker.run(&Job::Compile(input.clone()))?;
-        Ok(reply.output.and_then(|_| input.parse()).map(|schema| {
-            // The estimate does not see what a parser has multiplied.
-            let weight = schema.weight().max(reply.grown_bytes.unwrap_or(0));
-            (schema, weight)
-        }))
+pub(crate) struct Compiled {
+    pub schema: Result<Schema>,
+    pub weight: usize,
+    /// Set if the child died, because another attempt may succeed.
+    pub expiry: Option<Expiry>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Expiry(Instant);
+
+impl Expiry {
+    pub(crate) fn is_ahead(self) -> bool {
+        Instant::now() < self.0
+    }
+}
+
+/// Parses a schema in this process, after a child of [`RECORDS`] has done the same within its limits. An error is temporary,
+/// and not the schema's fault.
+pub(crate) fn compile(worker: &mut Worker, input: &SchemaInput) -> fault::Result<Compiled> {
+    let started = Instant::now();
+    let reply = worker.run(&Job::Compile(input.clone()))?;
+    let backoff = (started.elapsed() * COMPILE_BACKOFF_FACTOR).max(COMPILE_BACKOFF_MIN);
+    let expiry = reply
+        .output
+        .is_err()
+        .then(|| Expiry(Instant::now() + backoff));
+    let verdict = reply.output.and_then(|it| decode::<Result<()>>(&it)?);
+    let schema = verdict.and_then(|()| input.parse());
+    let weight = match &schema {
+        // The estimate does not see what a parser has multiplied.
+        Ok(schema) => schema.weight().max(reply.grown_bytes.unwrap_or(0)),
+        Err(why) => why.to_string().len(),
+    };
+    Ok(Compiled {
+        schema,
+        weight,
+        expiry,
     })
 }

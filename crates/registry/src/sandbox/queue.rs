@@ -70,7 +70,7 @@ impl Queue {
         receiver.await.map_err(unavailable)?
     }
 
-    pub(super) fn run_blocking<T: Send + 'static>(
+    pub(crate) fn run_blocking<T: Send + 'static>(
         &'static self,
         user: &str,
         work: impl FnOnce(&mut Worker) -> Result<T> + Send + 'static,

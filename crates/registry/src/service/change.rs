@@ -11,7 +11,7 @@ use crate::admin::gate::Caller;
 use crate::api::{Outcome, Request};
 use crate::fault::{self, Fault, Result};
 use crate::io::random;
-use crate::limits::{BATCH_BYTES, RETRY_PAUSE, WRITE_MAX, WRITES_IN_A_ROW_MAX};
+use crate::limits::{BATCH_BYTES, RETRY_PAUSE, WAITING_BYTES_MAX, WRITE_MAX, WRITES_IN_A_ROW_MAX};
 use crate::log::{Appended, Position, WriteId};
 use crate::record::{Entry, Key};
 use crate::server::Answer;
@@ -61,11 +61,7 @@ impl Registry {
         };
         let (sender, receiver) = oneshot::channel();
         self.server.spawn(Box::pin(async move {
-            let ended = timeout_at(
-                (Instant::now() + WRITE_MAX).into(),
-                change.take_turn(decided),
-            )
-            .await;
+            let ended = timeout_at((Instant::now() + WRITE_MAX).into(), change.run(decided)).await;
             let ended = ended.unwrap_or_else(|_| Err(change.overdue()));
             let result = match &ended {
                 Ok((..300, body)) => Ok(str::from_utf8(body).unwrap_or_default()),
@@ -87,6 +83,7 @@ impl Registry {
 }
 
 type Ended = (u16, bytes::Bytes);
+type Decision = Result<(Outcome, Position)>;
 
 impl Change {
     fn overdue(&self) -> Fault {
@@ -110,7 +107,37 @@ impl Change {
         )
     }
 
-    async fn take_turn(&mut self, decided: Option<(Outcome, Position)>) -> Result<Ended> {
+    async fn run(&mut self, decided: Option<(Outcome, Position)>) -> Result<Ended> {
+        let (registry, mut lane) = (self.registry.clone(), None);
+        let is_large = self.is_large_registration(decided.as_ref().map(|it| &it.0));
+        let mut decided = decided.map(Ok);
+        if is_large {
+            lane = registry.slow_lane.try_lock().ok();
+            if lane.is_none() {
+                decided = None;
+                self.request.jobs().drop_large();
+                lane = Some(registry.slow_lane.lock().await);
+            }
+        }
+        loop {
+            if let Some(ended) = self.take_turn(decided).await? {
+                return Ok(ended);
+            }
+            if lane.is_none() {
+                lane = Some(registry.slow_lane.lock().await);
+            }
+            decided = Some(registry.decide_on_worker(&self.caller, &self.request).await);
+        }
+    }
+
+    fn is_large_registration(&self, outcome: Option<&Outcome>) -> bool {
+        // The answer and the record each contain the schema.
+        let bytes = outcome.map_or(0, |it| 2 * it.body.len()) + self.request.jobs().len_bytes();
+        self.request.method == "POST" && bytes > WAITING_BYTES_MAX
+    }
+
+    /// `None` if the change needs a job. It gives up its turn then, so that other changes do not wait for a child process.
+    async fn take_turn(&mut self, decided: Option<Decision>) -> Result<Option<Ended>> {
         let registry = self.registry.clone();
         let mut turn = registry.writing.lock().await;
         let (begun, (in_a_row, last_end)) = (Instant::now(), *turn);
@@ -130,7 +157,7 @@ impl Change {
         ended
     }
 
-    async fn write(&mut self, mut decided: Option<(Outcome, Position)>) -> Result<Ended> {
+    async fn write(&mut self, mut decided: Option<Decision>) -> Result<Option<Ended>> {
         let (registry, mut refused_at, mut refusals) = (self.registry.clone(), None, 0);
         let log = &registry.log;
         loop {
@@ -139,13 +166,20 @@ impl Change {
                 continue;
             }
             if let Some(body) = self.confirmed() {
-                return Ok((200, body.into()));
+                return Ok(Some((200, body.into())));
             }
             let position = log.glance().position;
-            let decision = match decided.take().filter(|it| it.1 == position) {
-                _ if !self.lost_keys.is_empty() => Ok((self.withdrawal(), position)),
-                Some(decided) => Ok(decided),
-                None => registry.decide_on_worker(&self.caller, &self.request).await,
+            let decision = match decided
+                .take()
+                .filter(|it| !matches!(it, Ok((_, at)) if *at != position))
+            {
+                _ if !self.lost_keys.is_empty() => Ok(Some((self.withdrawal(), position))),
+                Some(decided) => decided.map(Some),
+                None => {
+                    registry
+                        .decide_without_jobs(&self.caller, &self.request)
+                        .await
+                }
             };
             // An earlier attempt may have arrived meanwhile. A decision on top of it would make the change twice.
             if self
@@ -155,20 +189,22 @@ impl Change {
             {
                 continue;
             }
-            let (outcome, position) = decision?;
+            let Some((outcome, position)) = decision? else {
+                return Ok(None);
+            };
             if outcome.records.is_empty() {
-                return Ok((200, self.body.take().unwrap_or(outcome.body).into()));
+                return Ok(Some((200, self.body.take().unwrap_or(outcome.body).into())));
             }
             let forwarded = match log.foreign_writer(&registry.group).await {
                 Ok(Some(url)) if self.lost_keys.is_empty() => self.forward(url).await.map(Some),
                 other => other.map(|_| None),
             };
             match forwarded {
-                Ok(Some(ended)) => return Ok(ended),
+                Ok(Some(ended)) => return Ok(Some(ended)),
                 Ok(None) => {}
                 // The group will have another writer soon, or none.
                 Err(fault) if fault.code == fault::NO_LEADER => {
-                    (self.obstacle, decided) = (fault, Some((outcome, position)));
+                    (self.obstacle, decided) = (fault, Some(Ok((outcome, position))));
                     sleep(RETRY_PAUSE).await;
                     continue;
                 }

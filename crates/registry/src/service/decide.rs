@@ -31,14 +31,7 @@ impl Registry {
         caller: &Caller,
         request: &Arc<Request>,
     ) -> Result<(Outcome, Position)> {
-        if self.log.progress.borrow().position.is_none() {
-            return Err(Fault::new(
-                fault::STORE,
-                "The registry has not read its topic yet",
-            ));
-        }
-        // Checks must not evict the results of lookups.
-        request.jobs().cache = (!request.is_check).then_some(&sandbox::CACHE);
+        self.demand_loaded()?;
         let (user, mut stage) = (&caller.principal.name, None);
         loop {
             let (registry, caller, request) = (self.clone(), caller.clone(), request.clone());
@@ -61,12 +54,39 @@ impl Registry {
         }
     }
 
+    /// `None` if the decision needs a job.
+    pub(super) async fn decide_without_jobs(
+        self: &Arc<Self>,
+        caller: &Caller,
+        request: &Arc<Request>,
+    ) -> Result<Option<(Outcome, Position)>> {
+        self.demand_loaded()?;
+        let (registry, caller, request) = (self.clone(), caller.clone(), request.clone());
+        let advance = move || registry.advance(&caller, &request, None);
+        Ok(match self.workers.run(advance).await? {
+            Step::Decided(outcome, position) => Some((outcome, position)),
+            Step::MoveTo(_) => None,
+        })
+    }
+
+    fn demand_loaded(&self) -> Result<()> {
+        if self.log.progress.borrow().position.is_none() {
+            return Err(Fault::new(
+                fault::STORE,
+                "The registry has not read its topic yet",
+            ));
+        }
+        Ok(())
+    }
+
     fn advance(
         &self,
         caller: &Caller,
         request: &Request,
         mut worker: Option<(Stage, &mut Worker)>,
     ) -> Result<Step> {
+        // Checks must not evict the results of lookups.
+        request.jobs().cache = (!request.is_check).then_some(&sandbox::CACHE);
         let started = Instant::now();
         loop {
             let (attempt, position) = self.log.study(|mirror| {
@@ -86,6 +106,7 @@ impl Registry {
                 Stage::Lookup
             };
             let Some((_, worker)) = worker.as_mut().filter(|it| it.0 >= needed) else {
+                request.jobs().drop_large();
                 return Ok(Step::MoveTo(needed));
             };
             if started.elapsed() > REQUEST_JOBS_TIME_MAX {

@@ -50,6 +50,9 @@ pub struct Registry {
     started: Instant,
     /// This node's changes take turns. It has the number of those that followed each other without a pause.
     writing: tokio::sync::Mutex<(usize, Instant)>,
+    /// Registrations that are large, or that need jobs again, take turns here before they take `writing`. So only one waits with
+    /// large results, and the losers of a race do not race each other again.
+    slow_lane: tokio::sync::Mutex<()>,
 }
 
 /// What a caller may do with subjects. A subject such as `orders-value` also has the ACLs of its topic.
@@ -110,6 +113,7 @@ impl Registry {
             group: settings.group,
             started: Instant::now(),
             writing: (0, Instant::now()).into(),
+            slow_lane: ().into(),
         });
         server.open(port, registry.clone()).map(|()| registry)
     }
@@ -249,17 +253,25 @@ impl Registry {
         self.log.study(|mirror| work(&mirror.state, self.level))
     }
 
-    /// The id and the schema that a record of this subject means by a name. It checks no rights.
-    pub fn named(&self, subject: &str, name: SchemaName) -> schemas::Result<(i32, Arc<Schema>)> {
+    /// The id and the schema that a record of this subject means by a name. It checks no rights. The outer error is temporary.
+    pub fn named(
+        &self,
+        subject: &str,
+        name: SchemaName,
+    ) -> Result<schemas::Result<(i32, Arc<Schema>)>> {
         let found = self
             .log
             .glance()
             .state
             .named(subject, name)
             .map(|(subject, it)| (subject.clone(), it.id, it.content.clone()));
-        let (subject, id, content) =
-            found.ok_or_else(|| schemas::Error::Invalid(format!("Schema {name} not found")))?;
-        Ok((id, self.parsed(&subject, &content)?))
+        let Some((subject, id, content)) = found else {
+            return Ok(Err(schemas::Error::Invalid(format!(
+                "Schema {name} not found"
+            ))));
+        };
+        let gather = || Sources::gather(&self.log.glance().state, &subject, &content);
+        Ok(self.parsed.try_get(&content, gather)?.map(|it| (id, it)))
     }
 
     /// A schema of this subject, ready for records. It is not for the thread of a server either, nor for [`Registry::study`].
