@@ -17,6 +17,9 @@ use crate::net::settings::Variables;
 /// How long the start retries an address that is in use.
 const TAKEN_PATIENCE: Duration = Duration::from_secs(1);
 
+/// The further time if no visible process has the address. On a busy host, freeing a ring can take more than a second.
+const OWNERLESS_PATIENCE: Duration = Duration::from_secs(9);
+
 const TAKEN_PAUSE: Duration = Duration::from_millis(20);
 
 /// The reasons why an address cannot be used.
@@ -176,7 +179,7 @@ impl Addresses {
         } else {
             bind_group_for_both_families
         };
-        let bound = patiently(|| bind(address, count, options));
+        let bound = patiently(address, || bind(address, count, options));
         bound.map_err(|why| AddressError::Bind(by_whom(why, address)))
     }
 
@@ -239,7 +242,7 @@ impl Addresses {
         if has_both && address.ip() == Ipv4Addr::UNSPECIFIED {
             addresses.insert(0, (Ipv6Addr::UNSPECIFIED, address.port()).into());
         }
-        patiently(|| TcpListener::bind(&addresses[..])).map_err(|why| match why.kind() {
+        patiently(address, || TcpListener::bind(&addresses[..])).map_err(|why| match why.kind() {
             io::ErrorKind::AddrInUse => {
                 by_whom(io::Error::new(why.kind(), "it is in use"), address)
             }
@@ -319,8 +322,20 @@ fn ports_behind(shared: u16, cores: usize) -> Result<Vec<u16>, AddressError> {
 
 /// Binds, and retries for a while if the address is in use. After a process was killed, the kernel frees its rings with
 /// a delay, and until then they keep its sockets open.
-fn patiently<T>(bind: impl Fn() -> io::Result<T>) -> io::Result<T> {
-    let deadline = Instant::now() + TAKEN_PATIENCE;
+fn patiently<T>(address: SocketAddr, bind: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    match retry_for(TAKEN_PATIENCE, &bind) {
+        Err(error)
+            if error.kind() == io::ErrorKind::AddrInUse
+                && port_holder::holder(address).is_none() =>
+        {
+            retry_for(OWNERLESS_PATIENCE, &bind)
+        }
+        bound => bound,
+    }
+}
+
+fn retry_for<T>(patience: Duration, bind: impl Fn() -> io::Result<T>) -> io::Result<T> {
+    let deadline = Instant::now() + patience;
     loop {
         match bind() {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && Instant::now() < deadline => {

@@ -1,11 +1,12 @@
 //! The lifecycle of the broker process: start, ready line, signals, restarts, and refused starts.
 
 use std::fs;
+use std::io::Read;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::ProduceRequest;
@@ -525,4 +526,30 @@ fn names(directory: &Path) -> Vec<std::ffi::OsString> {
         .collect();
     names.sort_unstable();
     names
+}
+
+/// A descriptor in an unread message belongs to no process, like a socket in the ring of a killed broker.
+#[test]
+fn a_start_waits_for_a_port_that_only_the_kernel_holds() {
+    const HOLD_PORT: &str = "
+import socket, sys, time
+pair, listener = socket.socketpair(), socket.create_server(('127.0.0.1', int(sys.argv[1])))
+socket.send_fds(pair[0], [b'.'], [listener.fileno()])
+listener.close()
+print(flush=True)
+time.sleep(3)";
+    let mut broker = Broker::start_kind(Kind::Ringlog, Options::default());
+    broker.terminate("TERM");
+    wait_for("a free port", PATIENCE, || {
+        TcpListener::bind(broker.address()).ok()
+    });
+    let mut holder = Command::new("python3")
+        .args(["-c", HOLD_PORT, &broker.address().port().to_string()])
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("python3");
+    let output = holder.stdout.as_mut().expect("a pipe");
+    output.read_exact(&mut [0]).expect("the port is held");
+    broker.restart();
+    assert!(holder.wait().expect("a status").success());
 }
