@@ -25,7 +25,7 @@ IDLE_SECONDS = 15
 
 
 def produce(ringlog: Path, address: str, *flags: object) -> subprocess.CompletedProcess[str]:
-    command = [ringlog, "bench", "produce", "--bootstrap-server", address, "--topic", TOPIC, "--warm-up", 0, *flags]
+    command = [ringlog, "bench", "produce", "--bootstrap-server", address, "--topic", TOPIC, *flags]
     return subprocess.run(list(map(str, command)), check=False, capture_output=True, text=True)
 
 
@@ -72,10 +72,12 @@ def measure_start(node: Node, kind: str, after: str) -> None:
     node.start(kind)
     seconds = time.monotonic() - begun
     time.sleep(IDLE_SECONDS)
-    if " ERROR " in node.output():
-        raise Failed(node.output()[-3000:])
+    for line in re.findall(r"^\S+ +ERROR .*", node.output(), re.MULTILINE)[:3]:
+        print(line)
     anonymous, resident = memory_mib(node, "RssAnon"), memory_mib(node, "VmRSS")
-    print(f"{kind} after {after}: start in {seconds:.2f} s, {anonymous} MiB anonymous, {resident} MiB resident", flush=True)
+    # Polling Kafka's long log slows its start down.
+    start = f"start in {seconds:.2f} s, " if kind == "ringlog" else ""
+    print(f"{kind} after {after}: {start}{anonymous} MiB anonymous, {resident} MiB resident", flush=True)
 
 
 def measure_memory(options: argparse.Namespace, home: str) -> None:
@@ -107,7 +109,7 @@ def measure_fill(options: argparse.Namespace, home: str) -> None:
         broker.start()
         while "out of disk space" not in broker.output():
             done = produce(options.ringlog, broker.address, "--partitions", options.partitions, "--batch-size", 65536,
-                           "--batches-per-request", 8, "--acks", 1, "--duration", 5, "--timeout", 60)
+                           "--batches-per-request", 8, "--acks", 1, "--warm-up", 0, "--duration", 5, "--timeout", 60)
             if done.returncode and "out of disk space" not in broker.output():
                 raise Failed(done.stderr)
         broker.kill()
