@@ -76,6 +76,7 @@ pub(crate) struct Addresses {
     admin: SocketAddr,
     /// True if 0.0.0.0 does not include IPv6.
     is_ipv4_only: bool,
+    pub(super) ownerless_patience: Duration,
 }
 
 /// The sockets of a listener.
@@ -118,6 +119,7 @@ impl Addresses {
                 .collect::<Result<_, AddressError>>()?,
             admin: look_up(admin, "--admin")?,
             is_ipv4_only: java_prefers_ipv4(),
+            ownerless_patience: OWNERLESS_PATIENCE,
         })
     }
 
@@ -179,7 +181,9 @@ impl Addresses {
         } else {
             bind_group_for_both_families
         };
-        let bound = patiently(address, || bind(address, count, options));
+        let bound = patiently(address, self.ownerless_patience, || {
+            bind(address, count, options)
+        });
         bound.map_err(|why| AddressError::Bind(by_whom(why, address)))
     }
 
@@ -242,7 +246,10 @@ impl Addresses {
         if has_both && address.ip() == Ipv4Addr::UNSPECIFIED {
             addresses.insert(0, (Ipv6Addr::UNSPECIFIED, address.port()).into());
         }
-        patiently(address, || TcpListener::bind(&addresses[..])).map_err(|why| match why.kind() {
+        patiently(address, self.ownerless_patience, || {
+            TcpListener::bind(&addresses[..])
+        })
+        .map_err(|why| match why.kind() {
             io::ErrorKind::AddrInUse => {
                 by_whom(io::Error::new(why.kind(), "it is in use"), address)
             }
@@ -322,13 +329,17 @@ fn ports_behind(shared: u16, cores: usize) -> Result<Vec<u16>, AddressError> {
 
 /// Binds, and retries for a while if the address is in use. After a process was killed, the kernel frees its rings with
 /// a delay, and until then they keep its sockets open.
-fn patiently<T>(address: SocketAddr, bind: impl Fn() -> io::Result<T>) -> io::Result<T> {
+fn patiently<T>(
+    address: SocketAddr,
+    ownerless_patience: Duration,
+    bind: impl Fn() -> io::Result<T>,
+) -> io::Result<T> {
     match retry_for(TAKEN_PATIENCE, &bind) {
         Err(error)
             if error.kind() == io::ErrorKind::AddrInUse
                 && port_holder::holder(address).is_none() =>
         {
-            retry_for(OWNERLESS_PATIENCE, &bind)
+            retry_for(ownerless_patience, &bind)
         }
         bound => bound,
     }

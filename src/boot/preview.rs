@@ -181,7 +181,9 @@ fn is_taken(error: &BootError) -> bool {
 fn listen(config: &BootConfig) -> Result<(), BootError> {
     let shards = config.cores.len();
     let options = listen_options(&config.broker);
-    let addresses = Addresses::resolve(&config.broker, &config.admin)?;
+    let mut addresses = Addresses::resolve(&config.broker, &config.admin)?;
+    // A check often runs beside another user's broker, which keeps its ports.
+    addresses.ownerless_patience = std::time::Duration::ZERO;
     let listeners = addresses.bind_kafka(shards, config.broker.advertise_per_core, options)?;
     let _admin = addresses.bind_admin()?;
     let _controller = addresses.bind_controller(&config.broker)?;
