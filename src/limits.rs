@@ -156,6 +156,9 @@ pub(crate) const INTERNAL_SHARE_MIN_BYTES: u64 = 1 << 20;
 /// A partition without records for this long gives its reserved space back. Its next write may then wait for one reservation.
 pub(crate) const RESERVATION_IDLE_MS: i64 = 60_000;
 
+/// What an idle partition keeps. A shutdown on a full disk cuts it off, which makes room for two indexes and a producer snapshot.
+pub(crate) const IDLE_RESERVED_BYTES: u64 = 16 << 10;
+
 /// The partitions of a shard that release space in one pass. New reservations wait behind them, for some milliseconds in all.
 pub(crate) const RELEASES_PER_UPKEEP: usize = 64;
 

@@ -8,8 +8,8 @@ use std::path::Path;
 use crate::base::{MonoMs, TopicId};
 use crate::io::volume::{Volume, volume_of};
 use crate::limits::{
-    INTERNAL_SHARE_MIN_BYTES, RELEASES_PER_UPKEEP, RESERVATION_IDLE_MS, RESERVE_STEP_MIN_BYTES,
-    RESERVED_DISK_DIVISOR, RESERVED_FREE_DIVISOR,
+    IDLE_RESERVED_BYTES, INTERNAL_SHARE_MIN_BYTES, RELEASES_PER_UPKEEP, RESERVATION_IDLE_MS,
+    RESERVE_STEP_MIN_BYTES, RESERVED_DISK_DIVISOR, RESERVED_FREE_DIVISOR,
 };
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::partition::Effects;
@@ -84,7 +84,7 @@ impl Reservations {
         let least = if is_internal {
             INTERNAL_SHARE_MIN_BYTES
         } else {
-            0
+            IDLE_RESERVED_BYTES
         };
         let share = budget.share(hosted.load.get()).max(least);
         let kept = if is_idle {

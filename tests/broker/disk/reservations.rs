@@ -23,7 +23,7 @@ fn file_bytes(broker: &Broker, partition: i32) -> u64 {
 }
 
 #[test]
-fn a_large_segment_reserves_little_after_a_start_and_nothing_while_idle() {
+fn a_large_segment_reserves_little_after_a_start_and_less_while_idle() {
     let mut broker = Broker::start_kind(Kind::Ringlog, Options::default());
     broker.connect().create_topic("t", 1, &[]);
     let mut stored = append(&broker, 0, 100);
@@ -31,7 +31,7 @@ fn a_large_segment_reserves_little_after_a_start_and_nothing_while_idle() {
     stored += append(&broker, 0, 1);
     assert!(file_bytes(&broker, 0) < stored + (1 << 20));
     wait_until("the unused pages to go", Duration::from_secs(180), || {
-        file_bytes(&broker, 0) == stored.next_multiple_of(4096)
+        file_bytes(&broker, 0) == stored.next_multiple_of(4096) + (16 << 10)
     });
     append(&broker, 0, 1);
     broker.kill_and_restart();
