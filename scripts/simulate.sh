@@ -10,37 +10,37 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:71
-    OrphansCount:44
-    RepairKeepsPrefix:211
+    StaleAbortsCount:84
+    OrphansCount:87
+    RepairKeepsPrefix:244
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:147
-    TruncationKeepsEntries:10
+    CutKeepsProducers:158
+    TruncationKeepsEntries:18
     JournalIsNotSynced:1
-    JournalSyncsLastBlockOnly:4
+    JournalSyncsLastBlockOnly:5
     JournalLeavesGap:2
     JournalNeedsNoSpace:5
-    CheckpointIsNotSynced:9
-    FailedPartitionsFreeTheJournal:67
+    CheckpointIsNotSynced:10
+    FailedPartitionsFreeTheJournal:74
     TornBlocksCount:44
     EarlierLapsCount:11
-    ReplayPassesHoles:24
-    ReplayIsNotSynced:20
-    ReplayIntoSealed:36
+    ReplayPassesHoles:25
+    ReplayIsNotSynced:29
+    ReplayIntoSealed:41
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:183
-    ReplayRestoresRemoved:263
-    DeletionKeepsFirstEntries:81
-    TakenNameLosesRecords:179
-    TrimBeforeFiles:42
+    ReplayRestoresRemoved:311
+    DeletionKeepsFirstEntries:82
+    TakenNameLosesRecords:225
+    TrimBeforeFiles:53
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
     ReportBeforeSync:1
-    MoveKeepsEntries:24
+    MoveKeepsEntries:33
     ReplayPassesDamage:13
     ReplayMissesFiles:15
     ReplayMissesFolder:9
-    MissingIsDeleted:13
+    MissingIsDeleted:17
     MissingIsSealed:5
     ReplayOverwritesOthers:28
     ReplayLeavesGap:5
