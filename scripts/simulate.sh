@@ -41,10 +41,10 @@ proofs=(
     ReplayMissesFiles:15
     ReplayMissesFolder:9
     MissingIsDeleted:17
-    MissingIsSealed:5
-    ReplayOverwritesOthers:28
-    ReplayLeavesGap:5
-    EntriesProveNothing:49
+    MissingIsSealed:13
+    ReplayOverwritesOthers:47
+    ReplayLeavesGap:11
+    EntriesProveNothing:50
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
@@ -58,7 +58,7 @@ storm_proofs=(
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:1
-    HeirsLackProducers:17
+    HeirsLackProducers:21
     FailedCopiesCount:1
 )
 # The same for the mistakes of an operator.
