@@ -43,7 +43,9 @@ fn a_full_disk_refuses_produce_until_a_topic_is_deleted() {
     ));
     broker.assert_alive();
     for (partition, stored) in (0..).zip(stored) {
-        assert_eq!(count_batches(&mut connection, "filler", partition), stored);
+        // A refused batch stays in memory, and is written if the other partition has given space back.
+        let count = count_batches(&mut connection, "filler", partition);
+        assert!((stored..=stored + 1).contains(&count), "{count} {stored}");
     }
     judge(&mut connection, std::slice::from_ref(&kept));
 

@@ -53,7 +53,9 @@ fn reserved_space_stays_a_small_part_of_the_disk() {
 #[test]
 fn a_partition_of_committed_offsets_keeps_its_space_on_a_full_disk() {
     let test = "a_partition_of_committed_offsets_keeps_its_space_on_a_full_disk";
-    let options = Options::default().set("offsets.topic.num.partitions", 1);
+    let options = Options::default()
+        .one_shard()
+        .set("offsets.topic.num.partitions", 1);
     let Some((broker, _mount)) = mount::broker_on(test, mount::Kind::Ext4(DISK_MIB), options)
     else {
         return;
