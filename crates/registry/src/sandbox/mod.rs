@@ -23,7 +23,7 @@ pub(crate) use worker::Worker;
 
 /// For finding a request's schema among the stored ones, and for other formats of stored schemas.
 pub(crate) static LOOKUPS: Queue = Queue::new("schema-lookup", LOOKUP_CHILDREN);
-/// For compatibility checks, including those of registrations.
+/// For compatibility checks, including the check before a registration.
 pub(crate) static CHECKS: Queue = Queue::new("schema-check", CHECK_CHILDREN);
 /// For the schemas that validate, encode and decode records.
 pub(crate) static RECORDS: Queue = Queue::new("schema-compile", RECORD_CHILDREN);
