@@ -278,9 +278,10 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     partitions.propose_isr(hosted, now);
     let (state, mut timeline) = (hosted.state.borrow(), hosted.meter.timeline.borrow_mut());
     timeline.note(now.wall, state.log(), state.high_watermark());
-    drop(state);
+    drop((state, timeline));
     if hosted.is_quiet(now.mono) {
         hosted.shrink();
+        partitions.storage.catch_up_waypoints(hosted);
     }
 }
 

@@ -21,7 +21,10 @@ const FIRST_TIME: i64 = 1_700_000_000_000;
 
 /// Each batch but the first gets an entry in both indexes.
 const VALUE_BYTES: usize = 4100;
-const BATCHES: i64 = 1500;
+const BATCHES: i64 = 1600;
+
+/// An idle partition keeps the entries of up to 1 MiB after its last waypoint in memory, and up to 256 older ones.
+const IN_MEMORY_MAX: i64 = (1 << 20) / VALUE_BYTES as i64 + 256;
 
 /// With so many partitions, waypoints have their least distance.
 fn start() -> Broker {
@@ -29,10 +32,14 @@ fn start() -> Broker {
     let config = [("retention.ms", "-1")];
     broker.connect().create_topic("t", 600, &config);
     fill(&broker, 0..BATCHES);
-    wait_until("entries in the index file", LIMIT, || {
-        index_bytes(&broker) >= 1000 * 8
-    });
+    await_index_file(&broker, BATCHES);
     broker
+}
+
+fn await_index_file(broker: &Broker, end: i64) {
+    wait_until("entries in the index file", LIMIT, || {
+        index_bytes(broker) >= (end - 1 - IN_MEMORY_MAX) as u64 * 8
+    });
 }
 
 fn fill(broker: &Broker, offsets: Range<i64>) {
@@ -151,4 +158,22 @@ fn a_damaged_time_entry_skips_no_records() {
     overwrite(&file(&broker, "timeindex"), 100 * 12 + 10, &[2]);
     let time = FIRST_TIME + 10 * 101;
     assert_eq!(broker.connect().list_offset("t", 0, time), 101);
+}
+
+/// A burst can have several syncs while a waypoint waits for its round, and end with a few records that nothing syncs.
+#[test]
+fn the_entries_of_a_burst_leave_memory() {
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    (broker.connect()).create_topic("t", 600, &[("retention.ms", "-1")]);
+    fill(&broker, 0..1);
+    // This delays the first waypoint, as a slow round would.
+    let obstacle = broker.data_dir().join("t-0/waypoints");
+    wait_until("the partition's files", LIMIT, || {
+        file(&broker, "log").exists()
+    });
+    fs::create_dir(&obstacle).expect("no waypoint yet");
+    fill(&broker, 1..BATCHES);
+    fs::remove_dir(&obstacle).expect("it is empty");
+    fill(&broker, BATCHES..BATCHES + 1);
+    await_index_file(&broker, BATCHES + 1);
 }

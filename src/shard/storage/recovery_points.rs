@@ -146,6 +146,20 @@ impl Storage {
         }
     }
 
+    /// Syncs a partition that has become idle long after its last waypoint. Syncs that complete while an earlier waypoint waits for its
+    /// round get no waypoint of their own, and the records after them may be too few to cause another sync.
+    pub(crate) fn catch_up_waypoints(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        let state = hosted.state.borrow();
+        if state.recovery_point() == state.log().log_end_offset() {
+            return;
+        }
+        let behind = state.log().bytes_since_waypoint();
+        if behind >= WAYPOINT_DISK_DISTANCE && behind >= self.recovery_points.distance(&state) {
+            drop(state);
+            self.change(hosted, Partition::sync_for_waypoint);
+        }
+    }
+
     /// The partitions of a shard share the bytes that a start may have to scan.
     pub(crate) fn count_partitions(&self, count: usize) {
         self.recovery_points.partitions.set(count);
