@@ -266,6 +266,7 @@ pub(crate) fn run_placed(
     let (news, heard) = unbounded_channel();
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());
+    let memory = Arc::default();
     let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let ends = mesh::connect(shards, MeshBounds::for_shards(shards)).map_err(BootError::Shards)?;
@@ -296,6 +297,7 @@ pub(crate) fn run_placed(
             metrics: metrics.clone(),
             quota_buckets: quota_buckets.clone(),
             connection_counts: connection_counts.clone(),
+            memory: Arc::clone(&memory),
             telemetry: telemetry.clone(),
             tiered: tiered.clone(),
         };

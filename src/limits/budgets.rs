@@ -4,8 +4,7 @@
 /// The budgets of all cores together may use this part of the host's memory.
 pub(crate) const STATE_MEMORY_DIVISOR: usize = 2;
 
-/// The eighths of that memory for requests, records and the keys of compactions. The last eighth is for the program, the state of
-/// partitions and producers, and the page cache, which also gets all that is not in use.
+/// The eighths of that memory for requests, records and the keys of compactions.
 pub(crate) const BUFFER_MEMORY_EIGHTHS: usize = 3;
 
 /// The log warns from this use of a limit on. A single principal is refused at 90%.

@@ -2,7 +2,8 @@
 
 use crate::io::memory;
 use crate::limits::{
-    BUFFER_MEMORY_EIGHTHS, JOURNAL_FILE_BYTES, SHARD_ARRIVING_BYTES_MAX, SHARD_IN_FLIGHT_BYTES_MAX,
+    BUFFER_MEMORY_EIGHTHS, CROWDED_REQUESTS_DIVISOR, JOURNAL_FILE_BYTES,
+    REMOTE_CACHE_MEMORY_DIVISOR, SHARD_ARRIVING_BYTES_MAX, SHARD_IN_FLIGHT_BYTES_MAX,
     SHARD_MEMORY_BYTES_MIN, SHARD_UNWRITTEN_BYTES_MAX, TAIL_POOL_BYTES_MAX,
 };
 
@@ -16,6 +17,8 @@ pub(crate) struct Buffers {
     pub in_flight_bytes: usize,
     /// Once for ordinary requests, and once for large ones.
     pub arriving_bytes: usize,
+    /// Small requests are read beyond those budgets. From this total on, only tiny ones are.
+    pub crowded_bytes: usize,
     /// Unwritten records whose clients have left. Twice this much can be in memory.
     pub abandoned_bytes: u64,
     pub tail_pool_bytes: usize,
@@ -27,6 +30,8 @@ pub(crate) struct Buffers {
     pub journal_bytes: usize,
     /// A shard compacts one log at a time.
     pub compaction_keys_bytes: usize,
+    /// The shard's part of a cache that all shards share.
+    pub remote_cache_bytes: usize,
     /// A single request, or decompressed batch. It may exceed the budgets above, and is in memory two or three times.
     pub message_bytes: usize,
 }
@@ -51,12 +56,14 @@ impl Buffers {
         Buffers {
             in_flight_bytes: SHARD_IN_FLIGHT_BYTES_MAX.min(2 * part),
             arriving_bytes: SHARD_ARRIVING_BYTES_MAX.min(part),
+            crowded_bytes: memory / CROWDED_REQUESTS_DIVISOR,
             abandoned_bytes: SHARD_UNWRITTEN_BYTES_MAX.min(3 * part as u64),
             tail_pool_bytes,
             copied_bytes: part.min(SHARD_UNWRITTEN_BYTES_MAX as usize / 3),
             dead_letter_bytes: part,
             journal_bytes: journal_bytes - journal_bytes % JOURNAL_FILE_BYTES as usize,
             compaction_keys_bytes: 2 * part,
+            remote_cache_bytes: memory / REMOTE_CACHE_MEMORY_DIVISOR,
             message_bytes: memory / 8,
         }
     }

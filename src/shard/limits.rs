@@ -11,21 +11,21 @@ use crate::io::memory;
 use crate::io::timer::sleep;
 use crate::limits::{
     DELAYS_COUNTED_PER_TURN, LARGE_LOGINS_BYTES_MAX, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS,
-    LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS,
-    STATE_MEMORY_DIVISOR, SURVEY_STEP, UPKEEP_INTERVAL_MS,
+    LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS, SURVEY_STEP,
+    UPKEEP_INTERVAL_MS,
 };
 use crate::protocol::records::allow_stored_bytes;
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Pool};
 use crate::quota::limit::{Limit, Usage};
 use crate::shard::Shard;
+use crate::shard::memory_watch::MemoryWatch;
 use crate::share_state::unfinished_max;
 
 pub(crate) async fn run_limits(shard: Rc<Shard>) {
     let mut logs: [Log; Limit::ALL.len()] = Default::default();
     let (mut producers_due, mut aging_due) = (shard.now().mono, shard.now().mono);
-    // The limit of an unknown memory is never near, and still fits into a gauge.
-    let memory_max = memory::allowed_bytes().map_or(isize::MAX as usize, |it| it as usize);
+    let mut memory = MemoryWatch::new(producers_due);
     loop {
         if shard.now().mono >= aging_due {
             aging_due = shard.now().mono.plus_ms(LIMIT_PEAK_WINDOW_MS);
@@ -35,7 +35,8 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
             shard.refusals.responses.borrow_mut().age();
         }
         allow_stored_bytes(shard.config().limit(Limit::DecompressedBatch));
-        let pool = size_budgets(&shard, memory_max);
+        let pool = size_budgets(&shard);
+        memory.tick(&shard, pool.used);
         for (&limit, log) in Limit::ALL.iter().zip(&mut logs) {
             if limit == Limit::Producers {
                 if shard.now().mono < producers_due {
@@ -43,7 +44,7 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
                 }
                 producers_due = shard.now().mono.plus_ms(PRODUCERS_CHECK_INTERVAL_MS);
             }
-            if let Some(usage) = read(&shard, limit, pool, memory_max).await {
+            if let Some(usage) = read(&shard, limit, pool).await {
                 let cells = shard.metrics.limits.of(limit);
                 cells.used.set(usage.used as u64);
                 cells.max.set(usage.max as u64);
@@ -75,11 +76,11 @@ fn budget(shard: &Shard, limit: Limit) -> Option<Budget> {
 }
 
 /// Gives each budget the size of its setting, as far as the pool has room. The cores learn each other's use from the metrics.
-fn size_budgets(shard: &Shard, memory_max: usize) -> Pool {
+fn size_budgets(shard: &Shard) -> Pool {
     let (config, shards) = (shard.config(), shard.metrics.of_all_shards());
     let budgets = (Limit::ALL.iter()).filter_map(|&limit| Some((limit, budget(shard, limit)?)));
     let mut pool = Pool {
-        max: config.limit_or(Limit::State, memory_max / STATE_MEMORY_DIVISOR),
+        max: config.limit_or(Limit::State, shard.partitions.memory.state_max()),
         used: 0,
         cores: shards.len(),
     };
@@ -97,13 +98,14 @@ fn size_budgets(shard: &Shard, memory_max: usize) -> Pool {
 }
 
 /// Reads the use of a limit. `None` if the first shard does that for the whole broker.
-async fn read(shard: &Shard, limit: Limit, pool: Pool, memory_max: usize) -> Option<Usage> {
+async fn read(shard: &Shard, limit: Limit, pool: Pool) -> Option<Usage> {
     let (max, is_first) = (shard.config().limit(limit), shard.id.index() == 0);
     let (groups, counts) = (
         &shard.coordinators.shared.group_memory,
         &shard.clients.counts,
     );
     let plain = |used, max| shard.refusals.usage(limit, used, max, String::new());
+    let memory_max = shard.partitions.memory.limit();
     let connections = &shard.clients.connections;
     let logins = |strangers: &RefCell<Strangers>, max| {
         let (used, largest) = strangers.borrow().weight();

@@ -6,6 +6,7 @@
 //! | part | what it owns |
 //! | --- | --- |
 //! | [`buffers`] | the sizes of its memory for requests and records |
+//! | [`memory`] | the memory limit of the process, and the budgets that all shards share |
 //! | [`tiered`] | the store and the list of remote segments, which all shards share |
 //! | [`hosted`] | one replica: its state machine, and its newest records in memory |
 //! | [`storage`] | open files, writes and syncs |
@@ -41,6 +42,8 @@ mod hub;
 mod images;
 mod limits;
 pub(crate) mod maintenance;
+pub(crate) mod memory;
+mod memory_watch;
 mod messages;
 mod metrics;
 pub(crate) mod partitions;

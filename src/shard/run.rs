@@ -32,7 +32,8 @@ pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io
             partitions.config().remote_limits(),
             partitions.storage.clone(),
         );
-        let remote = Remote::start(node, limits, storage, partitions.metrics.clone())?;
+        let (metrics, memory) = (partitions.metrics.clone(), start.memory.clone());
+        let remote = Remote::start(node, limits, storage, metrics, memory)?;
         partitions.remote.get_or_init(|| remote);
     }
     let clients = Clients::new(&start);

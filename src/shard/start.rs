@@ -15,6 +15,7 @@ use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::partition::Partition;
 use crate::quota::{Buckets, ConnectionCounts};
+use crate::shard::memory::Memory;
 use crate::shard::tiered::Tiered;
 use crate::telemetry::Telemetry;
 
@@ -49,6 +50,8 @@ pub struct ShardStart {
     pub telemetry: Arc<Telemetry>,
     /// Remote storage, if the broker has it.
     pub(crate) tiered: Option<Arc<Tiered>>,
+    /// The memory budgets of all shards.
+    pub(crate) memory: Arc<Memory>,
 }
 
 /// The sockets of a shard for one listener.
@@ -127,6 +130,7 @@ impl ShardStart {
             connection_counts: Arc::default(),
             telemetry: Arc::default(),
             tiered: None,
+            memory: Arc::default(),
         }
     }
 }

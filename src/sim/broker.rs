@@ -140,6 +140,7 @@ pub fn shard_starts(
     let ends = mesh::connect(shards, MeshBounds::for_shards(shards)).map_err(BootError::Shards)?;
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());
+    let memory = Arc::default();
     let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let tiered = crate::boot::remote::start(image.settings())?;
@@ -165,6 +166,7 @@ pub fn shard_starts(
             metrics: metrics.clone(),
             quota_buckets: quota_buckets.clone(),
             connection_counts: connection_counts.clone(),
+            memory: Arc::clone(&memory),
             telemetry: telemetry.clone(),
             tiered: tiered.clone(),
         });

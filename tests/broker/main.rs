@@ -24,6 +24,7 @@ mod hostile;
 mod journal;
 mod lifecycle;
 mod log_dirs;
+mod memory;
 mod neighbours;
 mod per_core;
 mod power_cut;

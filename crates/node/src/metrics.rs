@@ -97,6 +97,22 @@ pub struct RemoteCells {
     pub failed_loads: Cell,
 }
 
+/// The bytes of memory by their use. The first shard has the figures that exist only for the whole broker.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct MemoryCells {
+    pub requests: Cell,
+    pub fetches: Cell,
+    pub responses: Cell,
+    pub records: Cell,
+    pub remote_cache: Cell,
+    pub client_state: Cell,
+    /// 1 if readers keep too many of the shard's chunks.
+    pub has_pinned_chunks: Cell,
+    /// 0 until the first measurement.
+    pub budget_percent: Cell,
+}
+
 /// The stages of a request.
 #[derive(Clone, Copy, Debug)]
 pub enum Stage {
@@ -355,6 +371,8 @@ pub struct ShardMetrics {
     pub handovers: Cell,
     #[doc(hidden)]
     pub remote: RemoteCells,
+    #[doc(hidden)]
+    pub memory: MemoryCells,
     /// Events that the audit file or topic has missed.
     pub audit_dropped: Cell,
     /// Events that wait for the audit file or topic.

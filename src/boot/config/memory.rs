@@ -22,6 +22,10 @@ pub(super) fn fit(given: &mut Vec<Given>, shards: usize) {
         ("replica.fetch.response.max.bytes", buffers.copied_bytes),
         ("socket.request.max.bytes", message_bytes),
         ("ringlog.batch.decompressed.max.bytes", message_bytes),
+        (
+            "ringlog.remote.cache.bytes",
+            buffers.remote_cache_bytes.saturating_mul(shards),
+        ),
         // One such response may have the state of all shards.
         (
             "ringlog.response.max.bytes",

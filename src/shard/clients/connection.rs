@@ -6,10 +6,11 @@
 //! many requests or bytes are in flight, the socket is not read.
 
 mod login;
+mod sending;
 
 use std::collections::VecDeque;
 use std::future::{Future, poll_fn};
-use std::io::{self, ErrorKind::BrokenPipe, ErrorKind::ConnectionReset};
+use std::io;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -18,7 +19,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::base::MonoMs;
 use crate::certificates::Rules;
 use crate::io::clock::mono_us;
 use crate::io::executor::give_way;
@@ -29,9 +29,8 @@ use crate::io::socket::Socket;
 use crate::io::timer::{Sleep, sleep};
 use crate::io::tls::Channel;
 use crate::limits::{
-    ARRIVAL_FREE_BYTES, CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX,
-    CONNECTION_TURN_US_MAX, CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX,
-    FAREWELL_MS_MAX, LOGIN_MS_MAX,
+    CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX, CONNECTION_TURN_US_MAX,
+    CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX, FAREWELL_MS_MAX, LOGIN_MS_MAX,
 };
 use crate::metrics::Cause;
 #[doc(inline)]
@@ -40,13 +39,14 @@ use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES};
 use crate::quota::Counted;
 use crate::shard::Shard;
 use crate::shard::api::dispatch::{self, Waits};
-use crate::shard::api::response::{Frame, Response};
+use crate::shard::api::response::Response;
 use crate::shard::clients::refusals::tls_fault;
 use crate::shard::clients::timings::{Timing, Timings};
 use crate::shard::peers::arrivals::Arrival;
 use crate::shard::peers::peer::{Peer, Port, identify};
 use crate::shard::peers::pressure::{Held, RoomWait};
 use crate::shard::peers::registry::{Entry, Registered};
+use crate::shard::peers::responses::Backlog;
 use crate::shard::peers::session::Session;
 use crate::shard::replicas::stream::wire::Opening;
 
@@ -104,6 +104,8 @@ pub(crate) async fn serve_as(
         rules,
         received: RecvBuffer::new(),
         unsent: SendQueue::new(),
+        backlog: None,
+        response_wait: RoomWait::default(),
         in_flight: VecDeque::new(),
         ending: None,
         has_left: false,
@@ -140,6 +142,8 @@ struct Connection {
     rules: Option<Arc<Rules>>,
     received: RecvBuffer,
     unsent: SendQueue,
+    backlog: Option<Backlog>,
+    response_wait: RoomWait,
     in_flight: VecDeque<InFlight>,
     /// The reason to end the connection. Earlier requests are still answered, but no more are read.
     ending: Option<End>,
@@ -329,85 +333,6 @@ impl Connection {
         !self.peer.is_exclusive.get()
     }
 
-    /// Moves finished answers to the send queue, in order.
-    fn poll_answers(&mut self, cx: &mut Context<'_>) -> bool {
-        let mut progress = false;
-        while self.unsent.len_bytes() < CONNECTION_UNSENT_BYTES_MAX {
-            let is_exclusive = self.peer.is_exclusive.get() && self.in_flight.len() == 1;
-            let Some(front) = self.in_flight.front_mut() else {
-                break;
-            };
-            let mut response = match &mut front.state {
-                // It has just been polled.
-                State::Working(_) if is_exclusive => break,
-                State::Working(future) => match future.as_mut().poll(cx) {
-                    Poll::Pending => break,
-                    Poll::Ready(response) => response,
-                },
-                State::Done(response) => std::mem::replace(response, Response::Nothing),
-            };
-            let timing = front.timing;
-            self.in_flight.pop_front();
-            progress = true;
-            if let Response::Close(reason) = response {
-                self.abandon(reason);
-                break;
-            }
-            if let Response::Last(frame, reason) = response {
-                self.queue(frame, timing);
-                self.abandon(reason);
-                break;
-            }
-            if self.shard.clients.quotas.limits_clients() {
-                self.shard.throttle_request(&self.peer, &mut response);
-            }
-            match response {
-                Response::Send(frame) => self.queue(frame, timing),
-                _ => self.timings.answered(&self.shard.metrics, timing, 0),
-            }
-        }
-        progress
-    }
-
-    fn queue(&mut self, frame: Frame, timing: Timing) {
-        self.shard.note_errors(&self.peer, timing.api, frame.errors);
-        let bytes = match self.has_left {
-            true => 0,
-            false => self.unsent.push_all(frame.pieces),
-        };
-        self.timings.answered(&self.shard.metrics, timing, bytes);
-    }
-
-    /// Drops all requests after one that closes the connection. Responses to earlier requests are still sent.
-    fn abandon(&mut self, reason: String) {
-        self.ending = Some(End::Fault(self.peer.fault.get(), reason));
-        self.in_flight.clear();
-    }
-
-    fn poll_send(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
-        if self.has_sent_all() {
-            return Ok(false);
-        }
-        let before = self.unsent.len_bytes();
-        let sent = self.socket.poll_send(cx, &mut self.unsent);
-        if self.unsent.len_bytes() < before {
-            // A client that reads slowly is not idle.
-            let bytes = before - self.unsent.len_bytes();
-            let now_us = self.timings.sent(&self.shard.metrics, bytes);
-            self.entry.touch(MonoMs(now_us / 1000));
-        }
-        match sent {
-            Poll::Pending => Ok(false),
-            Poll::Ready(Ok(())) => Ok(true),
-            // With acks=0, a client may leave before it has the answers to earlier requests. Its records still count.
-            Poll::Ready(Err(error)) if matches!(error.kind(), BrokenPipe | ConnectionReset) => {
-                (self.has_left, self.unsent) = (true, SendQueue::new());
-                Ok(true)
-            }
-            Poll::Ready(Err(_)) => Err(End::Peer),
-        }
-    }
-
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
         if !self.may_receive()
             || self.poll_room(cx).is_pending()
@@ -417,6 +342,9 @@ impl Connection {
         }
         if !self.is_turn() {
             return self.poll_left(cx);
+        }
+        if self.poll_response_room(cx).is_pending() {
+            return Ok(false);
         }
         if self.take_frame(cx) {
             return Ok(true);
@@ -472,8 +400,11 @@ impl Connection {
     /// A client without requests in flight may always send a little. Otherwise group members could not send heartbeats
     /// while others wait for the disk.
     fn poll_room(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let holds_little =
-            self.peer.in_flight_bytes.get() == 0 && self.received.len_bytes() <= ARRIVAL_FREE_BYTES;
+        self.arrival.is_crowded = self.shard.clients.is_crowded();
+        let free_bytes = self.arrival.free_bytes();
+        let is_small = self.received.len_bytes() <= free_bytes;
+        self.received.step_bytes = (self.arrival.is_crowded && is_small).then_some(free_bytes);
+        let holds_little = self.peer.in_flight_bytes.get() == 0 && is_small;
         let pressure = &self.shard.clients.pressure;
         pressure.poll_room(cx, &mut self.room_wait, holds_little)
     }

@@ -20,6 +20,8 @@ pub(crate) struct RemoteState {
     /// The loads that have not ended, and the watches that wait for one.
     pub loads: Cell<usize>,
     pub watchers: RefCell<Vec<u64>>,
+    /// True while its readers wait for the memory to copy records.
+    pub lacks_memory: Cell<bool>,
     /// The readers that follow its records, the latest last.
     pub streaks: RefCell<VecDeque<Streak>>,
     pub round: Cell<Round>,
@@ -59,6 +61,9 @@ pub(crate) enum Round {
 impl RemoteState {
     /// True if a reader that has found nothing will hear of a change.
     pub(crate) fn is_loading(&self) -> bool {
-        self.loads.get() > 0 || !self.is_known.get() || self.doubts_start.get()
+        self.loads.get() > 0
+            || self.lacks_memory.get()
+            || !self.is_known.get()
+            || self.doubts_start.get()
     }
 }

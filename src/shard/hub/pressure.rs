@@ -12,7 +12,7 @@ use crate::node::calls::Message;
 #[derive(Default)]
 pub struct Pressure {
     in_flight_bytes: Cell<usize>,
-    in_flight_bytes_max: usize,
+    in_flight_bytes_max: Cell<usize>,
     /// True if a large request has ended since the last check.
     has_freed_much: Cell<bool>,
     deferred: Cell<usize>,
@@ -62,10 +62,15 @@ impl Waiters {
 impl Pressure {
     pub fn new(shards: usize, in_flight_bytes_max: usize) -> Pressure {
         Pressure {
-            in_flight_bytes_max,
+            in_flight_bytes_max: in_flight_bytes_max.into(),
             outboxes: RefCell::new((0..shards).map(|_| Outbox::default()).collect()),
             ..Pressure::default()
         }
+    }
+
+    pub(crate) fn resize(&self, in_flight_bytes_max: usize) {
+        self.in_flight_bytes_max.set(in_flight_bytes_max);
+        self.relax();
     }
 
     /// Ready when another request may be read. Small requests of a connection without others are always read.
@@ -84,7 +89,7 @@ impl Pressure {
 
     /// True if the requests in flight use less than half of their memory limit.
     pub fn is_low(&self) -> bool {
-        self.in_flight_bytes.get() < self.in_flight_bytes_max / 2
+        self.in_flight_bytes.get() < self.in_flight_bytes_max.get() / 2
     }
 
     pub(crate) fn in_flight_bytes(&self) -> usize {
@@ -141,7 +146,7 @@ impl Pressure {
     }
 
     fn holds_much(&self) -> bool {
-        self.in_flight_bytes.get() > self.in_flight_bytes_max
+        self.in_flight_bytes.get() > self.in_flight_bytes_max.get()
     }
 
     fn relax(&self) {

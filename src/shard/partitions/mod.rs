@@ -26,6 +26,7 @@ use crate::node::log_dirs::LogDirs;
 use crate::protocol::ErrorCode;
 use crate::quota::Buckets;
 use crate::shard::hosted::Hosted;
+use crate::shard::memory::Memory;
 use crate::shard::metrics::Metrics;
 use crate::shard::remote::Remote;
 use crate::shard::start::ShardStart;
@@ -37,6 +38,7 @@ pub struct Partitions {
     pub log_dirs: Arc<LogDirs>,
     pub metrics: Metrics,
     pub storage: Rc<Storage>,
+    pub(crate) memory: Arc<Memory>,
     /// Set if the broker has remote storage.
     pub(crate) remote: OnceCell<Rc<Remote>>,
     /// The cluster's state. It changes in one step with the hosted partitions, so a request that it routes to this shard
@@ -54,6 +56,7 @@ impl Partitions {
             log_dirs: start.log_dirs.clone(),
             storage: Storage::new(start, metrics.clone()),
             metrics,
+            memory: start.memory.clone(),
             remote: OnceCell::new(),
             image: RefCell::new(start.image.clone()),
             hosted: RefCell::default(),

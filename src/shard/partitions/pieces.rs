@@ -32,6 +32,8 @@ pub(super) struct Bound {
     pub max_bytes: u32,
     pub min_one_batch: bool,
     pub isolation: Isolation,
+    /// The records that were copied for earlier partitions of the same fetch.
+    pub copied_bytes: usize,
 }
 
 /// The batches of a read.
@@ -145,6 +147,14 @@ pub(super) async fn read_pieces(
             ReadStep::Empty => return Ok(read(Vec::new(), at, rest_after(at))),
             ReadStep::Plan(plan) => {
                 let rest = rest_after(plan.next_offset);
+                // Slow consumers must not pin even more chunks, so they get their records from the file. If the write fails, they
+                // still get them from memory.
+                if partitions.storage.pool.is_pinned() && bound.isolation != Isolation::Everything {
+                    let _ = Box::pin(partitions.storage.write_journaled(hosted)).await;
+                    if hosted.changes() != changes {
+                        continue;
+                    }
+                }
                 let pieces = planned(partitions, hosted, plan).await;
                 if hosted.changes() == changes {
                     let found = pieces.map(|pieces| read(pieces, plan.next_offset, rest));
@@ -196,11 +206,16 @@ fn from_remote(
         .remote
         .get()
         .ok_or(ErrorCode::KafkaStorageError)?;
+    let room = partitions
+        .memory
+        .copy_room()
+        .saturating_sub(bound.copied_bytes);
+    let max_bytes = room.min(bound.max_bytes as usize);
     let read = Read {
         offsets: from..hosted.state.borrow().readable_end(bound.isolation),
-        max_bytes: bound.max_bytes as usize,
+        max_bytes,
         min_one_batch: bound.min_one_batch,
-        has_room: bound.max_bytes > 0 || bound.min_one_batch,
+        has_room: max_bytes > 0 || bound.min_one_batch,
         needs_aborts: bound.isolation == Isolation::ReadCommitted,
     };
     let (pieces, end, aborted, rest) = match remote.read(hosted, &read) {
@@ -211,7 +226,12 @@ fn from_remote(
             bytes,
             end,
             aborted,
-        }) => (vec![Piece::Vec(bytes)], end, aborted, Rest::InLaterSegments),
+        }) => (
+            vec![Piece::Bytes(bytes)],
+            end,
+            aborted,
+            Rest::InLaterSegments,
+        ),
         Ok(RemoteFound::Gap(next)) => return Ok(ControlFlow::Continue(next)),
         Err(Miss::Pending) => (Vec::new(), from, Vec::new(), Rest::Loading),
         Err(Miss::Failed(error)) => return Err(error),
@@ -349,14 +369,17 @@ fn position_before(index_path: &Path, cold: &ColdRead) -> u32 {
 }
 
 /// Returns a range of a file. A blocking thread loads it into the page cache. Then sendfile sends it, or send if that
-/// is configured.
+/// is configured and there is memory for the copy.
 async fn from_disk(
     partitions: &Rc<Partitions>,
     file: Arc<SegmentFile>,
     position: u64,
     len: u64,
 ) -> io::Result<Vec<Piece>> {
-    if partitions.config().fetch_zero_copy == FetchZeroCopy::Never {
+    if partitions.config().fetch_zero_copy == FetchZeroCopy::Never
+        && partitions.memory.copy_room() > 0
+    {
+        let charge = partitions.memory.charge_copy(len as usize);
         let bytes = read_range(file, position, len).await?;
         if (bytes.len() as u64) < len {
             return Err(io::ErrorKind::UnexpectedEof.into());
@@ -365,7 +388,7 @@ async fn from_disk(
             .metrics
             .fetch_copied_bytes
             .add(bytes.len() as u64);
-        return Ok(vec![Piece::Vec(bytes)]);
+        return Ok(vec![Piece::Bytes(charge.attach(bytes))]);
     }
     if !residency::is_resident(&file, position, len) {
         let warmed = file.clone();
@@ -402,6 +425,7 @@ impl Hosted {
             max_bytes: max_bytes.min(u32::MAX as usize) as u32,
             min_one_batch: true,
             isolation: Isolation::ReadUncommitted,
+            copied_bytes: 0,
         };
         partitions.await_remote(self, offset).await;
         let loading = || {

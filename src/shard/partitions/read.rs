@@ -98,18 +98,21 @@ async fn read_all(
         available_bytes: 0,
     };
     let mut left = job.max_bytes;
-    let (mut any, mut files) = (false, 0);
+    let (mut any, mut files, mut copied) = (false, 0, 0);
     for (index, item) in job.items.iter().enumerate() {
         if index % READS_PER_TURN == READS_PER_TURN - 1 {
             yield_to_io().await;
         }
         let bound = item.max_bytes.min(left);
         let subscriber = session.map(|it| (&it.news, it.slots[index]));
-        let read = read_one(partitions, job, item, subscriber, bound, !any).await;
+        let read = read_one(partitions, job, item, subscriber, bound, !any, copied).await;
         let read =
             read.unwrap_or_else(|error| Read::without_records(FetchPart::failed(error), item));
         any |= read.part.record_bytes > 0;
         left = left.saturating_sub(read.part.record_bytes);
+        if matches!(read.part.pieces.first(), Some(Piece::Bytes(_))) {
+            copied += read.part.record_bytes;
+        }
         if matches!(read.part.pieces.first(), Some(Piece::File { .. })) {
             files += 1;
             // The response is full, as at its limit of bytes. Sessions and clients then put the other partitions first.
@@ -148,6 +151,7 @@ async fn read_one(
     subscriber: Option<(&Arc<News>, Slot)>,
     max_bytes: usize,
     min_one_batch: bool,
+    copied_bytes: usize,
 ) -> Result<Read, ErrorCode> {
     let hosted = partitions.get(item.partition);
     let hosted = hosted.ok_or_else(|| partitions.not_hosted(item.partition))?;
@@ -176,6 +180,7 @@ async fn read_one(
         max_bytes: max_bytes.min(u32::MAX as usize) as u32,
         min_one_batch,
         isolation,
+        copied_bytes,
     };
     let epoch = known(item.current_leader_epoch);
     let found = match read_pieces(partitions, &hosted, item.offset, epoch, bound).await {

@@ -9,7 +9,8 @@ use std::task::{Context, Poll};
 
 use crate::base::MonoMs;
 use crate::limits::{
-    ARRIVAL_FREE_BYTES, ARRIVAL_STALL_MS, ARRIVAL_TURN_MS_MAX, ORDINARY_REQUEST_BYTES_MAX,
+    ARRIVAL_FREE_BYTES, ARRIVAL_STALL_MS, ARRIVAL_TURN_MS_MAX, CROWDED_FREE_BYTES,
+    ORDINARY_REQUEST_BYTES_MAX,
 };
 use crate::shard::peers::pressure::{RoomWait, Waiters};
 
@@ -25,7 +26,7 @@ pub struct Arrivals {
 #[derive(Default)]
 struct Crowd {
     held_bytes: Cell<usize>,
-    held_bytes_max: usize,
+    held_bytes_max: Cell<usize>,
     /// The time at which the request got its turn that is read although the limit is reached.
     turn: Cell<Option<MonoMs>>,
     waiting: Waiters,
@@ -40,13 +41,25 @@ pub struct Arrival {
     /// True if all arrived bytes were received, so the client has to send more.
     is_dry: bool,
     wait: RoomWait,
+    /// True if the shard's requests are far beyond their budgets.
+    pub(crate) is_crowded: bool,
+}
+
+impl Arrival {
+    /// The bytes that the connection may hold whatever the budgets say.
+    pub(crate) fn free_bytes(&self) -> usize {
+        match self.is_crowded {
+            true => CROWDED_FREE_BYTES,
+            false => ARRIVAL_FREE_BYTES,
+        }
+    }
 }
 
 impl Arrivals {
     /// Ordinary requests may hold this much, and large ones as much again.
     pub fn new(held_bytes_max: usize) -> Arrivals {
         let crowd = || Crowd {
-            held_bytes_max,
+            held_bytes_max: held_bytes_max.into(),
             ..Crowd::default()
         };
         Arrivals {
@@ -54,6 +67,18 @@ impl Arrivals {
             large: crowd(),
             has_freed_much: Cell::default(),
         }
+    }
+
+    pub(crate) fn resize(&self, held_bytes_max: usize) {
+        for crowd in [&self.ordinary, &self.large] {
+            if crowd.held_bytes_max.replace(held_bytes_max) < held_bytes_max {
+                crowd.waiting.wake_all();
+            }
+        }
+    }
+
+    pub(crate) fn held_bytes(&self) -> usize {
+        self.ordinary.held_bytes.get() + self.large.held_bytes.get()
     }
 
     /// Ready when more of this request may be received.
@@ -65,7 +90,7 @@ impl Arrivals {
     ) -> Poll<()> {
         arrival.is_dry = false;
         let crowd = self.crowd(arrival);
-        if arrival.has_turn || arrival.held_bytes < ARRIVAL_FREE_BYTES || !crowd.is_high() {
+        if arrival.has_turn || arrival.held_bytes < arrival.free_bytes() || !crowd.is_high() {
             return Poll::Ready(());
         }
         if crowd.turn.get().is_none() {
@@ -84,6 +109,12 @@ impl Arrivals {
     /// The broker does not read this connection for a while.
     pub fn is_muted(&self, arrival: &mut Arrival) {
         arrival.is_dry = false;
+    }
+
+    /// The request waits for something else, so others may have its turn.
+    pub(crate) fn stand_back(&self, arrival: &mut Arrival) {
+        self.is_muted(arrival);
+        self.finish(arrival, arrival.held_bytes);
     }
 
     /// Sets the size of the whole request, once its first bytes have arrived.
@@ -125,7 +156,7 @@ impl Arrivals {
     /// True if other requests wait for the memory of this one, and it makes no progress or takes too long.
     pub fn is_overdue(&self, arrival: &Arrival, last_active: MonoMs, now: MonoMs) -> bool {
         let crowd = self.crowd(arrival);
-        if !arrival.is_dry || arrival.held_bytes < ARRIVAL_FREE_BYTES || !crowd.is_high() {
+        if !arrival.is_dry || arrival.held_bytes < arrival.free_bytes() || !crowd.is_high() {
             return false;
         }
         let turn = crowd.turn.get().filter(|_| arrival.has_turn);
@@ -153,7 +184,7 @@ impl Arrivals {
 
 impl Crowd {
     fn is_high(&self) -> bool {
-        self.held_bytes.get() > self.held_bytes_max
+        self.held_bytes.get() > self.held_bytes_max.get()
     }
 }
 

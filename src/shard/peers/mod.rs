@@ -7,6 +7,7 @@ pub mod peer;
 pub mod pressure;
 pub mod quotas;
 pub mod registry;
+pub(crate) mod responses;
 pub mod share_sessions;
 
 pub use crate::net::logins as session;
@@ -45,6 +46,10 @@ pub struct Clients {
     pub pressure: Rc<pressure::Pressure>,
     /// The requests that are only partly received.
     pub arrivals: arrivals::Arrivals,
+    /// The memory of both kinds of requests from which the shard is crowded, and whether it was since the last check.
+    pub(crate) crowded_bytes: Cell<usize>,
+    pub(crate) was_crowded: Cell<bool>,
+    pub(crate) responses: Rc<responses::Responses>,
     pub quotas: quotas::Quotas,
     /// The log lines about requests that were answered with an error.
     pub(super) refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
@@ -74,10 +79,23 @@ impl Clients {
             fetch_rules: Cell::default(),
             pressure: Rc::new(pressure::Pressure::new(shards, buffers.in_flight_bytes)),
             arrivals: arrivals::Arrivals::new(buffers.arriving_bytes),
+            crowded_bytes: buffers.crowded_bytes.into(),
+            was_crowded: Cell::new(false),
+            responses: Rc::new(responses::Responses::new(start.memory.clone(), shards)),
             refusals: RefCell::default(),
             quotas: quotas::Quotas::new(start.quota_buckets.clone()),
             telemetry: start.telemetry.clone(),
         }
+    }
+
+    /// True if the small requests that are exempt from the budgets have added up, because there are thousands of connections.
+    pub(crate) fn is_crowded(&self) -> bool {
+        let held = self.pressure.in_flight_bytes() + self.arrivals.held_bytes();
+        let is_crowded = held > self.crowded_bytes.get();
+        if is_crowded {
+            self.was_crowded.set(true);
+        }
+        is_crowded
     }
 }
 

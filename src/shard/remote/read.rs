@@ -5,6 +5,8 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use super::cache::Need;
 use super::loads::Wanted;
 use super::state::{Miss, Remote};
@@ -35,7 +37,7 @@ pub(crate) struct Read {
 pub(crate) enum Found {
     Records {
         /// A copy, so that a slow client keeps no window from other readers.
-        bytes: Vec<u8>,
+        bytes: Bytes,
         end: Offset,
         aborted: Vec<AbortedTxn>,
     },
@@ -55,6 +57,10 @@ impl Remote {
     pub(crate) fn read(self: &Rc<Self>, hosted: &Rc<Hosted>, read: &Read) -> Result<Found, Miss> {
         let from = read.offsets.start;
         let place = self.place(hosted, from)?;
+        if read.has_room && self.memory.copy_room() == 0 {
+            self.await_copy_room(hosted);
+            return Err(Miss::Pending);
+        }
         let need = if read.has_room { Need::Now } else { Need::Soon };
         let wanted = Wanted {
             need,
@@ -91,7 +97,7 @@ impl Remote {
             };
             self.note_read(hosted, from..end, bytes.len(), (place.segment.id, index));
             return Ok(Found::Records {
-                bytes: bytes.to_vec(),
+                bytes: self.memory.charge_copy(bytes.len()).attach(bytes.to_vec()),
                 end,
                 aborted,
             });

@@ -14,12 +14,13 @@ use super::errands::{Errands, lock};
 use crate::base::{LogLimit, TopicPartition};
 use crate::io::clock;
 use crate::io::timer::{TaskBell, in_time, sleep};
-use crate::limits::{REMOTE_CHORES_MAX, REMOTE_EVICTION_MS};
+use crate::limits::{REMOTE_CHORES_MAX, REMOTE_EVICTION_MS, RESPONSE_MEMORY_POLL_MS};
 use crate::metadata::config::RemoteLimits;
 use crate::protocol::ErrorCode;
 use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
+use crate::shard::memory::Memory;
 use crate::shard::metrics::Metrics;
 use crate::shard::storage::Storage;
 use crate::shard::tiered::Tiered;
@@ -57,6 +58,9 @@ pub(crate) struct Remote {
     pub(super) read_errors: RefCell<LogLimit<10, 60_000>>,
     pub(super) storage: Rc<Storage>,
     pub(super) metrics: Metrics,
+    pub(super) memory: Arc<Memory>,
+    /// The partitions whose readers wait for the memory to copy records.
+    lacking_memory: RefCell<Vec<Rc<Hosted>>>,
     pub(super) cache: RefCell<Cache>,
     pub(super) cache_bell: TaskBell,
     /// Notified when memory may have become free.
@@ -71,6 +75,7 @@ impl Remote {
         limits: RemoteLimits,
         storage: Rc<Storage>,
         metrics: Metrics,
+        memory: Arc<Memory>,
     ) -> io::Result<Rc<Remote>> {
         let (errands, bell) = Errands::new()?;
         let remote = Rc::new(Remote {
@@ -86,6 +91,8 @@ impl Remote {
             read_errors: RefCell::default(),
             storage,
             metrics,
+            memory,
+            lacking_memory: RefCell::default(),
             cache_bell: TaskBell::default(),
             room: Condition::default(),
             loads: Cell::new(0),
@@ -109,10 +116,34 @@ impl Remote {
             }
             sleep(Duration::from_millis(REMOTE_EVICTION_MS)).await;
             let mut cache = self.cache.borrow_mut();
-            cache.limit = self.limits.get().cache_bytes as usize;
+            cache.limit = self.memory.scaled(self.limits.get().cache_bytes as usize);
             cache.sweep(clock::now().mono);
             self.metrics.remote.cache_bytes.set(cache.bytes as u64);
             self.room.notify();
+        }
+    }
+
+    /// Wakes the readers of a partition once records may be copied again.
+    pub(super) fn await_copy_room(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        if hosted.remote.lacks_memory.replace(true) {
+            return;
+        }
+        self.lacking_memory.borrow_mut().push(hosted.clone());
+        if self.lacking_memory.borrow().len() == 1 {
+            spawn(self.clone().wake_with_copy_room());
+        }
+    }
+
+    async fn wake_with_copy_room(self: Rc<Self>) {
+        loop {
+            sleep(Duration::from_millis(RESPONSE_MEMORY_POLL_MS)).await;
+            if self.memory.copy_room() > 0 {
+                break;
+            }
+        }
+        for hosted in self.lacking_memory.take() {
+            hosted.remote.lacks_memory.set(false);
+            self.wake_readers(&hosted);
         }
     }
 

@@ -13,8 +13,8 @@ use super::families::{OfBroker, Page};
 use super::jmx::OfKafka;
 use super::membership::OfMember;
 use super::surveyor::Findings;
-use crate::io::memory::resident_bytes;
-use crate::node::metrics::{Cell, ShardMetrics};
+use crate::io::memory::{anonymous_bytes, resident_bytes};
+use crate::node::metrics::{Cell, MemoryCells, ShardMetrics};
 use crate::protocol::ApiKey;
 use crate::quota::Quota;
 use crate::telemetry::Telemetry;
@@ -398,11 +398,37 @@ impl Collector for Cells {
             "The sum of their throttle times",
         );
         page.counters(name, help, self.labelled("quota", seconds))?;
-        process(page)
+        process(page)?;
+        self.memory(page)
     }
 }
 
 impl Cells {
+    fn memory(&self, page: &mut Page<'_>) -> fmt::Result {
+        let sum = |cell: fn(&MemoryCells) -> &Cell| -> u64 {
+            self.0.iter().map(|it| cell(&it.memory).get()).sum()
+        };
+        let percent = sum(|it| &it.budget_percent);
+        if percent == 0 {
+            return Ok(());
+        }
+        let counted = [
+            ("requests", sum(|it| &it.requests)),
+            ("fetches", sum(|it| &it.fetches)),
+            ("responses", sum(|it| &it.responses)),
+            ("records", sum(|it| &it.records)),
+            ("remote_cache", sum(|it| &it.remote_cache)),
+            ("client_state", sum(|it| &it.client_state)),
+        ];
+        let total: u64 = counted.iter().map(|it| it.1).sum();
+        let other = anonymous_bytes().map(|it| ("other", it.saturating_sub(total)));
+        let uses = counted.into_iter().chain(other);
+        let series = uses.map(|(name, bytes)| ([("use", name.to_owned())], bytes));
+        page.gauges("ringlog_memory_bytes", "Memory by its use", series)?;
+        let help = "Size of the memory budgets relative to their full size. Below 1, other uses have taken their memory";
+        page.gauge("ringlog_memory_budget_ratio", help, percent as f64 / 100.0)
+    }
+
     fn by_shard(&self, cell: fn(&ShardMetrics) -> &Cell) -> impl Iterator<Item = (Labels<1>, u64)> {
         let shards = self.0.iter().enumerate();
         shards.map(move |(index, shard)| ([("shard", index.to_string())], cell(shard).get()))

@@ -9,7 +9,7 @@ use std::fmt;
 use std::ops::Deref;
 use std::ptr::NonNull;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use crossbeam_queue::ArrayQueue;
 
@@ -70,6 +70,8 @@ pub struct ChunkPool {
     held_bytes_max: usize,
     /// The size of all chunks that are not full yet, without the smallest ones.
     open_bytes: AtomicUsize,
+    /// The size of the chunks that tails have released, but that readers still hold.
+    pinned_bytes: AtomicUsize,
 }
 
 impl ChunkPool {
@@ -80,6 +82,7 @@ impl ChunkPool {
             held_bytes: AtomicUsize::new(0),
             held_bytes_max,
             open_bytes: AtomicUsize::new(0),
+            pinned_bytes: AtomicUsize::new(0),
         })
     }
 
@@ -91,6 +94,13 @@ impl ChunkPool {
     /// True if the pool exceeds its target, so that written chunks may be freed.
     pub fn is_over(&self) -> bool {
         self.held_bytes() > self.held_bytes_max
+    }
+
+    /// True if readers alone keep more than the target in use.
+    #[doc(hidden)]
+    #[inline]
+    pub fn is_pinned(&self) -> bool {
+        self.pinned_bytes.load(Ordering::Relaxed) > self.held_bytes_max
     }
 
     /// The class of the next chunk of a tail that will grow by `coming` bytes. Normally this is the size class that the
@@ -129,6 +139,7 @@ impl ChunkPool {
         let chunk = Chunk {
             memory: Some(memory),
             home: self.clone(),
+            is_pinned: AtomicBool::new(false),
         };
         ChunkWriter {
             chunk: Arc::new(chunk),
@@ -206,6 +217,7 @@ impl Drop for Memory {
 struct Chunk {
     memory: Option<Memory>,
     home: Arc<ChunkPool>,
+    is_pinned: AtomicBool,
 }
 
 // SAFETY: shared references only read. The one writer (`ChunkWriter` is neither Clone nor made
@@ -225,6 +237,10 @@ impl Chunk {
 impl Drop for Chunk {
     fn drop(&mut self) {
         if let Some(memory) = self.memory.take() {
+            if *self.is_pinned.get_mut() {
+                let pinned = &self.home.pinned_bytes;
+                pinned.fetch_sub(memory.class.bytes(), Ordering::Relaxed);
+            }
             self.home.give_back(memory);
         }
     }
@@ -248,6 +264,15 @@ impl ChunkWriter {
 
     pub(crate) fn end(&self) -> usize {
         self.end
+    }
+
+    /// Counts the chunk as pinned if readers still hold it. Its tail calls this once, when it releases the chunk.
+    pub(crate) fn leave_to_readers(&self) {
+        if Arc::strong_count(&self.chunk) > 1 {
+            self.chunk.is_pinned.store(true, Ordering::Relaxed);
+            let pinned = &self.chunk.home.pinned_bytes;
+            pinned.fetch_add(self.capacity(), Ordering::Relaxed);
+        }
     }
 
     /// Appends as many of `bytes` as fit, and returns their number.

@@ -56,16 +56,33 @@ pub fn resident_bytes() -> Option<u64> {
     bytes_in(Path::new("/proc/self/status"), "VmRSS:")
 }
 
+/// The part of it that the kernel cannot reclaim without swap.
+#[doc(hidden)]
+pub fn anonymous_bytes() -> Option<u64> {
+    bytes_in(Path::new("/proc/self/status"), "RssAnon:")
+}
+
 /// The memory that the process may use: that of the host, or the lowest limit of its control groups.
 #[doc(hidden)]
 pub fn allowed_bytes() -> Option<u64> {
     // Read once, so that all shards divide the same figure.
     static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
-    *ALLOWED.get_or_init(|| {
-        let host = bytes_in(Path::new("/proc/meminfo"), "MemTotal:");
-        let limits = host.into_iter().chain(cgroup::memory_bytes(Path::new("/")));
-        limits.min()
-    })
+    *ALLOWED.get_or_init(current_limit_bytes)
+}
+
+/// The same at this moment. A container can be resized while it runs.
+#[doc(hidden)]
+pub fn current_limit_bytes() -> Option<u64> {
+    let host = bytes_in(Path::new("/proc/meminfo"), "MemTotal:");
+    let limits = host.into_iter().chain(cgroup::memory_bytes(Path::new("/")));
+    limits.min()
+}
+
+/// The bytes that an accepted socket may hold before it has sent them, for a process with this memory limit. 2,048 full sockets then
+/// use an eighth of it. The range is from one offloaded packet to the kernel's default maximum for a send buffer.
+#[doc(hidden)]
+pub fn socket_unsent_bytes(limit_bytes: u64) -> u32 {
+    (limit_bytes / 8 / 2048).clamp(64 << 10, 4 << 20) as u32
 }
 
 /// A figure of the kernel, such as `VmRSS: 12 kB`.

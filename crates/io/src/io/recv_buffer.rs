@@ -12,6 +12,9 @@ pub struct RecvBuffer {
     /// The length of the current frame, once its first bytes have arrived.
     expected: Option<usize>,
     last_frame: usize,
+    /// If memory is short, the most bytes of one receive, up to 64 KiB. The buffer then gets no room in advance.
+    #[doc(hidden)]
+    pub step_bytes: Option<usize>,
 }
 
 /// Frames smaller than this always arrive through the shared landing buffer.
@@ -59,7 +62,8 @@ impl RecvBuffer {
         self.expected = Some(len);
         let missing = len - self.bytes.len();
         let deserved = self.bytes.len().max(self.last_frame);
-        if self.bytes.capacity() - self.bytes.len() < missing.min(LARGE_FRAME) {
+        let room = self.bytes.capacity() - self.bytes.len();
+        if room < missing.min(LARGE_FRAME) && self.step_bytes.is_none() {
             self.bytes.reserve(missing.min(deserved));
         }
     }

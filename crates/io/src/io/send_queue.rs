@@ -8,6 +8,9 @@ use bytes::Bytes;
 use super::chunk::ChunkSlice;
 use super::segment_file::SegmentFile;
 
+/// An empty queue keeps room for at most this many pieces. One response can have tens of thousands.
+const IDLE_PIECES_MAX: usize = 128;
+
 /// Bytes to send, from memory or from a file.
 #[derive(Clone, Debug)]
 pub enum Piece {
@@ -83,6 +86,7 @@ impl SendQueue {
     /// Adds several pieces. Returns the number of their bytes.
     pub fn push_all(&mut self, pieces: Vec<Piece>) -> u64 {
         let before = self.len_bytes();
+        self.pieces.reserve(pieces.len());
         pieces.into_iter().for_each(|piece| self.push(piece));
         self.len_bytes() - before
     }
@@ -95,6 +99,22 @@ impl SendQueue {
     /// True if everything is sent.
     pub fn is_empty(&self) -> bool {
         self.left == 0
+    }
+
+    /// The memory that only this queue keeps in use. Chunks and files are shared with other readers.
+    #[doc(hidden)]
+    pub fn owned_bytes(&self) -> usize {
+        let owned = self.pieces.iter().map(|piece| match piece {
+            Piece::Bytes(bytes) => bytes.len(),
+            Piece::Vec(bytes) => bytes.capacity(),
+            Piece::Chunk(_) | Piece::File { .. } => 0,
+        });
+        owned.sum::<usize>() + self.pieces.len() * size_of::<Piece>()
+    }
+
+    #[doc(hidden)]
+    pub fn has_chunks(&self) -> bool {
+        self.pieces.iter().any(|it| matches!(it, Piece::Chunk(_)))
     }
 
     pub(super) fn head(&self) -> Option<Head<'_>> {
@@ -143,6 +163,9 @@ impl SendQueue {
                 self.pieces.pop_front();
                 self.sent = 0;
             }
+        }
+        if self.left == 0 && self.pieces.capacity() > IDLE_PIECES_MAX {
+            self.pieces = VecDeque::new();
         }
         of_chunks
     }

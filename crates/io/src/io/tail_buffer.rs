@@ -24,6 +24,12 @@ struct Held {
     writer: ChunkWriter,
 }
 
+impl Drop for Held {
+    fn drop(&mut self) {
+        self.writer.leave_to_readers();
+    }
+}
+
 impl Held {
     fn end(&self) -> u64 {
         self.base + self.writer.end() as u64

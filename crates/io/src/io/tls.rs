@@ -156,6 +156,15 @@ impl Channel {
         }
     }
 
+    /// Makes the close a reset, which frees the unsent bytes in the kernel.
+    #[doc(hidden)]
+    pub fn discard_on_close(&self) {
+        match self {
+            Channel::Plain(socket) => socket.discard_on_close(),
+            Channel::Tls(tls) => tls.socket.discard_on_close(),
+        }
+    }
+
     /// Signals to the peer that nothing more will be sent. Receiving goes on.
     pub fn end_sending(&mut self) {
         match self {
@@ -305,6 +314,7 @@ impl TlsSocket {
             } else {
                 // The socket's buffer is new each time, because the session keeps incomplete records.
                 let mut received = RecvBuffer::new();
+                received.step_bytes = buffer.step_bytes;
                 if ready!(self.socket.poll_recv(cx, &mut received))? == 0 {
                     return Poll::Ready(Ok(0));
                 }

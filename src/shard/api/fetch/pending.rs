@@ -26,8 +26,10 @@ use crate::shard::partitions::watch::Watch;
 use crate::shard::peers::peer::Peer;
 use crate::shard::peers::pressure::Held;
 
-/// A waiting fetch with at most this number of partitions does not count against the shard's memory.
-const UNCOUNTED_PARTITIONS_MAX: usize = 1000;
+/// A fetch with at most this number of partitions needs about as much memory as its connection, and does not count.
+const UNCOUNTED_PARTITIONS_MAX: usize = 8;
+/// A fetch with more partitions than this also counts as a request in flight.
+const ORDINARY_PARTITIONS_MAX: usize = 1000;
 /// The memory of a fetch for one partition, here and at the partition's owner.
 const PARTITION_BYTES: usize = 2 * size_of::<Part>();
 
@@ -127,7 +129,14 @@ impl PendingFetch {
         access: &Access,
         held: Held,
     ) {
-        let held = self.hold(shard, held);
+        let partitions = self.parts.len() + self.refused.len();
+        let _charge = (partitions > UNCOUNTED_PARTITIONS_MAX).then(|| {
+            shard
+                .clients
+                .responses
+                .charge_fetch(partitions * PARTITION_BYTES)
+        });
+        let held = self.hold(shard, held, partitions);
         if held.is_some() {
             yield_to_io().await;
         }
@@ -144,12 +153,13 @@ impl PendingFetch {
         }
     }
 
-    /// Counts the memory of a waiting request after its frame is freed. Small amounts do not count, because the number
-    /// of connections is limited. But with a session, a short request can fetch many partitions, so it may wait only
+    /// Counts a fetch as a request in flight if it is large, or if the budget for waiting fetches is full. Such a fetch may wait only
     /// while enough memory is free. Otherwise the connection waits before its next request, which needs no memory.
-    fn hold(&mut self, shard: &Shard, mut held: Held) -> Option<Held> {
-        let partitions = self.parts.len() + self.refused.len();
-        if partitions <= UNCOUNTED_PARTITIONS_MAX {
+    fn hold(&mut self, shard: &Shard, mut held: Held, partitions: usize) -> Option<Held> {
+        if partitions <= UNCOUNTED_PARTITIONS_MAX
+            || partitions <= ORDINARY_PARTITIONS_MAX
+                && (self.follower.is_some() || shard.clients.responses.may_fetches_wait())
+        {
             return None;
         }
         held.change(partitions * PARTITION_BYTES);

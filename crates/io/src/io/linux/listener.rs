@@ -16,6 +16,7 @@ use super::alarm::sleep;
 use super::clock;
 use super::readiness::Readiness;
 use crate::base::MonoMs;
+use crate::io::memory;
 
 /// Options of listening sockets. The system's defaults apply to options that are not set.
 #[derive(Clone, Copy, Debug)]
@@ -132,6 +133,10 @@ fn new_socket(address: SocketAddr, options: ListenOptions) -> io::Result<Socket>
     }
     if let Some(bytes) = options.receive_buffer_bytes {
         socket.set_recv_buffer_size(bytes)?;
+    }
+    // Unlike a small send buffer, this does not limit the bytes in flight on a long link. Some sandboxes lack the option.
+    if let Some(limit) = memory::allowed_bytes() {
+        let _ = socket.set_tcp_notsent_lowat(memory::socket_unsent_bytes(limit));
     }
     Ok(socket)
 }

@@ -130,7 +130,7 @@ impl Socket {
             None => LANDING.with_borrow_mut(|landing| {
                 let landing = match buffer.wants_length_first() {
                     true => &mut landing[..LENGTH_BYTES],
-                    false => &mut landing[..],
+                    false => &mut landing[..buffer.step_bytes.unwrap_or(LANDING_BYTES)],
                 };
                 // SAFETY: the landing buffer has this length.
                 let received = unsafe { recv(fd, landing.as_mut_ptr(), landing.len()) }?;
@@ -198,6 +198,11 @@ impl Socket {
                 result => return Poll::Ready(result),
             }
         }
+    }
+
+    /// Makes the close a reset. Otherwise the kernel would keep the unsent bytes for minutes.
+    pub(in crate::io) fn discard_on_close(&self) {
+        let _ = socket2::SockRef::from(&self.fd).set_linger(Some(std::time::Duration::ZERO));
     }
 
     /// Signals to the peer that nothing more will be sent. Receiving goes on.

@@ -114,6 +114,9 @@ impl Socket {
     pub fn end_sending(&self) {
         self.end().end_sending();
     }
+
+    /// The simulated network has no memory to free.
+    pub(in crate::io) fn discard_on_close(&self) {}
 }
 
 /// The next bytes to send. Bytes of a file are read only now, as by sendfile.

@@ -213,3 +213,16 @@ proptest! {
         prop_assert_eq!(pool.held_bytes(), 0);
     }
 }
+
+#[test]
+fn released_chunks_are_pinned_until_their_readers_leave() {
+    let pool = ChunkPool::new(PAGE);
+    let mut tail = TailBuffer::empty(&pool);
+    tail.append(&[&[7; 4 * PAGE]]);
+    let read = tail.slices(0, 1);
+    assert!(!pool.is_pinned());
+    tail.release_below(tail.end());
+    assert!(pool.is_pinned());
+    drop(read);
+    assert!(!pool.is_pinned());
+}

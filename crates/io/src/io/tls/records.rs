@@ -10,7 +10,7 @@ use crate::base::ReadAt;
 use crate::io::send_queue::{Head, SendQueue};
 
 /// The bytes that are encrypted together, and then sent: a few records.
-const CHUNK_BYTES: usize = 64 * 1024;
+pub const CHUNK_BYTES: usize = 64 * 1024;
 /// Unused bytes at the start of a buffer. Large buffers begin at a page, and a record adds 5 to 13 bytes before its text. But on AMD's
 /// Zen 3 with an older glibc, a copy is twenty times slower if its target is 1 to 31 bytes further into its page than its source.
 const SKEW_BYTES: usize = 128;

@@ -1,0 +1,211 @@
+//! A broker with little memory slows clients down instead of growing.
+
+use std::fs;
+use std::time::Duration;
+
+use kafka_protocol::messages::{FetchRequest, MetadataRequest};
+
+use crate::common::broker::Kind;
+use crate::common::metrics::{get, value};
+use crate::common::mount::{in_control_group, may_mount};
+use crate::common::proc::anonymous_kib;
+use crate::common::tiered::{EARLIEST_LOCAL, SETTINGS};
+use crate::common::wire::{
+    Connection, Heard, batch, fetch_request, list_offsets_request, metadata_request,
+    produce_request, produce_to_all,
+};
+use crate::common::{Broker, Options, wait_for, wait_until};
+
+const LIMIT: Duration = Duration::from_secs(120);
+const MIB: u64 = 1 << 20;
+const MEMORY: u64 = 128 * MIB;
+const CLOSED: &str = "its unread responses held memory";
+
+/// The kernel does not enforce this limit, so a failure shows as a figure.
+fn start(test: &str, options: Options) -> Option<Broker> {
+    let mut options = options.one_shard();
+    options.starter = in_control_group("max", &MEMORY.to_string());
+    may_mount(test).then(|| Broker::start_kind(Kind::Ringlog, options))
+}
+
+fn metric(broker: &Broker, series: &str) -> f64 {
+    wait_for(series, LIMIT, || {
+        value(&get(broker.admin(), "/metrics"), series)
+    })
+}
+
+fn used(broker: &Broker, name: &str) -> u64 {
+    metric(broker, &format!("ringlog_memory_bytes{{use=\"{name}\"}}")) as u64
+}
+
+fn fetch_all(partitions: i32, offset: i64) -> FetchRequest {
+    let mut request = fetch_request("t", 0, offset, 1 << 20).with_max_bytes(50 << 20);
+    let first = request.topics[0].partitions.remove(0);
+    let all = (0..partitions).map(|it| first.clone().with_partition(it));
+    request.topics[0].partitions = all.collect();
+    request.with_max_wait_ms(60_000)
+}
+
+/// A connection that sends these requests, and reads nothing.
+fn stalled(broker: &Broker, frames: &[u8]) -> Connection {
+    let mut connection = broker.connect();
+    connection.send_raw(frames);
+    connection
+}
+
+/// Waits until the broker closes stalled connections. It must stay within its limit meanwhile.
+fn await_closing(broker: &Broker) {
+    wait_until("a closed connection", LIMIT, || {
+        let bytes = anonymous_kib(broker.pid()) << 10;
+        assert!(bytes < MEMORY, "the broker uses {} MiB", bytes / MIB);
+        broker.log().contains(CLOSED)
+    });
+}
+
+#[test]
+fn stalled_readers_of_remote_records_make_room_for_others() {
+    let test = "stalled_readers_of_remote_records_make_room_for_others";
+    let Some(broker) = start(test, Options::default().with_tier()) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 4, &SETTINGS);
+    let records = batch(&[&[7; 900_000]]);
+    for partition in 0..4 {
+        for offset in 0..2 {
+            assert_eq!(
+                connection.produce("t", partition, records.clone()),
+                (0, offset)
+            );
+        }
+        let request = list_offsets_request("t", partition, EARLIEST_LOCAL);
+        wait_until("a remote segment", LIMIT, || {
+            connection.call(9, &request).topics[0].partitions[0].offset > 0
+        });
+    }
+    let frames = connection.frame(11, &fetch_all(4, 0)).repeat(4);
+    let crowd = Vec::from_iter((0..200).map(|_| stalled(&broker, &frames)));
+    await_closing(&broker);
+    // Copies get a sixteenth of the memory, and one batch may exceed that.
+    assert!(used(&broker, "responses") < MEMORY / 16 + 2 * MIB);
+    assert_eq!(connection.fetch("t", 0, 1).1.len(), 1, "local records");
+    connection.send(11, &fetch_all(1, 0));
+    drop(crowd);
+    let answer = connection.answer::<FetchRequest>(11, LIMIT);
+    let read = answer.responses[0].partitions[0].records.as_ref();
+    assert_eq!(read.map(|it| it.len()), Some(records.len()));
+    wait_until("free memory", LIMIT, || used(&broker, "responses") == 0);
+}
+
+#[test]
+fn unread_metadata_responses_delay_further_ones_but_no_produce() {
+    let test = "unread_metadata_responses_delay_further_ones_but_no_produce";
+    let Some(broker) = start(test, Options::default()) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1000, &[]);
+    let frames = connection.frame(8, &metadata_request("t")).repeat(200);
+    let crowd = Vec::from_iter((0..150).map(|_| stalled(&broker, &frames)));
+    await_closing(&broker);
+    assert!(used(&broker, "responses") < 2 * MEMORY / 8);
+    assert_eq!(connection.produce("t", 0, batch(&[b"meanwhile"])), (0, 0));
+    connection.send(8, &metadata_request("t"));
+    drop(crowd);
+    let answer = connection.answer::<MetadataRequest>(8, LIMIT);
+    assert_eq!(answer.topics[0].partitions.len(), 1000);
+}
+
+#[test]
+fn a_paused_consumer_stays_connected_and_holds_little_in_the_kernel() {
+    let test = "a_paused_consumer_stays_connected_and_holds_little_in_the_kernel";
+    let Some(broker) = start(test, Options::default()) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 4, &[]);
+    connection.call(7, &produce_to_all("t", 4, -1, batch(&[&[7; 900_000]])));
+    let mut paused = stalled(&broker, &connection.frame(11, &fetch_all(4, 0)));
+    paused.stream().peek(&mut [0]).expect("the response");
+    // This is longer than a response may stall during a shortage.
+    std::thread::sleep(Duration::from_secs(7));
+    let sent = broker.metric("ringlog_sent_bytes_total");
+    assert!(sent < MIB, "the kernel has taken {sent} bytes");
+    assert!(matches!(paused.hear(LIMIT), Heard::Frame(it) if it.len() > 4 * 900_000));
+}
+
+#[test]
+fn stalled_consumers_do_not_keep_all_recent_records_in_memory() {
+    let test = "stalled_consumers_do_not_keep_all_recent_records_in_memory";
+    let Some(broker) = start(test, Options::default()) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 100, &[]);
+    // Such small batches go to the journal, so at first only memory can serve them.
+    let request = produce_to_all("t", 100, -1, batch(&[&[7; 12_000]]));
+    let mut crowd = Vec::new();
+    for offset in 0..70 {
+        connection.call(7, &request);
+        crowd.push(stalled(
+            &broker,
+            &connection.frame(11, &fetch_all(100, offset)),
+        ));
+        let bytes = used(&broker, "records");
+        assert!(bytes < MEMORY / 2, "records use {} MiB", bytes / MIB);
+    }
+    await_closing(&broker);
+}
+
+#[test]
+fn waiting_fetches_have_a_budget() {
+    let Some(broker) = start("waiting_fetches_have_a_budget", Options::default()) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1000, &[]);
+    let frame = connection.frame(11, &fetch_all(1000, 0).with_max_wait_ms(600_000));
+    let crowd = Vec::from_iter((0..50).map(|_| stalled(&broker, &frame)));
+    let is_answered = |it: &&Connection| {
+        it.stream().set_nonblocking(true).expect("a socket");
+        it.stream().peek(&mut [0]).is_ok_and(|len| len == 1)
+    };
+    wait_until("answers to those that may not wait", LIMIT, || {
+        crowd.iter().filter(is_answered).count() >= 25 && used(&broker, "fetches") > 0
+    });
+}
+
+#[test]
+fn partial_requests_of_many_connections_stay_in_their_sockets() {
+    let test = "partial_requests_of_many_connections_stay_in_their_sockets";
+    let Some(broker) = start(test, Options::default()) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    let frame = connection.frame(7, &produce_request("t", 0, 1, batch(&[&[7; 60_000]])));
+    let _crowd = Vec::from_iter((0..600).map(|_| stalled(&broker, &frame[..60_000])));
+    wait_until("a closed connection", LIMIT, || {
+        broker
+            .log()
+            .contains("a half-received request made no progress")
+    });
+    assert_eq!(connection.produce("t", 0, batch(&[b"meanwhile"])), (0, 0));
+}
+
+#[test]
+fn budgets_follow_a_resized_container() {
+    let Some(broker) = start("budgets_follow_a_resized_container", Options::default()) else {
+        return;
+    };
+    for (limit, ratio) in [(MIB, 0.12), (8 * MEMORY, 1.0)] {
+        for file in ["memory.max", "memory/memory.max"] {
+            let path = format!("/proc/{}/root/sys/fs/cgroup/{file}", broker.pid());
+            fs::write(path, limit.to_string()).expect("the stand-in for the control group");
+        }
+        wait_until("the new limit", LIMIT, || {
+            metric(&broker, "ringlog_limit_max{limit=\"memory\"}") as u64 == limit
+                && (metric(&broker, "ringlog_memory_budget_ratio") - ratio).abs() < 0.001
+        });
+    }
+}
