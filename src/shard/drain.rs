@@ -9,7 +9,7 @@ use crate::base::MonoMs;
 use crate::io::timer::in_time;
 use crate::io::timer::sleep;
 use crate::io::{blocking, clock, executor, files};
-use crate::limits::{DRAIN_GRACE_MS, DRAIN_MS_MAX};
+use crate::limits::{DRAIN_GRACE_MS, DRAIN_MS_MAX, RETIRE_WAIT_MS_MAX};
 use crate::mesh::{Address, Receiver};
 use crate::node::calls::Message;
 use crate::node::checkpoints::PartitionCheckpoint;
@@ -90,6 +90,8 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
         for (hosted, closed) in step.iter().zip(closed) {
             match closed {
                 Some(checkpoint) => checkpoints.push(checkpoint),
+                // It was removed meanwhile. The mark of a clean shutdown requires that its directory and its journal entries are gone.
+                None if partitions.get(hosted.id).is_none() => {}
                 // Only the journal has its records, and keeps them for the next start.
                 None if hosted.state.borrow().writes().is_ahead_of_files() => {
                     hosted.log_dir().leave_open();
@@ -103,6 +105,10 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
     }
     for hosted in unfounded {
         partitions.storage.change(hosted, Partition::poison);
+    }
+    let renamed = deadline.min(shard.now().mono.plus_ms(RETIRE_WAIT_MS_MAX));
+    while !partitions.storage.leaving.is_empty() && shard.now().mono < renamed {
+        sleep(ROUND).await;
     }
     let left_ms = deadline.0.saturating_sub(shard.now().mono.0);
     in_time(left_ms, partitions.storage.close_journals()).await;

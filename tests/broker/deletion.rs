@@ -5,6 +5,8 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::ProduceRequest;
 
+use crate::common::broker::Kind;
+use crate::common::cluster::Cluster;
 use crate::common::codes::UNKNOWN_TOPIC_OR_PARTITION;
 use crate::common::wire::{
     Connection, EARLIEST, Heard, LATEST, batch, produce_request, produce_to_all,
@@ -105,6 +107,53 @@ fn a_start_completes_the_removal_of_deleted_partitions() {
     wait_until("the directories to go", LIMIT, || {
         directories(&broker, "gone").is_empty()
     });
+}
+
+#[test]
+fn a_topic_that_was_deleted_while_its_broker_was_down_leaves_nothing() {
+    let mut cluster = Cluster::with_controller(2);
+    for topic in ["gone", "again"] {
+        cluster.create(topic, [1, 2], "2");
+        cluster.write(1, topic, 3);
+    }
+    cluster.stop(2);
+    for topic in ["gone", "again"] {
+        assert_eq!(topics::delete(&mut cluster.connect(1), topic), 0);
+    }
+    assert_eq!(topics::create_on(&mut cluster.connect(1), "again", &[1]), 0);
+    cluster.start(&[2]);
+    wait_until("the directories to go", LIMIT, || {
+        let entries = std::fs::read_dir(cluster.path(2, "data")).expect("a directory");
+        let mut names = entries.filter_map(|it| it.ok()?.file_name().into_string().ok());
+        !names.any(|it| it.starts_with("gone-") || it.starts_with("again-"))
+    });
+}
+
+#[test]
+fn a_shutdown_during_a_deletion_is_clean() {
+    const PARTITIONS: i32 = 24;
+    let mut broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    let mut connection = broker.connect();
+    connection.create_topic("gone", PARTITIONS, &[]);
+    connection.call(7, &produce_to_all("gone", PARTITIONS, -1, batch(&[b"one"])));
+    broker.stop_and_restart();
+    let mut connection = broker.connect();
+    connection.send(4, &topics::delete_request("gone"));
+    let asked = Instant::now();
+    // A pause between these checks would miss the deletion.
+    while !directories(&broker, "gone")
+        .iter()
+        .any(|it| it.ends_with("-delete"))
+    {
+        assert!(asked.elapsed() < LIMIT, "{}", broker.log());
+    }
+    drop(connection);
+    broker.terminate("TERM");
+    assert!(
+        broker.data_dir().join(".kafka_cleanshutdown").exists(),
+        "{}",
+        broker.log()
+    );
 }
 
 /// A partition has its own disk, which hangs while the partition is deleted.

@@ -1,5 +1,5 @@
 //! Decides about the directories that are not those of this node's partitions. The metadata may be older than the data, so only
-//! the files themselves can prove that a directory is not needed. All others are set aside.
+//! a recorded deletion or the files themselves can prove that a directory is not needed. All others are set aside.
 
 use std::io;
 use std::path::Path;
@@ -7,8 +7,10 @@ use std::path::Path;
 use super::places::was_moved;
 use super::{Job, Recovery};
 use crate::base::PartitionIndex;
+use crate::io::files::rename;
 use crate::io::fs::remove_dir_all;
-use crate::log::files::partition_directory;
+use crate::io::random;
+use crate::log::files::{deleted_directory, partition_directory};
 use crate::node::log_dirs::LogDir;
 use crate::shard::storage::files::{has_records, owner};
 use crate::shard::storage::stray::{StrayReason, rename_to_stray, save_checkpointed};
@@ -28,6 +30,7 @@ impl Recovery<'_> {
         }
     }
 
+    /// The directory of a deleted topic is removed after the start. Any other one is kept as a stray directory.
     pub(super) fn set_aside(
         &self,
         log_dir: &LogDir,
@@ -35,6 +38,14 @@ impl Recovery<'_> {
         index: PartitionIndex,
     ) -> io::Result<()> {
         let name = partition_directory(topic, index);
+        let directory = log_dir.path.join(&name);
+        if owner(&directory).is_ok_and(|it| it.is_some_and(|id| self.image.was_deleted(id))) {
+            let unique = u128::from_be_bytes(random::bytes());
+            let deleted = log_dir.path.join(deleted_directory(topic, index, unique));
+            rename(&directory, &deleted)?;
+            log_dir.leftovers().push(deleted);
+            return Ok(());
+        }
         let id = save_checkpointed(log_dir, topic, index);
         let unknown = id.filter(|id| self.image.partition(id.topic, id.partition).is_none());
         self.log_dirs.unknown_strays().extend(unknown);
@@ -45,7 +56,7 @@ impl Recovery<'_> {
             self.log_dirs.restorable_strays().extend(id);
             StrayReason::Unknown
         };
-        let aside = rename_to_stray(&log_dir.path.join(&name), topic, index, reason)?;
+        let aside = rename_to_stray(&directory, topic, index, reason)?;
         tracing::warn!(
             target: LOGGER, directory = name, kept_as = %aside.display(),
             "renamed the directory of a partition that does not exist here: if the metadata is outdated, restart with the right \

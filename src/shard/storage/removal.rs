@@ -68,6 +68,10 @@ impl Leaving {
         all.extend(left.map(|count| (id, count - 1)));
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.named.borrow().is_empty()
+    }
+
     pub fn contains(&self, id: TopicPartition) -> bool {
         self.named.borrow().contains_key(&id)
     }
