@@ -38,6 +38,18 @@ fn used(broker: &Broker, name: &str) -> u64 {
     metric(broker, &format!("ringlog_memory_bytes{{use=\"{name}\"}}")) as u64
 }
 
+/// Changes the limit of the running broker, and waits until its budgets have this size.
+fn resize(broker: &Broker, limit: u64, ratio: f64) {
+    for file in ["memory.max", "memory/memory.max"] {
+        let path = format!("/proc/{}/root/sys/fs/cgroup/{file}", broker.pid());
+        fs::write(path, limit.to_string()).expect("the stand-in for the control group");
+    }
+    wait_until("the new limit", LIMIT, || {
+        metric(broker, "ringlog_limit_max{limit=\"memory\"}") as u64 == limit
+            && (metric(broker, "ringlog_memory_budget_ratio") - ratio).abs() < 0.001
+    });
+}
+
 fn fetch_all(partitions: i32, offset: i64) -> FetchRequest {
     let mut request = fetch_request("t", 0, offset, 1 << 20).with_max_bytes(50 << 20);
     let first = request.topics[0].partitions.remove(0);
@@ -173,6 +185,9 @@ fn waiting_fetches_have_a_budget() {
     wait_until("answers to those that may not wait", LIMIT, || {
         crowd.iter().filter(is_answered).count() >= 25 && used(&broker, "fetches") > 0
     });
+    // Those that wait must not keep other consumers out of a smaller budget.
+    resize(&broker, MIB, 0.12);
+    assert_eq!(connection.fetch("t", 0, 0).0, 0);
 }
 
 #[test]
@@ -198,14 +213,6 @@ fn budgets_follow_a_resized_container() {
     let Some(broker) = start("budgets_follow_a_resized_container", Options::default()) else {
         return;
     };
-    for (limit, ratio) in [(MIB, 0.12), (8 * MEMORY, 1.0)] {
-        for file in ["memory.max", "memory/memory.max"] {
-            let path = format!("/proc/{}/root/sys/fs/cgroup/{file}", broker.pid());
-            fs::write(path, limit.to_string()).expect("the stand-in for the control group");
-        }
-        wait_until("the new limit", LIMIT, || {
-            metric(&broker, "ringlog_limit_max{limit=\"memory\"}") as u64 == limit
-                && (metric(&broker, "ringlog_memory_budget_ratio") - ratio).abs() < 0.001
-        });
-    }
+    resize(&broker, MIB, 0.12);
+    resize(&broker, 8 * MEMORY, 1.0);
 }

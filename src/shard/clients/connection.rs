@@ -344,7 +344,11 @@ impl Connection {
             return self.poll_left(cx);
         }
         if self.poll_response_room(cx).is_pending() {
-            return Ok(false);
+            // A client that gives up and reconnects must not leave its connections behind.
+            return match self.socket.poll_end(cx) {
+                Poll::Ready(()) => Err(End::Peer),
+                Poll::Pending => Ok(false),
+            };
         }
         if self.take_frame(cx) {
             return Ok(true);

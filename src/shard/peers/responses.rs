@@ -16,7 +16,7 @@ use crate::io::timer::sleep;
 use crate::io::tls::records::CHUNK_BYTES;
 use crate::limits::{
     FETCH_MEMORY_DIVISOR, RESPONSE_FREE_BYTES, RESPONSE_MEMORY_POLL_MS, RESPONSE_MS_MAX,
-    RESPONSE_STALL_MS,
+    RESPONSE_STALL_MS, SHARD_MEMORY_BYTES_MIN,
 };
 use crate::protocol::ApiKey;
 use crate::shard::calls::spawn;
@@ -66,7 +66,8 @@ pub(crate) fn may_be_large(api: ApiKey) -> bool {
 impl Responses {
     pub(super) fn new(memory: Arc<Memory>, shards: usize) -> Responses {
         Responses {
-            fetch_bytes_full: memory.initial_limit / shards / FETCH_MEMORY_DIVISOR,
+            fetch_bytes_full: (memory.initial_limit / shards).max(SHARD_MEMORY_BYTES_MIN as usize)
+                / FETCH_MEMORY_DIVISOR,
             memory,
             fetch_bytes: Cell::new(0),
             waiting: Waiters::default(),
@@ -81,7 +82,8 @@ impl Responses {
         wait: &mut RoomWait,
         api: ApiKey,
     ) -> Poll<()> {
-        let lacks_room = api == ApiKey::Fetch && self.fetch_bytes() > 2 * self.fetch_bytes_max();
+        // This limit does not shrink, so that waiting fetches alone never reach it. They keep their memory as long as their clients like.
+        let lacks_room = api == ApiKey::Fetch && self.fetch_bytes() > 2 * self.fetch_bytes_full;
         if !lacks_room && self.memory.has_room_for_responses() {
             return Poll::Ready(());
         }
@@ -106,13 +108,9 @@ impl Responses {
         self.fetch_bytes.get()
     }
 
-    fn fetch_bytes_max(&self) -> usize {
-        self.memory.scaled(self.fetch_bytes_full)
-    }
-
     /// True if the fetches in progress may all wait for records.
     pub(crate) fn may_fetches_wait(&self) -> bool {
-        self.fetch_bytes() <= self.fetch_bytes_max()
+        self.fetch_bytes() <= self.memory.scaled(self.fetch_bytes_full)
     }
 
     pub(crate) fn charge_fetch(&self, bytes: usize) -> FetchCharge<'_> {
@@ -136,7 +134,10 @@ impl Drop for FetchCharge<'_> {
 
 /// The responses of a connection that its socket has not taken at once. They count until all of them are sent.
 pub(crate) struct Backlog {
-    pub since: MonoMs,
+    /// When the oldest response that was counted began to wait.
+    since: MonoMs,
+    /// The bytes that were queued at that time and are not sent yet.
+    oldest_bytes: u64,
     /// True if another response was queued after the count.
     pub is_outdated: bool,
     charge: QueueCharge,
@@ -149,15 +150,24 @@ impl Backlog {
         memory: &Arc<Memory>,
         queue: &SendQueue,
         has_tls: bool,
-        since: MonoMs,
+        earlier: Option<Backlog>,
+        now: MonoMs,
     ) -> Backlog {
+        let unsent = earlier.filter(|it| it.oldest_bytes > 0);
+        let (since, oldest_bytes) =
+            unsent.map_or((now, queue.len_bytes()), |it| (it.since, it.oldest_bytes));
         let encrypted = if has_tls { CHUNK_BYTES } else { 0 };
         Backlog {
             since,
+            oldest_bytes,
             is_outdated: false,
             charge: memory.charge_queue(queue.owned_bytes() + encrypted),
             has_chunks: queue.has_chunks(),
         }
+    }
+
+    pub(crate) fn note_sent(&mut self, bytes: u64) {
+        self.oldest_bytes = self.oldest_bytes.saturating_sub(bytes);
     }
 
     /// True if there is no memory to keep a new backlog.
@@ -192,7 +202,7 @@ mod tests {
     fn backlog(memory: &Arc<Memory>, bytes: usize) -> Backlog {
         let mut queue = SendQueue::new();
         queue.push(Piece::Vec(vec![0; bytes]));
-        Backlog::count(memory, &queue, false, START)
+        Backlog::count(memory, &queue, false, None, START)
     }
 
     #[test]
@@ -208,6 +218,19 @@ mod tests {
         assert!(!large.is_overdue(&memory, START, end));
         let _sockets = Vec::from_iter((0..127).map(|_| backlog(&memory, 1)));
         assert!(small.is_overdue(&memory, START, stalled));
+    }
+
+    #[test]
+    fn a_client_that_keeps_reading_pipelined_responses_is_not_overdue() {
+        let (memory, end) = (memory(), START.plus_ms(RESPONSE_MS_MAX));
+        let mut queue = SendQueue::new();
+        queue.push(Piece::Vec(vec![0; 7 << 20]));
+        for (sent, is_overdue) in [(99, true), (100, false)] {
+            let mut earlier = backlog(&memory, 100);
+            earlier.note_sent(sent);
+            let later = Backlog::count(&memory, &queue, false, Some(earlier), end);
+            assert_eq!(later.is_overdue(&memory, end, end), is_overdue);
+        }
     }
 
     #[test]

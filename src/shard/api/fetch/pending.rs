@@ -130,12 +130,13 @@ impl PendingFetch {
         held: Held,
     ) {
         let partitions = self.parts.len() + self.refused.len();
-        let _charge = (partitions > UNCOUNTED_PARTITIONS_MAX).then(|| {
-            shard
-                .clients
-                .responses
-                .charge_fetch(partitions * PARTITION_BYTES)
-        });
+        let _charge =
+            (partitions > UNCOUNTED_PARTITIONS_MAX && self.follower.is_none()).then(|| {
+                shard
+                    .clients
+                    .responses
+                    .charge_fetch(partitions * PARTITION_BYTES)
+            });
         let held = self.hold(shard, held, partitions);
         if held.is_some() {
             yield_to_io().await;

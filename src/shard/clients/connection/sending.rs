@@ -103,6 +103,9 @@ impl Connection {
         if self.unsent.len_bytes() < before {
             // A client that reads slowly is not idle.
             let bytes = before - self.unsent.len_bytes();
+            if let Some(backlog) = &mut self.backlog {
+                backlog.note_sent(bytes);
+            }
             let now_us = self.timings.sent(&self.shard.metrics, bytes);
             self.entry.touch(MonoMs(now_us / 1000));
         }
@@ -127,9 +130,9 @@ impl Connection {
         let is_refused = match &self.backlog {
             Some(it) if !it.is_outdated => it.is_overdue(memory, self.entry.last_active(), now),
             _ => {
-                let since = self.backlog.take().map_or(now, |it| it.since);
                 let has_tls = matches!(self.socket, Channel::Tls(_));
-                let backlog = Backlog::count(memory, &self.unsent, has_tls, since);
+                let backlog =
+                    Backlog::count(memory, &self.unsent, has_tls, self.backlog.take(), now);
                 self.backlog.insert(backlog).is_unaffordable(memory)
             }
         };
