@@ -1,4 +1,4 @@
-"""Starts Ringlog and Apache Kafka for trials and measurements. Only Python's standard library is used."""
+"""Starts Ringlog and Apache Kafka for trials and measurements. That needs only Python's standard library."""
 
 from .cluster import HEAL_LIMIT, Cluster
 from .disk import Disk
