@@ -3,6 +3,7 @@
 //! A shard sleeps in its reactor, which watches the eventfd. No other thread ever wakes a task of the shard directly. The
 //! eventfd is never read: each ring of the bell is an event of its own.
 
+use std::cell::Cell;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::task::{Context, Poll};
@@ -16,6 +17,8 @@ pub struct EventWaiter {
     readiness: Readiness,
     /// Keeps the watched descriptor open.
     _event: OwnedFd,
+    /// Only the first of consecutive errors is logged.
+    is_failing: Cell<bool>,
 }
 
 impl EventWaiter {
@@ -25,6 +28,7 @@ impl EventWaiter {
         Ok(EventWaiter {
             readiness: Readiness::to_read(event.as_raw_fd()),
             _event: event,
+            is_failing: Cell::new(false),
         })
     }
 
@@ -32,7 +36,9 @@ impl EventWaiter {
     pub fn poll_rung(&self, cx: &mut Context<'_>) -> Poll<()> {
         self.readiness.poll_readable(cx).map(|watched| {
             // If the doorbell cannot be watched, it counts as rung. That is slow, but misses nothing.
-            if let Err(error) = watched {
+            if !self.is_failing.replace(watched.is_err())
+                && let Err(error) = watched
+            {
                 tracing::error!(
                     target: "ringlog::io::event",
                     %error,

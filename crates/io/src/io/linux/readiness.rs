@@ -9,6 +9,7 @@ use std::os::fd::RawFd;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use super::executor::give_way;
 use super::operation::{Sink, WatchKey};
 use super::reactor::{self, Reactor};
 
@@ -30,6 +31,7 @@ struct Watch {
     told: Cell<u32>,
     /// True if the peer has closed its side, or the connection is broken.
     ended: Cell<bool>,
+    /// The error that ended the watch. It is reported once, and the next wait starts the watch again.
     failed: Cell<Option<i32>>,
     dropped: Cell<bool>,
     waiting: RefCell<Option<Waker>>,
@@ -79,13 +81,20 @@ impl Readiness {
 
     fn poll(&self, cx: &mut Context<'_>, events: u32) -> Poll<io::Result<()>> {
         let watch = &*self.watch;
-        if let Some(code) = watch.failed.get() {
+        if let Some(code) = watch.failed.take() {
             return Poll::Ready(Err(io::Error::from_raw_os_error(code)));
         }
         let told = watch.told.get();
         if told & events != 0 {
             watch.told.set(told & !events);
             return Poll::Ready(Ok(()));
+        }
+        if watch.key.get().is_none() {
+            self.watch.arm();
+            if watch.failed.get().is_some() {
+                // Callers retry in a loop, which must not keep the other tasks from running.
+                give_way(cx);
+            }
         }
         let mut waiting = watch.waiting.borrow_mut();
         match &mut *waiting {
@@ -150,5 +159,68 @@ impl Sink for Watch {
 impl std::fmt::Debug for Readiness {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Readiness(of {})", self.watch.fd)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::poll_fn;
+    use std::os::fd::{AsFd, AsRawFd};
+
+    use futures_lite::future::poll_once;
+
+    use super::*;
+    use crate::io::event::EventFd;
+    use crate::io::executor::testing::run_on_shard;
+    use crate::io::executor::yield_to_io;
+
+    async fn readable(readiness: &Readiness) -> io::Result<()> {
+        poll_fn(|cx| readiness.poll_readable(cx)).await
+    }
+
+    #[test]
+    fn a_watch_that_keeps_failing_lets_other_tasks_run() {
+        run_on_shard(|| async {
+            let readiness = Readiness::to_read(RawFd::MAX);
+            for _ in 0..3 {
+                let error = readable(&readiness).await.unwrap_err();
+                assert_eq!(error.raw_os_error(), Some(libc::EBADF));
+                assert!(poll_once(readable(&readiness)).await.is_none());
+            }
+        });
+    }
+
+    #[test]
+    fn a_watch_works_again_after_an_error() {
+        run_on_shard(|| async {
+            let bell = EventFd::new().unwrap();
+            let readiness = Readiness::to_read(bell.as_fd().as_raw_fd());
+            let watch = &readiness.watch;
+            watch.reactor.unwatch(watch.fd, watch.key.get().unwrap());
+            // Only the ring reports a cancellation.
+            if matches!(*watch.reactor, Reactor::Epoll(_)) {
+                watch.clone().complete(0, -libc::ECANCELED, false);
+            }
+            readable(&readiness).await.unwrap_err();
+            bell.ring();
+            readable(&readiness).await.unwrap();
+        });
+    }
+
+    #[test]
+    fn a_watch_survives_an_overflow_of_the_completion_queue() {
+        run_on_shard(|| async {
+            let bell = EventFd::new().unwrap();
+            let readiness = Readiness::to_read(bell.as_fd().as_raw_fd());
+            yield_to_io().await;
+            // Each cancellation of an unknown key has a result.
+            for _ in 0..2 * crate::io::linux::uring::ring::COMPLETIONS {
+                readiness.watch.reactor.unwatch(-1, WatchKey(1 << 40));
+            }
+            for _ in 0..3 {
+                bell.ring();
+                readable(&readiness).await.unwrap();
+            }
+        });
     }
 }

@@ -21,7 +21,7 @@ use crate::io::linux::threads::warn_of_limit;
 /// The size of the submission queue.
 const SUBMISSIONS: u32 = 256;
 /// The size of the completion queue. The kernel keeps further results in a slower list.
-const COMPLETIONS: u32 = 4096;
+pub(in crate::io::linux) const COMPLETIONS: u32 = 4096;
 /// Marks an operation whose result is ignored.
 const UNWATCHED: u64 = u64::MAX;
 /// The length of a [`Kind::Pause`].
