@@ -8,7 +8,7 @@ use super::records::{self, ReplayError};
 use super::state::{NO_EPOCH, Transaction};
 use super::waiting::Waiting;
 use super::{Effects, Request, Response};
-use crate::base::{MonoMs, Now, TimestampMs};
+use crate::base::{MonoMs, Now};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Machine, ReplyToken, TopicIds};
 use crate::limits::TRANSACTIONAL_IDS_BUDGET_BYTES;
 use crate::protocol::ErrorCode;
@@ -53,6 +53,8 @@ pub(super) struct Entry {
     pub(super) now: Transaction,
     /// True while a new state is being written, and until the markers of an ended transaction are written.
     pub(super) is_changing: bool,
+    /// When the ongoing transaction is aborted. A jump of the wall clock does not move it.
+    deadline: Option<MonoMs>,
     charge: Charge,
 }
 
@@ -86,7 +88,9 @@ pub struct Coordinator {
     /// The payer of the current request.
     payer: Payer,
     /// The ongoing transactions, by the time at which they are aborted.
-    pub(super) ongoing: BTreeSet<(TimestampMs, Arc<str>)>,
+    pub(super) ongoing: BTreeSet<(MonoMs, Arc<str>)>,
+    /// When the latest append completed. The timeout of a transaction starts when its first record is durable.
+    appended_at: MonoMs,
     /// The ended transactions whose markers nobody writes yet.
     pub(super) to_end: VecDeque<Arc<str>>,
     /// The driver waits for the next ended transaction.
@@ -128,7 +132,14 @@ impl Machine for Coordinator {
     fn on_loaded(&mut self, now: Now, _out: &mut Effects) {
         self.next_abort_check = now.mono.plus_ms(self.config.abort_check_interval_ms);
         self.begin_expiry(now);
+        self.ongoing.clear();
         for (id, entry) in &mut self.ids {
+            // The log has only wall-clock times. If the start is in the future, the whole timeout remains.
+            let elapsed_ms = now.wall.0.saturating_sub(entry.now.started.0).max(0);
+            let timeout_ms = entry.now.running_timeout_ms();
+            entry.deadline = timeout_ms.map(|it| now.mono.plus_ms(it.saturating_sub(elapsed_ms)));
+            self.ongoing
+                .extend(entry.deadline.map(|it| (it, Arc::clone(id))));
             if entry.now.state.is_ending() {
                 entry.is_changing = true;
                 self.to_end.push_back(Arc::clone(id));
@@ -147,6 +158,7 @@ impl Machine for Coordinator {
         result: Result<(), ErrorCode>,
         out: &mut Effects,
     ) {
+        self.appended_at = now.mono;
         let result = result.map_err(client_error);
         let change = self.in_flight.remove(&append_id);
         if result.is_err() && matches!(change, Some(Change::Set(_, _, Then::End(None)))) {
@@ -201,6 +213,7 @@ impl Coordinator {
             budget: Budget::new(TRANSACTIONAL_IDS_BUDGET_BYTES),
             payer: Payer::UNKNOWN,
             ongoing: BTreeSet::new(),
+            appended_at: MonoMs::default(),
             to_end: VecDeque::new(),
             taker: None,
             waiting: Waiting::default(),
@@ -304,42 +317,47 @@ impl Coordinator {
     }
 
     pub(super) fn set(&mut self, id: &Arc<str>, next: Transaction) {
-        self.forget_deadline(id);
-        if let Some(deadline) = next.deadline() {
+        let earlier = self.take_deadline(id);
+        let timeout_ms = next.running_timeout_ms();
+        let deadline = timeout_ms.map(|it| earlier.unwrap_or(self.appended_at.plus_ms(it)));
+        if let Some(deadline) = deadline {
             self.ongoing.insert((deadline, Arc::clone(id)));
         }
         if let Some(entry) = self.ids.get_mut(id) {
-            (entry.now, entry.is_changing) = (next, false);
+            (entry.now, entry.is_changing, entry.deadline) = (next, false, deadline);
             return;
         }
         let entry = Entry {
             now: next,
             is_changing: false,
+            deadline,
             charge: self.budget.charge(&self.payer, ID_BYTES + id.len()),
         };
         self.ids.insert(Arc::clone(id), entry);
     }
 
     pub(super) fn remove(&mut self, id: &str) {
-        self.forget_deadline(id);
+        self.take_deadline(id);
         self.ids.remove(id);
     }
 
-    fn forget_deadline(&mut self, id: &str) {
-        if let Some((id, entry)) = self.ids.get_key_value(id)
-            && let Some(deadline) = entry.now.deadline()
-        {
-            self.ongoing.remove(&(deadline, Arc::clone(id)));
-        }
+    fn take_deadline(&mut self, id: &str) -> Option<MonoMs> {
+        let (id, entry) = self.ids.get_key_value(id)?;
+        self.ongoing.remove(&(entry.deadline?, Arc::clone(id)));
+        entry.deadline
     }
 
     /// Panics unless the state is consistent.
     pub fn invariants(&self) {
         let ongoing = self.ids.iter();
-        let ongoing = ongoing.filter_map(|(id, it)| Some((it.now.deadline()?, Arc::clone(id))));
+        let ongoing = ongoing.filter_map(|(id, it)| Some((it.deadline?, Arc::clone(id))));
         assert_eq!(self.ongoing, ongoing.collect::<BTreeSet<_>>());
         for (id, entry) in &self.ids {
             assert_eq!(entry.charge.bytes(), ID_BYTES + id.len());
+            assert_eq!(
+                entry.deadline.is_some(),
+                entry.now.running_timeout_ms().is_some()
+            );
         }
         for id in &self.to_end {
             let entry = &self.ids[id];

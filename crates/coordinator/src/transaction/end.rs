@@ -147,7 +147,7 @@ impl Coordinator {
 
     /// Aborts some of the transactions that have lasted too long.
     pub(super) fn abort_timed_out(&mut self, now: Now, out: &mut Effects) {
-        let late = self.ongoing.iter().take_while(|it| it.0 < now.wall);
+        let late = self.ongoing.iter().take_while(|it| it.0 < now.mono);
         let late = late.filter(|(_, id)| !self.ids[id].is_changing);
         let late = late.map(|(_, id)| Arc::clone(id));
         let late: Vec<_> = late.take(limits::TRANSACTION_TIMERS_PER_STEP + 1).collect();

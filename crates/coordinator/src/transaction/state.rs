@@ -126,11 +126,10 @@ impl Transaction {
         self.epoch >= LAST_EPOCH
     }
 
-    /// The time at which an ongoing transaction is aborted.
-    pub(super) fn deadline(&self) -> Option<TimestampMs> {
-        let deadline = self.started.0.saturating_add(self.timeout_ms.into());
+    /// The timeout, if the transaction is ongoing and can time out.
+    pub(super) fn running_timeout_ms(&self) -> Option<i64> {
         let expires = self.state == State::Ongoing && self.timeout_ms != NO_TIMEOUT;
-        expires.then_some(TimestampMs(deadline))
+        expires.then_some(self.timeout_ms.into())
     }
 
     /// The state for a producer that begins.

@@ -493,3 +493,29 @@ fn many_ids_are_listed_in_steps() {
     assert_eq!((second.len(), after), (1, None));
     assert_eq!([first, second].concat(), all);
 }
+
+#[test]
+fn a_clock_jump_does_not_move_the_timeout() {
+    const DAY_MS: i64 = 86_400_000;
+    // The timeout is 60 s. After a restart, only the wall clock tells how much of it has passed.
+    for (jump_ms, restarts, left_ms) in [
+        (DAY_MS, false, 30_000),
+        (-DAY_MS, false, 30_000),
+        (0, true, 30_000),
+        (-DAY_MS, true, 60_000),
+    ] {
+        let mut desk = Desk::with_epoch(0);
+        desk.pass(100_000);
+        assert_eq!(desk.add(P, 0), Ok(()));
+        desk.pass(30_000);
+        desk.now.wall.0 += jump_ms;
+        if restarts {
+            desk.restart();
+        }
+        assert_eq!(desk.add(P, 1), Ok(()));
+        desk.pass(left_ms);
+        assert_eq!(desk.state(), State::Ongoing);
+        desk.pass(TransactionConfig::default().abort_check_interval_ms);
+        assert_eq!(desk.state(), State::PrepareAbort);
+    }
+}

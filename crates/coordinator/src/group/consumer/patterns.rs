@@ -27,10 +27,11 @@ impl ConsumerGroup {
         }
         let last = self.own.resolved.values().next();
         let is_due = last.is_none_or(|last| {
+            // The age is negative if the clock was set back.
             let age_ms = cx.now.wall.0.saturating_sub(last.at.0);
             let is_stale = self.own.resolved.len() != self.own.patterns.len()
                 || last.version < cx.image.newest_topic()
-                || age_ms > i64::from(self.settings(cx.image).pattern_refresh_ms);
+                || !(0..=i64::from(self.settings(cx.image).pattern_refresh_ms)).contains(&age_ms);
             is_stale && !(0..=SEARCH_INTERVAL_MS).contains(&age_ms)
         });
         if is_due {

@@ -393,6 +393,16 @@ fn patterns_find_a_topic_that_a_snapshot_brings() {
 }
 
 #[test]
+fn patterns_are_refreshed_after_the_clock_was_set_back() {
+    let mut desk = Desk::with_orders(1);
+    desk.check(matching("a", ".*"), 1, Some(""));
+    desk.wait(1);
+    desk.now.wall.0 -= 500_000;
+    desk.check(steady("a", 1), 2, Some("0"));
+    assert!(desk.consumer_group().own.search.is_some());
+}
+
+#[test]
 fn topics_of_patterns_count_as_memory() {
     let mut desk = Desk::with_orders(1);
     desk.check(matching("a", ".*"), 1, Some(""));
