@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use super::BatchInfo;
 use crate::base::{Offset, ProducerEpoch, ProducerId};
 use crate::limits::PRODUCERS_MAX;
+use crate::protocol::records::decrement_sequence;
 
 /// A producer with the first batch of a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,7 +31,18 @@ struct Entry {
     ticket: Ticket,
     is_confirmed: bool,
     is_only_epoch: bool,
-    lowest_sequence: i32,
+    /// The earliest sequence number that the producer has tried.
+    first_sequence: i32,
+}
+
+impl Entry {
+    /// Sequence numbers wrap from `i32::MAX` to 0, so the shorter distance decides the order.
+    fn is_after_first(&self, sequence: i32) -> bool {
+        if self.is_only_epoch || sequence < 0 {
+            return sequence > 0;
+        }
+        (1..=i32::MAX / 2).contains(&decrement_sequence(sequence, self.first_sequence))
+    }
 }
 
 /// Each epoch has its own entry, so that a fenced producer cannot disturb its successor.
@@ -42,15 +54,18 @@ impl Joining {
         if self.0.len() >= PRODUCERS_MAX {
             self.0.clear(); // These producers have to try again.
         }
+        let sequence = producer.sequence.max(0);
         let entry = self.0.entry((producer.id, producer.epoch));
         let entry = entry.or_insert(Entry {
             ticket: fresh,
             is_confirmed: false,
             is_only_epoch: producer.is_only_epoch,
             // A new epoch begins at 0.
-            lowest_sequence: if producer.is_only_epoch { 0 } else { i32::MAX },
+            first_sequence: if producer.is_only_epoch { 0 } else { sequence },
         });
-        entry.lowest_sequence = entry.lowest_sequence.min(producer.sequence.max(0));
+        if !entry.is_after_first(sequence) {
+            entry.first_sequence = sequence;
+        }
         entry.ticket
     }
 
@@ -67,7 +82,7 @@ impl Joining {
     /// True if the producer has an earlier batch, which was refused and will come again.
     pub(super) fn overtakes(&self, batch: &BatchInfo) -> bool {
         self.of(batch)
-            .is_some_and(|it| batch.base_sequence > it.lowest_sequence)
+            .is_some_and(|it| it.is_after_first(batch.base_sequence))
     }
 
     /// The batch has begun its transaction.
