@@ -157,7 +157,7 @@ impl Intake {
 
     /// Gives a seat to a partition whose records are all safe.
     pub(super) fn join(&self, hosted: &Rc<Hosted>) -> Number {
-        let number = self.last_number.get().wrapping_add(1);
+        let number = next_number(self.last_number.get(), |it| self.has(it));
         self.last_number.set(number);
         let state = hosted.state.borrow();
         let (epoch, end) = (state.leader_epoch(), state.log().log_end_offset());
@@ -360,4 +360,18 @@ impl Taker {
             self.intake.returned.bell.ring();
         }
     }
+}
+
+/// Numbers wrap, and a partition may keep its number for as long as the connection lasts.
+fn next_number(last: Number, is_used: impl Fn(Number) -> bool) -> Number {
+    let mut number = last.wrapping_add(1);
+    while is_used(number) {
+        number = number.wrapping_add(1);
+    }
+    number
+}
+
+#[test]
+fn numbers_that_are_in_use_are_skipped_after_a_wrap() {
+    assert_eq!(next_number(Number::MAX, |it| it < 3), 3);
 }
