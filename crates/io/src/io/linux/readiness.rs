@@ -170,9 +170,9 @@ mod tests {
     use futures_lite::future::poll_once;
 
     use super::*;
-    use crate::io::event::EventFd;
     use crate::io::executor::testing::run_on_shard;
     use crate::io::executor::yield_to_io;
+    use crate::io::linux::event_fd::EventFd;
 
     async fn readable(readiness: &Readiness) -> io::Result<()> {
         poll_fn(|cx| readiness.poll_readable(cx)).await
