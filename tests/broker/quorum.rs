@@ -106,7 +106,7 @@ fn segments(cluster: &Cluster, id: i32) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 /// Waits until one of these nodes has committed a record as the leader of three voters.
-fn await_active(cluster: &Cluster, ids: &[i32]) -> i32 {
+pub fn await_active(cluster: &Cluster, ids: &[i32]) -> i32 {
     wait_for("an active controller", LIMIT, || {
         ids.iter().copied().find(|id| {
             let page = Page::read(cluster.admin(*id));

@@ -5,8 +5,8 @@ use kafka_protocol::messages::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
 use kafka_protocol::messages::{
-    AddPartitionsToTxnRequest, InitProducerIdRequest, InitProducerIdResponse, TopicName,
-    WriteTxnMarkersRequest,
+    AddPartitionsToTxnRequest, EndTxnRequest, InitProducerIdRequest, InitProducerIdResponse,
+    TopicName, WriteTxnMarkersRequest,
 };
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
@@ -40,29 +40,64 @@ pub fn begin_transaction(
     let mut connection = broker.connect();
     await_coordinator(&mut connection, id, 1);
     let it = new_producer(&mut connection, Some(id));
+    if is_told {
+        add_partition(&mut connection, name, id, &it);
+    }
+    assert_eq!(write_in_transaction(&mut connection, name, id, &it, 0), 0);
+    it
+}
+
+/// Adds partition 0 of a topic to a transaction, once the markers of the previous transaction are written.
+pub fn add_partition(
+    connection: &mut Connection,
+    name: &str,
+    id: &str,
+    producer: &InitProducerIdResponse,
+) {
+    const CONCURRENT_TRANSACTIONS: i16 = 51;
     let topic = AddPartitionsToTxnTopic::default()
         .with_name(TopicName(text(name)))
         .with_partitions(vec![0]);
     let add = AddPartitionsToTxnRequest::default()
         .with_v3_and_below_transactional_id(text(id).into())
-        .with_v3_and_below_producer_id(it.producer_id)
-        .with_v3_and_below_producer_epoch(it.producer_epoch)
+        .with_v3_and_below_producer_id(producer.producer_id)
+        .with_v3_and_below_producer_epoch(producer.producer_epoch)
         .with_v3_and_below_topics(vec![topic]);
-    if is_told {
+    let error = wait_for("the previous transaction", PATIENCE, || {
         let added = connection.call(3, &add).results_by_topic_v3_and_below;
-        assert_eq!(added[0].results_by_partition[0].partition_error_code, 0);
-    }
+        Some(added[0].results_by_partition[0].partition_error_code)
+            .filter(|it| *it != CONCURRENT_TRANSACTIONS)
+    });
+    assert_eq!(error, 0);
+}
+
+/// Writes one transactional record to partition 0 of a topic. Returns the error code.
+pub fn write_in_transaction(
+    connection: &mut Connection,
+    name: &str,
+    id: &str,
+    producer: &InitProducerIdResponse,
+    sequence: i32,
+) -> i16 {
     let batch = BatchBuilder::new().transactional();
     let mut batch = batch.producer(
-        ProducerId(it.producer_id.0),
-        ProducerEpoch(it.producer_epoch),
-        0,
+        ProducerId(producer.producer_id.0),
+        ProducerEpoch(producer.producer_epoch),
+        sequence,
     );
     batch.push(TimestampMs(now_ms()), None, Some(id.as_bytes()), &[]);
     let request = produce_request(name, 0, -1, batch.build().expect("a batch").into());
     let written = connection.call(9, &request.with_transactional_id(Some(text(id).into())));
-    assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
-    it
+    written.responses[0].partition_responses[0].error_code
+}
+
+/// A request to commit or abort a transaction.
+pub fn end_request(id: &str, producer: &InitProducerIdResponse, commits: bool) -> EndTxnRequest {
+    EndTxnRequest::default()
+        .with_transactional_id(text(id).into())
+        .with_producer_id(producer.producer_id)
+        .with_producer_epoch(producer.producer_epoch)
+        .with_committed(commits)
 }
 
 /// A marker that aborts a producer's transaction in partition 0 of a topic.

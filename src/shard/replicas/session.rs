@@ -156,6 +156,18 @@ mod tests {
     }
 
     #[test]
+    fn the_epoch_wraps_to_one() {
+        let mut session = Session::default();
+        ask(&mut session, &[(0, 0)]);
+        assert!(session.answered(ErrorCode::None, 9));
+        session.epoch = i32::MAX;
+        for epoch in [i32::MAX, 1, 2] {
+            assert_eq!(ask(&mut session, &[(0, 0)]), (9, epoch, vec![], vec![]));
+            assert!(session.answered(ErrorCode::None, 9));
+        }
+    }
+
+    #[test]
     fn a_request_names_only_what_has_changed() {
         let mut session = Session::default();
         let all = [(0, 5), (1, 5), (2, 5)];

@@ -209,3 +209,18 @@ fn one_principal_leaves_slots_and_memory_for_others() {
         assert!(gets_one("b"));
     }
 }
+
+#[test]
+fn the_epoch_wraps_to_one() {
+    let mut sessions = FetchSessions::new(0, 1, 10, 0);
+    let id = open(&mut sessions);
+    sessions.sessions.get_mut(&id).unwrap().epoch = i32::MAX;
+    for epoch in [i32::MAX, 1, 2] {
+        let (context, all) = sessions.begin(NOW, id, epoch, false, vec![], &[]).unwrap();
+        let answers = Vec::from_iter(all.into_iter().map(|it| (it, outcome(0, 0))));
+        assert_eq!(
+            sessions.finish(NOW, context, false, &answers),
+            Ok((id, vec![false, false]))
+        );
+    }
+}

@@ -109,3 +109,14 @@ impl Session {
         first
     }
 }
+
+#[test]
+fn the_epoch_wraps_to_one() {
+    let mut session = Session {
+        epoch: i32::MAX,
+        ..Session::default()
+    };
+    for epoch in [i32::MAX, 1, 2] {
+        assert_eq!(session.advance(epoch), Ok(()));
+    }
+}

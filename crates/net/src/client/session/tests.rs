@@ -111,3 +111,17 @@ fn responses_must_come_in_the_order_of_their_requests() {
         assert_eq!(answer.is_ok(), expected);
     }
 }
+
+#[test]
+fn correlation_ids_wrap_while_requests_are_in_flight() {
+    let mut session = Session::new("test", "host", &PeerSecurity::default());
+    for last_id in [i32::MAX - 1, -2] {
+        session.last_id = last_id;
+        let request = ApiVersionsRequest::default();
+        for frame in [(); 3].map(|()| session.encode(0, &request, true).unwrap().buf) {
+            session
+                .answer(response(&frame, &ApiVersionsResponse::default()))
+                .unwrap();
+        }
+    }
+}
