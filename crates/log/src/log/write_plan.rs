@@ -12,6 +12,7 @@
 mod durable_writes;
 mod journaling;
 mod space;
+mod stalled_writes;
 
 use std::collections::VecDeque;
 
@@ -23,6 +24,7 @@ use crate::limits::{PAGE_BYTES, RESERVE_STEP_MAX_BYTES};
 use journaling::Journaling;
 #[doc(hidden)]
 pub use journaling::{FilesNote, JournalOp, Journaled};
+use stalled_writes::StalledWrite;
 
 /// A write of whole pages. The bytes from `data_end` to `file_to` are padding. Zeros are best, since recovery treats
 /// them as the end of the log. Appends may change the padding while the write is in flight, but never the bytes below
@@ -125,6 +127,7 @@ pub struct WriteQueue {
     reserve_whole: bool,
     write: Option<WriteOp>,
     is_write_durable: bool,
+    stalled: Option<StalledWrite>,
     sync: Option<SyncOp>,
     seal: Option<SealOp>,
     reserve: Option<ReserveOp>,
@@ -153,6 +156,7 @@ impl WriteQueue {
             reserve_whole: false,
             write: None,
             is_write_durable: false,
+            stalled: None,
             sync: None,
             seal: None,
             reserve: None,
@@ -221,7 +225,7 @@ impl WriteQueue {
             return None;
         }
         let lane = self.lanes.front()?;
-        if lane.written == lane.appended || self.defers_write(lane) {
+        if lane.written == lane.appended || self.defers_write(lane) || self.awaits_retry() {
             return None;
         }
         let file_from = page_down(u64::from(lane.written));
@@ -251,6 +255,7 @@ impl WriteQueue {
         let Some(lane) = self.lanes.front_mut() else {
             return;
         };
+        self.stalled = None;
         lane.written = op.data_end;
         while let Some(&(position, offset)) = lane.ends.front()
             && position <= op.data_end
@@ -285,7 +290,7 @@ impl WriteQueue {
         let is_ready = |end| end <= written || (written > self.synced_offset && self.is_stuck());
         let awaited =
             wanted.copied().is_some_and(is_ready) || self.segment_sync_end().is_some_and(is_ready);
-        awaited && !lane.is_to_seal()
+        awaited && !lane.is_to_seal() && !self.are_syncs_blocked()
     }
 
     /// Begins the requested sync. It also covers all bytes that were written since the request.
@@ -305,6 +310,7 @@ impl WriteQueue {
         if let Some(op) = self.sync.take()
             && !(result.is_err() && has(Defect::FailedSyncIsRetried))
             && self.succeeded(result)
+            && !self.are_syncs_blocked()
         {
             self.durable(op.up_to, (op.segment, op.position));
         }

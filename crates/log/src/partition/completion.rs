@@ -61,6 +61,14 @@ impl Partition {
         self.progress(out);
     }
 
+    /// The write failed because the disk is full. [`retry_reserve`](Self::retry_reserve) repeats it.
+    #[doc(hidden)]
+    pub fn on_write_without_space(&mut self, out: &mut Effects) {
+        self.writes.on_write_without_space();
+        self.progress(out);
+        self.refuse_without_place(out);
+    }
+
     /// Begins the requested sync. It also covers all bytes that were written since the request.
     pub fn sync_begins(&mut self) {
         self.writes.sync_begins();
@@ -126,7 +134,7 @@ impl Partition {
         release.map(|op| out.push(Effect::Reserve(op))).is_some()
     }
 
-    /// Repeats a reservation or a seal that failed because the disk was full.
+    /// Repeats a reservation, a write or a seal that failed because the disk was full.
     pub fn retry_reserve(&mut self, out: &mut Effects) {
         self.writes.retry_reserve();
         self.pump(out);

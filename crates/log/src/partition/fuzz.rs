@@ -358,6 +358,7 @@ impl World {
             3..=5 if self.disk.lose_reserve() => {
                 partition.on_reserved(Err(ReserveError::NoSpace), out);
             }
+            3..=5 if self.disk.lose_write() => partition.on_write_without_space(out),
             6 if self.disk.finish_seal() => partition.on_seal_without_space(out),
             _ => partition.retry_reserve(out),
         }

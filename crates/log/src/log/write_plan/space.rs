@@ -8,7 +8,7 @@ impl WriteQueue {
     /// The next reservation: its steps double, and it comes early enough that writes rarely wait for it. `None` while
     /// one is in flight, or after the disk was found full until [`retry_reserve`](Self::retry_reserve).
     pub fn next_reserve(&mut self) -> Option<ReserveOp> {
-        let waits = self.reserve.is_some() || self.seal.is_some();
+        let waits = self.reserve.is_some() || self.seal.is_some() || self.is_write_stalled();
         if self.poisoned || self.space == Space::None || waits {
             return None;
         }
@@ -102,27 +102,37 @@ impl WriteQueue {
         }
     }
 
-    /// Space may be free again: [`next_reserve`](Self::next_reserve) or [`next_seal`](Self::next_seal) tries again.
+    /// Space may be free again: the reservation, write or seal that found the disk full is repeated.
     pub fn retry_reserve(&mut self) {
+        if let Some(stalled) = &mut self.stalled {
+            stalled.may_retry = true;
+        }
         if self.space == Space::None {
             self.space = Space::Sought;
         }
     }
 
-    /// The disk was full at the last reservation or seal. Until one succeeds, only what is reserved already can be used.
+    /// The disk was full at the last reservation, write or seal. Until one succeeds, at most what is reserved already can be used.
     pub fn is_out_of_space(&self) -> bool {
-        self.space != Space::Enough
+        self.space != Space::Enough || self.is_write_stalled()
     }
 
     /// True if `bytes` more can be written: the disk is not full, or the newest segment has reserved enough.
     pub fn has_place(&self, bytes: u32) -> bool {
         let fits =
             |lane: &Lane| page_up(u64::from(lane.appended) + u64::from(bytes)) <= lane.reserved;
-        !self.is_out_of_space() || self.lanes.len() == 1 && self.lanes.iter().all(fits)
+        !self.is_out_of_space()
+            || !self.is_write_stalled() && self.lanes.len() == 1 && self.lanes.iter().all(fits)
     }
 
     /// Everything below this offset is written, or has its place on the disk.
     pub fn reserved_offset(&self) -> Offset {
+        if self.are_syncs_blocked() {
+            return self.durable_offset();
+        }
+        if self.is_write_stalled() {
+            return self.written_offset.max(self.durable_offset());
+        }
         let has_place = |lane: &Lane, end: u32| u64::from(end) <= lane.reserved;
         let placed = self.lanes.front().and_then(|lane| {
             let ends = lane.ends.iter();
@@ -131,13 +141,15 @@ impl WriteQueue {
         placed.map_or(self.written_offset, |&(_, offset)| offset)
     }
 
-    /// True if the disk is full, and all records with reserved space are written.
+    /// True if the disk is full, and no more records can be written.
     pub(super) fn is_stuck(&self) -> bool {
-        self.is_out_of_space() && self.reserved_offset() == self.written_offset
+        self.is_write_stalled()
+            || self.is_out_of_space() && self.reserved_offset() == self.written_offset
     }
 
     /// True if all remaining work waits for disk space.
     pub fn waits_for_space(&self) -> bool {
-        self.is_idle() && self.is_stuck() && self.synced_offset == self.written_offset
+        let is_synced = self.synced_offset == self.written_offset;
+        self.is_idle() && self.is_stuck() && (is_synced || self.are_syncs_blocked())
     }
 }
