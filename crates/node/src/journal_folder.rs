@@ -18,6 +18,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::base::{PartitionIndex, TopicPartition};
 use crate::io::files::{create_directory, remove_directory, remove_file, replace, sync_directory};
 use crate::io::fs::WriteFile;
+use crate::io::spare_space::{SpareShare, with_spare};
 use crate::log::files::{
     JOURNAL_FOLDER, JOURNAL_MARK_COMMENT, JOURNAL_SUFFIX, META_PROPERTIES, parse_uuid,
 };
@@ -70,7 +71,7 @@ impl JournalFolder {
         replace(&meta, format!("{text}{gap}{NEEDED}{name}\n").as_bytes())
     }
 
-    /// Notes that a start may do without these files. This needs no disk space.
+    /// Notes that a start may do without these files. This works on a full disk.
     pub fn release(&self, files: &[PathBuf]) -> io::Result<()> {
         let (_held, meta, text) = self.begin_change()?;
         let is_released = |name: &str| files.iter().any(|file| file.ends_with(name));
@@ -80,11 +81,12 @@ impl JournalFolder {
             return Ok(());
         }
         // A torn write leaves a comment, too.
-        let meta = WriteFile::open(&meta)?;
+        let file = WriteFile::open(&meta)?;
         for at in positions {
-            meta.write_all_at(RELEASED.as_bytes(), at as u64)?;
+            let write = || file.write_all_at(RELEASED.as_bytes(), at as u64);
+            with_spare(&meta, SpareShare::All, write)?;
         }
-        meta.sync_data()
+        file.sync_data()
     }
 
     /// Removes a file of the folder, durably.
@@ -159,7 +161,7 @@ pub fn remove_if_empty(data_dir: &Path) -> io::Result<bool> {
     remove_directory(&folder).map(|()| true)
 }
 
-/// This needs no disk space, unless somebody has edited the file.
+/// This works on a full disk, unless somebody has edited the file.
 fn unmark(meta: &Path) -> io::Result<()> {
     let text = std::fs::read_to_string(meta)?;
     if let Some((before, after)) = text.split_once(&mark())
@@ -167,7 +169,7 @@ fn unmark(meta: &Path) -> io::Result<()> {
         && after.lines().all(names_file)
     {
         let file = WriteFile::open(meta)?;
-        file.set_len(before.len() as u64)?;
+        with_spare(meta, SpareShare::All, || file.set_len(before.len() as u64))?;
         return file.sync_all();
     }
     let mut has_version = false;

@@ -15,6 +15,7 @@ use super::turns::{Inflows, Turns};
 use super::used_producer_ids::UsedProducerIds;
 use crate::base::{ProducerId, ShardId, TopicId, TopicPartition};
 use crate::io::files::{is_shortage, remove_file};
+use crate::io::spare_space;
 use crate::log::files::{LOG_START_OFFSETS, META_PROPERTIES, future_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, LOST, is_named};
 
@@ -163,6 +164,9 @@ impl LogDir {
     #[doc(hidden)]
     pub fn write_checkpoints(&self) -> io::Result<()> {
         let is_ours = std::fs::metadata(self.path.join(META_PROPERTIES));
+        if is_ours.is_ok() {
+            let _ = spare_space::refill(&self.path); // The next checkpoint tries again.
+        }
         let history = self.unwritten_history().take();
         let written = is_ours.and_then(|_| history.map_or(Ok(()), |it| it.write(&self.path)));
         let written = written.and_then(|()| skipped_damage::unmark(&self.path));

@@ -28,6 +28,7 @@ pub use error::MetadataLogError;
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use crate::io::files::{close_to_others, is_full, overwrite, remove_file, replace, sync_directory};
 use crate::io::fs::{WriteFile, sync};
+use crate::io::spare_space::{SpareShare, with_spare};
 use crate::kraft::{Batch, Quorum, Record, SnapshotName, Stamp, encode_snapshot};
 use crate::limits::{METADATA_LOG_BYTES_MAX, METADATA_RESERVE_BYTES};
 use crate::log::EpochEntry;
@@ -162,7 +163,7 @@ impl MetadataLog {
         self.check_alone()?;
         match self.make_room(bytes.len() as u64) {
             Err(why) if !frees_space || !is_full(&why) => return Err(self.refusal(why)),
-            _ => self.write_bytes(&bytes)?,
+            _ => self.write_bytes(&bytes, frees_space)?,
         }
         self.position += bytes.len() as u64;
         self.next_offset = next;
@@ -209,10 +210,16 @@ impl MetadataLog {
         Ok(())
     }
 
-    fn write_bytes(&mut self, bytes: &[u8]) -> Result<(), MetadataLogError> {
-        if let Err(why) = self.file.write_all_at(bytes, self.position) {
+    fn write_bytes(&mut self, bytes: &[u8], frees_space: bool) -> Result<(), MetadataLogError> {
+        let share = match frees_space {
+            true => SpareShare::All,
+            false => SpareShare::FirstHalf,
+        };
+        let write = || self.file.write_all_at(bytes, self.position);
+        if let Err(why) = with_spare(&self.path, share, write) {
             // Cut off the written part again. It is not synced.
-            self.poisoned = !is_full(&why) || self.file.set_len(self.position).is_err();
+            self.poisoned =
+                !is_full(&why) || truncate(&self.file, &self.path, self.position).is_err();
             self.reserved = self.position;
             return Err(self.refusal(why));
         }
@@ -296,9 +303,10 @@ impl MetadataLog {
         let written = match replace(&path, state.as_bytes()) {
             // Overwrite the file in place, because a full disk has no room for a second one. The text never gets
             // shorter.
-            Err(why) if is_full(&why) => {
-                overwrite(&path, state.as_bytes()).and_then(|()| sync(&path))
-            }
+            Err(why) if is_full(&why) => with_spare(&path, SpareShare::All, || {
+                overwrite(&path, state.as_bytes())
+            })
+            .and_then(|()| sync(&path)),
             written => written,
         };
         written.map_err(io_error(&path))
@@ -360,11 +368,19 @@ fn frees_space(record: &Record) -> bool {
     )
 }
 
+/// Cuts a segment. If its last block is shared with a copy, that needs disk space, even if the length does not change.
+fn truncate(file: &WriteFile, path: &Path, len: u64) -> io::Result<()> {
+    with_spare(path, SpareShare::All, || match file.set_len(len) {
+        Err(why) if is_full(&why) && file.len_bytes()? == len => Ok(()),
+        result => result,
+    })
+}
+
 /// Creates or opens a segment, and cuts it at the end of its batches.
 fn open_segment(path: &Path, position: u64) -> io::Result<WriteFile> {
     let file = WriteFile::open(path)?;
     if file.len_bytes()? != position {
-        file.set_len(position)?;
+        truncate(&file, path, position)?;
     }
     file.sync_all()?;
     path.parent().map_or(Ok(()), sync_directory)?;

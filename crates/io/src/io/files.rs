@@ -297,7 +297,7 @@ fn has_writer_on(file_system: u32, file: &File) -> bool {
     granted != 0 && refusal.kind() == io::ErrorKind::WouldBlock
 }
 
-fn file_system_type(file: &File) -> io::Result<u32> {
+pub(super) fn file_system_type(file: &File) -> io::Result<u32> {
     // SAFETY: a statfs consists of integers, for which zero is valid.
     let mut stats: libc::statfs = unsafe { std::mem::zeroed() };
     // SAFETY: the descriptor is open, and `stats` may be written.
@@ -334,6 +334,12 @@ pub fn is_full(error: &io::Error) -> bool {
         error.kind(),
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
     )
+}
+
+/// The same for the error of a write, which may also stop making progress without an error code.
+#[doc(hidden)]
+pub fn is_write_without_space(error: &io::Error) -> bool {
+    is_full(error) || error.kind() == io::ErrorKind::WriteZero
 }
 
 /// True if the error means a lack of disk space or descriptors. Both may become free again.

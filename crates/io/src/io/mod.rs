@@ -17,6 +17,7 @@
 //! | hold the tail of a segment in memory | [`chunk`], [`tail_buffer`] |
 //! | write and sync a segment | [`disk`] |
 //! | measure a file system | [`volume`] |
+//! | write on a full file system that copies on write | [`spare_space`] |
 //! | read what the disk really has | [`direct_read`] |
 //! | open, read, warm and remove files | [`segment_file`], [`residency`], [`files`], [`fs`] |
 //! | run what blocks | [`blocking`], [`worker`], [`priority`] |
@@ -55,6 +56,8 @@ pub mod priority;
 pub mod recv_buffer;
 pub mod segment_file;
 pub mod send_queue;
+#[doc(hidden)]
+pub mod spare_space;
 pub mod supervisor;
 pub mod tail_buffer;
 #[doc(hidden)]

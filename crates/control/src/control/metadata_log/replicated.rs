@@ -15,6 +15,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, NodeId, Offset};
 use crate::io::files::{create_directory, overwrite, remove_file, replace};
 use crate::io::fs::WriteFile;
+use crate::io::spare_space::{SpareShare, with_spare};
 use crate::kraft::{Ballot, QuorumState, Record, Replay, SnapshotName};
 use crate::log::files::{LEADER_EPOCHS, RECOVERY_POINT, format_recovery_point};
 use crate::quorum::limits::EPOCH_MAX;
@@ -230,7 +231,9 @@ impl ReplicatedLog {
             self.reserved = position + 2 * RESERVE_BYTES;
         }
         self.unsynced.get_or_insert(self.newest.position);
-        self.file.write_all_at(&bytes, self.newest.position)?;
+        let path = log_path(&self.directory, self.newest.base);
+        let write = || self.file.write_all_at(&bytes, self.newest.position);
+        with_spare(&path, SpareShare::FirstHalf, write)?;
         (self.newest.position, self.newest.end) = (position, last.end);
         Ok(())
     }
@@ -246,7 +249,9 @@ impl ReplicatedLog {
     /// Removes what is not synced, before the directory is read again. After a failed sync, the page cache may have bytes that
     /// no later sync writes.
     pub(crate) fn discard_unsynced(&self) -> io::Result<()> {
-        self.unsynced.map_or(Ok(()), |it| self.file.set_len(it))
+        let path = log_path(&self.directory, self.newest.base);
+        self.unsynced
+            .map_or(Ok(()), |it| super::truncate(&self.file, &path, it))
     }
 
     /// A start applies the log up to here at once. An older offset is safe. But before a change of the voters, it would make the
