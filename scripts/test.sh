@@ -73,6 +73,7 @@ system_packages() {
 	shellcheck shellcheck         ShellCheck          shellcheck      shellcheck
 	valgrind valgrind             valgrind            valgrind        valgrind
 	mkfs.xfs xfsprogs             xfsprogs            xfsprogs        xfsprogs
+	mkfs.btrfs btrfs-progs        btrfs-progs         btrfs-progs     btrfs-progs
 	krb5kdc  krb5-kdc             krb5-server         krb5            krb5-server
 	kadmin.local krb5-admin-server krb5-server        krb5            krb5-server
 	sasl-gssapi libsasl2-modules-gssapi-mit cyrus-sasl-gssapi cyrus-sasl-gssapi cyrus-sasl-gssapiv2

@@ -13,6 +13,7 @@ use super::recover::METADATA_DIRECTORY;
 use crate::base::{NodeId, TopicId};
 use crate::io::files::{create_directory, has_writer, is_full, remove_file, replace};
 use crate::io::segment_file::SegmentFile;
+use crate::io::spare_space;
 use crate::limits::PENDING_WRITES_PROBE_MS_MAX;
 use crate::log::files::{
     CLEAN_SHUTDOWN, LOCK, META_PROPERTIES, MetaProperties, TextError, parse_partition_directory,
@@ -183,6 +184,7 @@ impl DataDir {
     /// any log changes.
     pub fn begin(&self) -> Result<(), DataDirError> {
         self.own()?;
+        let _ = spare_space::refill(&self.path); // The next checkpoint tries again.
         remove_file(&self.path.join(CLEAN_SHUTDOWN)).map_err(|why| self.unusable(why))
     }
 

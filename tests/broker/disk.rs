@@ -1,6 +1,8 @@
 //! Full disks, slow disks, and file systems in memory.
 
 mod aborts;
+mod failed_writes;
+mod from_kafka;
 mod late_writes;
 mod old_metadata;
 mod replicas;

@@ -25,6 +25,8 @@ pub enum Kind {
     Ext4(u32),
     /// XFS in a file, of this many MiB: at least 300.
     Xfs(u32),
+    /// btrfs in a file, of this many MiB: at least 128, of which about 80 hold metadata.
+    Btrfs(u32),
     /// tmpfs with this many MiB.
     Tmpfs(u32),
     /// ramfs: memory without a limit, direct writes or preallocation.
@@ -57,6 +59,7 @@ impl Mount {
         match kind {
             Kind::Ext4(mib) => mount.image("mkfs.ext4", mib)?,
             Kind::Xfs(mib) => mount.image("mkfs.xfs", mib)?,
+            Kind::Btrfs(mib) => mount.image("mkfs.btrfs", mib)?,
             Kind::Tmpfs(mib) => {
                 mount.memory("tmpfs", &format!("size={mib}m"))?;
             }
@@ -157,6 +160,15 @@ pub fn fill(data_dir: &Path) -> PathBuf {
         while file.write_all(&vec![1; step]).is_ok() && file.sync_data().is_ok() {}
     }
     path
+}
+
+/// Extends the file of [`fill`] until at most `bytes` are free. This is quick, because it writes no data.
+pub fn leave_free(data_dir: &Path, bytes: u64) {
+    let volume = ringlog::io::volume::volume_of(data_dir).expect("a file system");
+    let file = ringlog::io::fs::WriteFile::open(&data_dir.join("ballast")).expect("a file");
+    let end = file.len_bytes().expect("a file");
+    // This fails if less space is free already.
+    let _ = file.allocate(end, volume.usable_bytes.saturating_sub(bytes));
 }
 
 /// Takes the last inodes of a full file system. XFS then creates no file.

@@ -13,6 +13,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::io::files::is_full;
 use crate::io::segment_file::SegmentFile;
+use crate::io::spare_space::{SpareShare, with_spare};
 use crate::limits::INDEX_ENTRIES_IN_MEMORY_MAX;
 use crate::log::files::{FileKind, PARTITION_METADATA};
 use crate::log::locate::{Extent, LocateError, Scan};
@@ -23,7 +24,7 @@ use crate::log::waypoints::{Chain, Waypoint};
 use crate::log::{ActiveSegment, Log, Producers, RecoveredLog, Segment};
 use crate::protocol::records::BatchHeader;
 use crate::shard::storage::active_index;
-use crate::shard::storage::files::tail_page;
+use crate::shard::storage::files::{shorten, tail_page};
 
 /// The result of recovering a directory.
 pub(super) enum Found {
@@ -40,7 +41,7 @@ pub(super) enum Found {
 pub(super) struct Tail {
     /// The bytes of the newest segment's last, partial page.
     pub page: Vec<u8>,
-    /// The length of the newest segment's file.
+    /// The end of the allocated space in the newest segment's file.
     pub reserved: u64,
     pub transactions: Transactions,
     /// True if all files are complete, as after a clean shutdown.
@@ -376,7 +377,7 @@ impl<'a> Work<'a> {
         let size = u64::from(active.segment.size_bytes);
         let is_closed =
             self.scanned.is_empty() && (end == Offset::ZERO || !self.history.lacks(end));
-        let mut reserved = opened.len;
+        let mut reserved = if opened.is_sparse { size } else { opened.len };
         if let Some(cut) = cut {
             cut_off(&opened, &cut, end, now)?;
             reserved = size;
@@ -528,6 +529,7 @@ fn truncate(opened: &Opened, size: u64) -> Result<(), Refusal> {
         return Ok(());
     }
     let path = opened.file.path();
-    let cut = SegmentFile::open_for_append(path).and_then(|file| file.set_len(size));
+    let cut = SegmentFile::open_for_append(path)
+        .and_then(|file| with_spare(path, SpareShare::All, || shorten(&file, size)));
     cut.map_err(|why| Refusal::io(path, why))
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::ops::Range;
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
@@ -26,6 +27,8 @@ pub(super) struct Opened {
     pub file: SegmentFile,
     /// Its length, including preallocated space.
     pub len: u64,
+    /// True if the file has fewer blocks than its length needs, for example after a sparse copy.
+    pub is_sparse: bool,
     modified: TimestampMs,
 }
 
@@ -37,6 +40,8 @@ impl Opened {
         Ok(Opened {
             file: SegmentFile::open(&path)?,
             len: metadata.len(),
+            // The simulated disk allocates no real blocks.
+            is_sparse: !cfg!(feature = "sim") && metadata.blocks() * 512 < metadata.len(),
             modified: modified(&metadata)?,
         })
     }

@@ -9,12 +9,14 @@ use std::path::{Path, PathBuf};
 use super::founding::hand_over;
 use super::{fit, paths_in};
 use crate::base::defects::{Defect, has};
-use crate::base::{Offset, TimestampMs};
+use crate::base::{Offset, ReadAt, TimestampMs};
 use crate::boot::parallel;
-use crate::io::files::{SINGLE_SYNCS_MAX, overwrite, replace, sync_file_system};
+use crate::io::direct_read::DirectFile;
+use crate::io::files::{SINGLE_SYNCS_MAX, is_full, overwrite, replace, sync_file_system};
 use crate::io::fs::{WriteFile, sync};
 use crate::io::segment_file::SegmentFile;
-use crate::limits::RECOVERY_THREADS_PER_SHARD;
+use crate::io::spare_space::{SpareShare, with_spare};
+use crate::limits::{PAGE_BYTES, RECOVERY_THREADS_PER_SHARD};
 use crate::log::files::{
     FileKind, FileName, RECOVERY_POINT, cut_file, format_recovery_point, parse_recovery_point,
 };
@@ -61,12 +63,36 @@ pub(super) fn write(
     };
     for run in runs {
         // Also if the file seems to have them. After a failed sync, only the page cache does.
-        WriteFile::open(&run.path)?.write_all_at(&run.bytes, run.position)?;
+        match WriteFile::open(&run.path)?.write_all_at(&run.bytes, run.position) {
+            Err(why) if is_full(&why) && !cfg!(feature = "sim") => write_missing(&run)?,
+            result => result?,
+        }
         written.bytes += run.bytes.len() as u64;
         written.segments.push(run.path);
     }
     written.segments.dedup();
     Ok(Some(written))
+}
+
+/// Writes a run on a full disk. A file system that copies on write needs new blocks even for bytes that it already has, so this skips
+/// the pages that a direct read finds on the disk.
+fn write_missing(run: &Run) -> io::Result<()> {
+    let file = WriteFile::open(&run.path)?;
+    let is_direct = WriteFile::open_direct(&run.path)?.is_direct();
+    let (disk, mut page) = (DirectFile::open(&run.path)?, [0; PAGE_BYTES as usize]);
+    let (mut rest, mut position) = (&run.bytes[..], run.position);
+    while !rest.is_empty() {
+        let len = rest
+            .len()
+            .min((PAGE_BYTES - position % PAGE_BYTES) as usize);
+        let read = disk.read_at(&mut page[..len], position)?;
+        if !is_direct || page[..read] != rest[..len] {
+            let write = || file.write_all_at(&rest[..len], position);
+            with_spare(&run.path, SpareShare::All, write)?;
+        }
+        (rest, position) = (&rest[len..], position + len as u64);
+    }
+    Ok(())
 }
 
 /// Keeps the batches that a log has gone on without in a file beside it. Nothing else has them.

@@ -34,6 +34,7 @@ use crate::protocol::messages::describe_producers::ProducerState;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watch::until_readable;
+use crate::shard::storage::journaled_tail::{JournaledTail, SegmentView};
 use crate::shard::storage::open_files::segment_path;
 
 /// The number of lookups before other tasks of the core get their turn.
@@ -326,22 +327,27 @@ async fn searched(
         partitions.storage.write_journaled(hosted).await?;
     }
     let is_partial = hosted.written_end(search.segment, search.end_position) < search.end_position;
-    let found = searched_in_file(partitions, hosted, search).await?;
+    let found = searched_in_file(partitions, hosted, search, None).await?;
     if found.is_some() || !is_partial {
         return Ok(found);
     }
-    partitions.storage.write_journaled(hosted).await?;
-    searched_in_file(partitions, hosted, search).await
+    let tail = partitions.storage.write_journaled(hosted).await?;
+    let tail = tail.filter(|it| it.segment == search.segment);
+    searched_in_file(partitions, hosted, search, tail).await
 }
 
 async fn searched_in_file(
     partitions: &Rc<Partitions>,
     hosted: &Rc<Hosted>,
     search: TimeSearch,
+    tail: Option<JournaledTail>,
 ) -> io::Result<Option<RecordAt>> {
     let file = partitions.storage.file(hosted, search.segment).await?;
     let directory = hosted.directory().to_owned();
-    let written = hosted.written_end(search.segment, search.end_position);
+    let written = match &tail {
+        Some(tail) => tail.range.end.min(search.end_position),
+        None => hosted.written_end(search.segment, search.end_position),
+    };
     let found = blocking::search(move || {
         let from = match search.scan_from {
             ScanFrom::Position(position) => position,
@@ -351,7 +357,8 @@ async fn searched_in_file(
             end_position: written,
             ..search
         };
-        find_record_at(&*file, from, &search, SEARCH_BYTES_MAX).map_err(io::Error::other)
+        let view = SegmentView(&file, tail.as_ref());
+        find_record_at(&view, from, &search, SEARCH_BYTES_MAX).map_err(io::Error::other)
     })
     .await?;
     hosted.check_directory()?;

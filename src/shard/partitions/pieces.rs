@@ -24,6 +24,7 @@ use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::remote::Miss;
 use crate::shard::remote::read::{Found as RemoteFound, Read};
+use crate::shard::storage::journaled_tail::{JournaledTail, SegmentView};
 use crate::shard::storage::open_files::segment_path;
 
 /// The byte limit of a read.
@@ -169,7 +170,7 @@ pub(super) async fn read_pieces(
                 if hosted.changes() != changes {
                     continue;
                 }
-                let (file, found) = looked_up.map_err(failed)?;
+                let (file, found, tail) = looked_up.map_err(failed)?;
                 let rest = Rest::after_cold(&cold, found);
                 match (found, cold.next_segment) {
                     (ColdFound::Range { position, len }, _) => {
@@ -177,8 +178,16 @@ pub(super) async fn read_pieces(
                             from: position,
                             end: position + len,
                         };
-                        let end = end_of(hosted, &file, at, range, bound).await;
-                        let pieces = from_disk(partitions, file, position, len).await;
+                        let (end, pieces) = match tail {
+                            None => (
+                                end_of(hosted, &file, at, range, bound).await,
+                                from_disk(partitions, file, position, len).await,
+                            ),
+                            Some(tail) => (
+                                Offset(i64::MAX),
+                                with_tail(partitions, file, range, &tail).await,
+                            ),
+                        };
                         if hosted.changes() == changes {
                             return pieces.map(|pieces| read(pieces, end, rest)).map_err(failed);
                         }
@@ -298,37 +307,39 @@ async fn looked_up(
     hosted: &Rc<Hosted>,
     cold: ColdRead,
     isolation: Isolation,
-) -> io::Result<(Arc<SegmentFile>, ColdFound)> {
+) -> io::Result<(Arc<SegmentFile>, ColdFound, Option<JournaledTail>)> {
     partitions.metrics.cold_reads.increment();
-    let cold = within_file(partitions, hosted, cold).await?;
+    let (cold, tail) = within_file(partitions, hosted, cold).await?;
     let file = partitions.storage.file(hosted, cold.segment).await?;
     let index_path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
     let searched = file.clone();
     let is_follower = isolation == Isolation::Everything;
     let epochs = is_follower.then(|| hosted.state.borrow().epochs_to_check());
     let from_min = search_start(&hosted.damages.get(), cold.segment, cold.target);
-    let found = blocking::read(move || {
+    let (found, tail) = blocking::read(move || {
+        let view = SegmentView(&searched, tail.as_ref());
         let from = match cold.scan_from {
             ScanFrom::Position(position) => position,
             ScanFrom::IndexFile => position_before(&index_path, &cold),
         };
         let found = match &epochs {
-            Some(epochs) => find_range_to_copy(&*searched, from.max(from_min), &cold, epochs),
-            None => find_range(&*searched, from.max(from_min), &cold),
+            Some(epochs) => find_range_to_copy(&view, from.max(from_min), &cold, epochs),
+            None => find_range(&view, from.max(from_min), &cold),
         };
-        found.map_err(io::Error::other)
+        Ok((found.map_err(io::Error::other)?, tail))
     })
     .await?;
     hosted.check_directory()?;
-    Ok((file, found))
+    Ok((file, found, tail))
 }
 
-/// Keeps a search from the records that only the journal has. They are written first if the read may need them.
+/// Keeps a search from the records that only the journal has. They are written first if the read may need them, or returned if
+/// the disk is full.
 async fn within_file(
     partitions: &Partitions,
     hosted: &Rc<Hosted>,
     mut cold: ColdRead,
-) -> io::Result<ColdRead> {
+) -> io::Result<(ColdRead, Option<JournaledTail>)> {
     let (written, (segment, end)) = {
         let state = hosted.state.borrow();
         (
@@ -337,7 +348,7 @@ async fn within_file(
         )
     };
     if cold.segment != segment || cold.end_position <= end {
-        return Ok(cold);
+        return Ok((cold, None));
     }
     if cold.scan_from == ScanFrom::IndexFile {
         let path = segment_path(&hosted.directory(), cold.segment, FileKind::Index);
@@ -350,9 +361,31 @@ async fn within_file(
         {
             cold.end_position = end;
         }
-        _ => partitions.storage.write_journaled(hosted).await?,
+        _ => {
+            let tail = partitions.storage.write_journaled(hosted).await?;
+            if let Some(tail) = tail.filter(|it| it.segment == cold.segment) {
+                cold.end_position = cold.end_position.min(tail.range.end);
+                return Ok((cold, Some(tail)));
+            }
+        }
     }
-    Ok(cold)
+    Ok((cold, None))
+}
+
+/// Returns a range whose end may be only in memory.
+async fn with_tail(
+    partitions: &Rc<Partitions>,
+    file: Arc<SegmentFile>,
+    range: Extent,
+    tail: &JournaledTail,
+) -> io::Result<Vec<Piece>> {
+    let mut pieces = match tail.bytes_before(range.from, range.end - range.from) {
+        0 => Vec::new(),
+        len => from_disk(partitions, file, range.from, len).await?,
+    };
+    let rest = tail.copy(range.from..range.end);
+    pieces.extend((!rest.is_empty()).then_some(Piece::Vec(rest)));
+    Ok(pieces)
 }
 
 /// The position from which to search, according to the index. If it is missing or damaged, the search begins at the

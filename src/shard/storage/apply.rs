@@ -13,7 +13,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
 use crate::io::clock::mono_us;
 use crate::io::disk::{Completion, OpId};
-use crate::io::files::is_shortage;
+use crate::io::files::{is_shortage, is_write_without_space};
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, fs};
@@ -34,6 +34,7 @@ use crate::shard::storage::{remote_reserve, reservations};
 const LOGGER: &str = "ringlog::shard::partitions::apply";
 
 mod dating;
+mod full_disk;
 
 /// The pause before the next attempt, if the disk is full or no descriptor is free.
 pub(crate) const SPACE_RETRY: Duration = Duration::from_secs(1);
@@ -171,7 +172,15 @@ impl Storage {
         if matches!(op, DiskOp::Sync { .. } | DiskOp::DurableWrite) {
             self.metrics.disk_sync_time.observe(us);
         }
-        let result = completion.result.map(|_| ()).map_err(|error| {
+        // A failed sync is never repeated, whatever its error is: the kernel may have dropped the data.
+        let is_write = !matches!(op, DiskOp::Sync { .. });
+        let result = match completion.result {
+            Err(error) if is_write && is_write_without_space(&error) => {
+                return self.write_found_no_space(hosted, error);
+            }
+            result => result,
+        };
+        let result = result.map(|_| ()).map_err(|error| {
             tracing::error!(
                 target: LOGGER, partition = %hosted.name(), %error,
                 "disk I/O failed: the partition is offline until the broker restarts"
@@ -364,7 +373,7 @@ impl Storage {
         Ok(self.files.insert((hosted.id, segment), Arc::new(file)))
     }
 
-    /// Retries a reservation later if the disk is full, and logs the first failure.
+    /// Retries the operation later if the disk is full, and logs the first failure.
     fn look_for_space(
         self: &Rc<Self>,
         hosted: &Rc<Hosted>,
@@ -429,11 +438,14 @@ impl Storage {
         });
     }
 
-    /// Finishes a segment's files. Returns the error if the disk has no space for its index files.
+    /// Finishes a segment's files. Returns the error if the disk has no space for that. The records are then synced.
     async fn sealed(&self, hosted: &Rc<Hosted>, seal: &Seal) -> io::Result<Option<io::Error>> {
         let file = self.file_in_the_end(hosted, seal.op.segment).await?;
         let size_bytes = u64::from(seal.op.size_bytes);
-        blocking::run(move || cut(&file, size_bytes)).await?;
+        match blocking::run(move || cut(&file, size_bytes)).await {
+            Err(error) if files::is_full(&error) => return Ok(Some(error)),
+            result => result?,
+        }
         let write = async || self.write_beside(hosted, seal).await;
         match remote_reserve::draw_on(hosted, 0, write).await {
             Err(error) if is_shortage(&error) => Ok(Some(error)),

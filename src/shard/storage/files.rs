@@ -223,7 +223,7 @@ pub(crate) fn leave_segment(
     sealed: &SealedSegment,
     epochs: Option<String>,
 ) -> io::Result<()> {
-    file.set_len(u64::from(sealed.segment.size_bytes))?;
+    shorten(file, u64::from(sealed.segment.size_bytes))?;
     if let Some(epochs) = epochs {
         fs::write(directory.join(names::LEADER_EPOCHS), epochs)?;
     }
@@ -239,11 +239,30 @@ pub(crate) fn leave_segment(
     }
 }
 
-/// Cuts a segment's file to its size, durably. Never retry this: after a failed sync, the contents of the disk are
-/// unknown.
+/// Cuts a segment's file to its size, durably. If the error is a full disk, the file is synced but still too long, and the call may be
+/// repeated. A failed sync is never reported as a full disk, because the contents of the disk are then unknown.
 pub(crate) fn cut(file: &SegmentFile, size_bytes: u64) -> io::Result<()> {
-    file.set_len(size_bytes)?;
-    file.sync()
+    let shortened = shorten(file, size_bytes);
+    if shortened.as_ref().err().is_none_or(files::is_full) {
+        file.sync().map_err(io::Error::other)?;
+    }
+    shortened
+}
+
+/// Truncation zeroes the rest of the last page, which needs a new block if that page is shared with a copy of the file. The pages after
+/// it can be freed without that.
+pub(crate) fn shorten(file: &SegmentFile, size_bytes: u64) -> io::Result<()> {
+    let page_end = size_bytes.next_multiple_of(PAGE_BYTES);
+    match file.set_len(size_bytes) {
+        Err(error) if files::is_full(&error) => match file.len_bytes()? {
+            len if len == size_bytes => Ok(()),
+            len if len > page_end => file
+                .set_len(page_end)
+                .and_then(|()| file.set_len(size_bytes)),
+            _ => Err(error),
+        },
+        result => result,
+    }
 }
 
 /// The bytes of a segment's last page, if it is only partly in use.

@@ -9,6 +9,7 @@
 //! | a partition's first and last files | [`founding`], [`removal`], [`stray`] |
 //! | the small files beside a log | [`epochs`], [`recovery_points`] |
 //! | how a full disk can still record copies to remote storage | [`remote_reserve`] |
+//! | how reads continue on a full disk | [`journaled_tail`] |
 //! | how damage is found | [`checks`] |
 
 pub(crate) mod acks;
@@ -19,6 +20,7 @@ mod epochs;
 pub(crate) mod files;
 mod founding;
 mod journal;
+pub(crate) mod journaled_tail;
 pub(crate) mod open_files;
 pub(crate) mod producers;
 mod recovery_points;

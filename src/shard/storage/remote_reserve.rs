@@ -10,6 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use crate::io::blocking;
 use crate::io::files::is_full;
 use crate::io::fs::WriteFile;
+use crate::io::spare_space::{self, SpareShare};
 use crate::io::volume::volume_of;
 use crate::limits::{REMOTE_RESERVE_BYTES, REMOTE_RESERVE_DISK_DIVISOR, REMOTE_RESERVE_STEP_BYTES};
 use crate::log::files::META_PROPERTIES;
@@ -30,18 +31,25 @@ pub(super) async fn draw_on<T>(
     loop {
         let result = operation().await;
         // A larger reservation is repeated with a smaller step.
-        let may_draw = result.as_ref().is_err_and(is_full)
-            && bytes <= REMOTE_RESERVE_STEP_BYTES
-            && *hosted.topic.borrow().name == *REMOTE_LOG_METADATA;
-        if !may_draw {
-            return result;
-        }
-        let file = hosted.log_dir().path.join(RESERVE_FILE);
-        let has_freed = blocking::run(move || shrink(&file)).await;
-        if !has_freed.unwrap_or(false) {
+        let is_needed = result.as_ref().is_err_and(is_full) && bytes <= REMOTE_RESERVE_STEP_BYTES;
+        if !(is_needed && may_draw(hosted) && draw(hosted).await) {
             return result;
         }
     }
+}
+
+pub(super) fn may_draw(hosted: &Hosted) -> bool {
+    *hosted.topic.borrow().name == *REMOTE_LOG_METADATA
+}
+
+/// Frees some space. btrfs frees the reserve only as a whole, so the spare space follows it. Returns false if nothing is left.
+pub(super) async fn draw(hosted: &Hosted) -> bool {
+    let data_dir = hosted.log_dir().path.clone();
+    let free = move || {
+        let has_freed = shrink(&data_dir.join(RESERVE_FILE)).unwrap_or(false);
+        Ok(has_freed || spare_space::release(&data_dir, SpareShare::FirstHalf))
+    };
+    blocking::run(free).await.unwrap_or(false)
 }
 
 /// False if nothing is left.

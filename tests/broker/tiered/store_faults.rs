@@ -138,12 +138,21 @@ fn a_404_from_a_proxy_records_no_deletion_and_reports_no_damage() {
 #[test]
 fn a_full_disk_drains_once_the_store_is_back() {
     let test = "a_full_disk_drains_once_the_store_is_back";
+    assert_full_disk_drains(test, mount::Kind::Ext4(64));
+}
+
+#[test]
+fn a_full_btrfs_drains_once_the_store_is_back() {
+    let test = "a_full_btrfs_drains_once_the_store_is_back";
+    assert_full_disk_drains(test, mount::Kind::Btrfs(128));
+}
+
+fn assert_full_disk_drains(test: &str, kind: mount::Kind) {
     let Some(s3) = S3::start(test) else {
         return;
     };
     s3.follow(|_| Fate::Refuse);
-    let Some((mut broker, _disk)) = mount::broker_on(test, mount::Kind::Ext4(64), s3.options())
-    else {
+    let Some((mut broker, _disk)) = mount::broker_on(test, kind, s3.options()) else {
         return;
     };
     broker.connect().create_tiered(&[]);

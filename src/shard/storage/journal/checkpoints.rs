@@ -13,6 +13,7 @@ use super::files::{Free, Member, State, Used, renew};
 use crate::base::MonoMs;
 use crate::base::defects::{Defect, has};
 use crate::io::disk::DiskRing;
+use crate::io::files::is_shortage;
 use crate::io::segment_file::SegmentFile;
 use crate::io::{blocking, clock};
 use crate::limits::{
@@ -30,8 +31,8 @@ enum Need {
     Nothing,
     /// Its segment has to be synced first.
     Sync,
-    /// It is new, and its files cannot be created for now. Checkpoints go on without it.
-    Files,
+    /// Its files cannot be created for now, or the disk is too full to write its segment. Checkpoints go on without it.
+    Space,
     /// It cannot write its segment any more, so only the next start can save the records.
     Replay,
 }
@@ -53,21 +54,23 @@ impl Member {
         }
         let is_lost = writes.is_poisoned() && !has(Defect::FailedPartitionsFreeTheJournal);
         match state.unavailable() {
-            None if writes.is_ahead_of_files() && writes.is_out_of_space() => Need::Files,
+            None if writes.is_ahead_of_files() && writes.is_out_of_space() => Need::Space,
+            None if writes.is_write_stalled() => Need::Space,
             None => Need::Sync,
             Some(_) if is_lost && hosted.check_directory().is_ok() => Need::Replay,
             Some(_) if !writes.is_poisoned() && !state.is_still() => Need::Sync,
+            Some(_) if writes.is_write_stalled() && hosted.check_directory().is_ok() => Need::Space,
             Some(_) => Need::Nothing, // It is deleted.
         }
     }
 }
 
 impl Used {
-    /// True if a later checkpoint may free this kept file: a new partition lacks its files, or has got them meanwhile. A journal that
+    /// True if a later checkpoint may free this kept file: a partition lacks space or its files, or has got them meanwhile. A journal that
     /// is ending may also have failed to remove it.
     pub(super) fn may_become_free(&self, is_ending: bool) -> bool {
         let has = |need| self.members.values().any(|it| it.need() == need);
-        !has(Need::Replay) && (!is_ending || has(Need::Files) || has(Need::Sync))
+        !has(Need::Replay) && (!is_ending || has(Need::Space) || has(Need::Sync))
     }
 }
 
@@ -87,6 +90,7 @@ impl Journal {
             self.run_due(&storage, &disk).await;
             if self.is_ending.get() {
                 self.remove_free().await;
+                self.resume_if_empty();
             }
             if write_back.is_none() && !self.files.borrow().used.is_empty() {
                 write_back = Some(clock::now().mono.plus_ms(JOURNAL_WRITE_BACK_MS));
@@ -119,8 +123,11 @@ impl Journal {
         }
     }
 
-    /// An idle broker should not depend on its journal for ever.
+    /// An idle broker should not depend on its journal for ever. A suspended journal retries the checkpoints of all its files.
     fn end_old_laps(&self) {
+        if self.is_suspended.get() {
+            return self.end_laps_below(u64::MAX);
+        }
         let now = clock::now().mono;
         let is_old = |used: &&Used| used.began.plus_ms(JOURNAL_AGE_MS_MAX) <= now;
         let last = self
@@ -232,6 +239,10 @@ impl Journal {
 
     async fn remove(&self, file: Arc<SegmentFile>) -> io::Result<()> {
         let log_dir = self.log_dir.clone();
-        blocking::run(move || log_dir.journal_folder.remove(file.path())).await
+        let removed = blocking::run(move || log_dir.journal_folder.remove(file.path())).await;
+        if removed.as_ref().is_err_and(|error| !is_shortage(error)) {
+            self.is_suspended.set(false);
+        }
+        removed
     }
 }

@@ -32,7 +32,7 @@ pub(super) struct Files {
     /// The files with entries, oldest first. Only the last one may be open.
     pub used: VecDeque<Used>,
     /// The number of files that were created.
-    created: usize,
+    pub created: usize,
     pub is_growing: bool,
     /// The number of laps that have begun.
     laps: u64,

@@ -28,6 +28,7 @@ use thiserror::Error;
 
 use crate::base::{MonoMs, ShardId, TopicPartition};
 use crate::io::blocking;
+use crate::io::files::is_write_without_space;
 use crate::io::timer::TaskBell;
 use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES};
 use crate::node::log_dirs::LogDir;
@@ -38,6 +39,7 @@ use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::start::ShardStart;
 use crate::shard::storage::Storage;
+use crate::shard::storage::journaled_tail::JournaledTail;
 use files::{Files, State};
 
 /// The disk that has failed may be another one than the partition's own.
@@ -70,6 +72,8 @@ pub(crate) struct Journal {
     must_end_below: Cell<u64>,
     /// It takes no more entries, and its files are removed: it has failed, or the shard ends.
     is_ending: Cell<bool>,
+    /// It is ending only because the disk was full, and starts again once its files are removed.
+    is_suspended: Cell<bool>,
     /// The small pieces that found no room.
     misses: Cell<u32>,
     /// No file is created before this time.
@@ -104,6 +108,7 @@ impl Journal {
             progress: Condition::default(),
             must_end_below: Cell::default(),
             is_ending: Cell::default(),
+            is_suspended: Cell::default(),
             misses: Cell::default(),
             next_growth: Cell::default(),
             busy_since_us: Cell::default(),
@@ -124,7 +129,7 @@ impl Journal {
     ///
     /// # Errors
     /// If the entries have to stay, because they share a file with those of a partition whose disk has failed. If that partition
-    /// only lacks its first files, the error is a shortage, and a later attempt may succeed.
+    /// only lacks disk space or its first files, the error is a shortage, and a later attempt may succeed.
     async fn forget(&self, id: TopicPartition) -> io::Result<()> {
         if self.log_dir.unreplayed().contains(&id) {
             // That replica was offline, so it is deleted, or this is another one.
@@ -139,14 +144,13 @@ impl Journal {
         self.progress.until(is_over).await;
         let files = self.files.borrow();
         let mut kept = files.used.iter().filter(|it| it.members.contains_key(&id));
+        let has_ended = self.is_ending.get() && !self.is_suspended.get();
         match files.last_lap_with(id) {
             None => Ok(()),
-            Some(_) if kept.all(|it| it.may_become_free(self.is_ending.get())) => {
-                Err(io::Error::new(
-                    io::ErrorKind::StorageFull,
-                    "the journal keeps its entries until a new partition has its files",
-                ))
-            }
+            Some(_) if kept.all(|it| it.may_become_free(has_ended)) => Err(io::Error::new(
+                io::ErrorKind::StorageFull,
+                "the journal keeps its entries until another partition has its files and disk space",
+            )),
             Some(_) => Err(io::Error::other(EntriesKept(self.log_dir.path.clone()))),
         }
     }
@@ -161,6 +165,7 @@ impl Journal {
 
     fn end(&self) {
         self.is_ending.set(true);
+        self.is_suspended.set(false);
         self.end_laps_below(u64::MAX);
     }
 
@@ -178,13 +183,33 @@ impl Journal {
 
     /// Gives the journal up after a failed write. Its records are still in memory, so the segments can take them.
     fn fail(&self, error: &io::Error) {
-        if !self.is_ending.get() {
+        let has_ended = self.is_ending.get() && !self.is_suspended.get();
+        let is_full = is_write_without_space(error);
+        if is_full && !self.is_ending.get() {
+            tracing::warn!(
+                directory = %self.log_dir.path.display(), %error,
+                "out of disk space for the journal: each partition syncs its own segment until space is free"
+            );
+        } else if !is_full && !has_ended {
             tracing::error!(
                 directory = %self.log_dir.path.display(), %error,
                 "cannot write the journal, so each partition syncs its own segment: check the disk, and restart the broker"
             );
         }
         self.end();
+        self.is_suspended.set(is_full && !has_ended);
+    }
+
+    /// Lets a suspended journal create new files. The segments have synced all its entries by then, so nothing depends on the failed
+    /// write or sync.
+    fn resume_if_empty(&self) {
+        let mut files = self.files.borrow_mut();
+        if self.is_suspended.get() && files.used.is_empty() && files.is_closed() {
+            files.created = 0;
+            self.must_end_below.set(0);
+            self.is_suspended.set(false);
+            self.is_ending.set(false);
+        }
     }
 }
 
@@ -272,10 +297,14 @@ impl Storage {
         journal.round_bell.ring();
     }
 
-    /// Waits until the segment has the records that so far only the journal has. Searches read nothing but files.
-    pub(crate) async fn write_journaled(self: &Rc<Self>, hosted: &Rc<Hosted>) -> io::Result<()> {
+    /// Waits until the segment has the records that so far only the journal has. If the disk is too full for them, returns them
+    /// from memory.
+    pub(crate) async fn write_journaled(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+    ) -> io::Result<Option<JournaledTail>> {
         if !hosted.state.borrow().has_deferred() {
-            return Ok(());
+            return Ok(None);
         }
         let journaled = hosted.state.borrow().writes().journaled_offset();
         let is_complete = || {
@@ -284,10 +313,12 @@ impl Storage {
         };
         self.change(hosted, Partition::write_journaled);
         let is_stuck = || hosted.state.borrow().writes().waits_for_space();
-        let is_over = || is_complete() || hosted.is_closed() || is_stuck();
+        let is_stalled = || hosted.state.borrow().writes().is_write_stalled();
+        let is_over = || is_complete() || hosted.is_closed() || is_stuck() || is_stalled();
         hosted.progress.until(is_over).await;
         match is_complete() {
-            true => Ok(()),
+            true => Ok(None),
+            false if is_stalled() && !hosted.is_closed() => Ok(JournaledTail::of(hosted)),
             false if is_stuck() => Err(io::Error::other("its files cannot be created yet")),
             false => Err(io::Error::other("the partition has ended")),
         }
