@@ -383,8 +383,7 @@ async fn with_tail(
         0 => Vec::new(),
         len => from_disk(partitions, file, range.from, len).await?,
     };
-    let rest = tail.copy(range.from..range.end);
-    pieces.extend((!rest.is_empty()).then_some(Piece::Vec(rest)));
+    pieces.extend(tail.cut(range.from..range.end).map(Piece::Chunk));
     Ok(pieces)
 }
 

@@ -33,16 +33,16 @@ impl JournaledTail {
         })
     }
 
-    /// Copies the part of the tail that is within `wanted`.
-    pub(crate) fn copy(&self, wanted: Range<u64>) -> Vec<u8> {
-        let (mut bytes, mut at) = (Vec::new(), u64::from(self.range.start));
-        for slice in &self.slices {
+    /// The part of the tail that is within `wanted`.
+    pub(crate) fn cut(&self, wanted: Range<u64>) -> impl Iterator<Item = ChunkSlice> {
+        let mut at = u64::from(self.range.start);
+        self.slices.iter().filter_map(move |slice| {
             let len = slice.len() as u64;
             let inside = |position: u64| position.saturating_sub(at).min(len) as usize;
-            bytes.extend_from_slice(&slice[inside(wanted.start)..inside(wanted.end)]);
+            let (from, to) = (inside(wanted.start), inside(wanted.end));
             at += len;
-        }
-        bytes
+            (from < to).then(|| slice.cut(from, to))
+        })
     }
 
     /// The number of bytes of a range that precede the tail, and so are in the file.
@@ -57,13 +57,15 @@ impl ReadAt for SegmentView<'_> {
             return self.0.read_at(buf, position);
         };
         let len = buf.len() as u64;
-        let (front, back) = buf.split_at_mut(tail.bytes_before(position, len) as usize);
-        let read = self.0.read_at(front, position)?;
+        let front = &mut buf[..tail.bytes_before(position, len) as usize];
+        let mut read = self.0.read_at(front, position)?;
         if read < front.len() {
             return Ok(read);
         }
-        let rest = tail.copy(position..position + len);
-        back[..rest.len()].copy_from_slice(&rest);
-        Ok(read + rest.len())
+        for slice in tail.cut(position..position + len) {
+            buf[read..][..slice.len()].copy_from_slice(&slice);
+            read += slice.len();
+        }
+        Ok(read)
     }
 }
