@@ -37,7 +37,8 @@ fn start() -> Broker {
 }
 
 fn await_index_file(broker: &Broker, end: i64) {
-    wait_until("entries in the index file", LIMIT, || {
+    // After a minute, the checkpoint of the journal would sync the segment anyway.
+    wait_until("entries in the index file", LIMIT / 4 * 3, || {
         index_bytes(broker) >= (end - 1 - IN_MEMORY_MAX) as u64 * 8
     });
 }
