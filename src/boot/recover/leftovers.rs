@@ -21,8 +21,15 @@ const LOGGER: &str = "ringlog::boot::recover";
 impl Recovery<'_> {
     /// Renames the directory of a partition that this broker does not have. If that fails, the directory stays, which is harmless.
     pub(super) fn pass_over(&self, log_dir: &LogDir, topic: &str, index: PartitionIndex) {
-        if let Err(why) = self.set_aside(log_dir, topic, index) {
-            let directory = log_dir.path.join(partition_directory(topic, index));
+        let directory = log_dir.path.join(partition_directory(topic, index));
+        // If a new topic has the name, an operator may have put the directory back to undo the deletion.
+        let is_deleted = self.image.topic(topic).is_none()
+            && owner(&directory).is_ok_and(|it| it.is_some_and(|id| self.image.was_deleted(id)));
+        let renamed = match is_deleted {
+            true => remove_after_start(log_dir, topic, index),
+            false => self.set_aside(log_dir, topic, index),
+        };
+        if let Err(why) = renamed {
             tracing::warn!(
                 target: LOGGER, directory = %directory.display(), %why,
                 "cannot rename the directory of a partition that does not exist here: move it away by hand"
@@ -30,7 +37,6 @@ impl Recovery<'_> {
         }
     }
 
-    /// The directory of a deleted topic is removed after the start. Any other one is kept as a stray directory.
     pub(super) fn set_aside(
         &self,
         log_dir: &LogDir,
@@ -38,14 +44,6 @@ impl Recovery<'_> {
         index: PartitionIndex,
     ) -> io::Result<()> {
         let name = partition_directory(topic, index);
-        let directory = log_dir.path.join(&name);
-        if owner(&directory).is_ok_and(|it| it.is_some_and(|id| self.image.was_deleted(id))) {
-            let unique = u128::from_be_bytes(random::bytes());
-            let deleted = log_dir.path.join(deleted_directory(topic, index, unique));
-            rename(&directory, &deleted)?;
-            log_dir.leftovers().push(deleted);
-            return Ok(());
-        }
         let id = save_checkpointed(log_dir, topic, index);
         let unknown = id.filter(|id| self.image.partition(id.topic, id.partition).is_none());
         self.log_dirs.unknown_strays().extend(unknown);
@@ -56,7 +54,7 @@ impl Recovery<'_> {
             self.log_dirs.restorable_strays().extend(id);
             StrayReason::Unknown
         };
-        let aside = rename_to_stray(&directory, topic, index, reason)?;
+        let aside = rename_to_stray(&log_dir.path.join(&name), topic, index, reason)?;
         tracing::warn!(
             target: LOGGER, directory = name, kept_as = %aside.display(),
             "renamed the directory of a partition that does not exist here: if the metadata is outdated, restart with the right \
@@ -97,6 +95,16 @@ impl Recovery<'_> {
         );
         Ok(())
     }
+}
+
+fn remove_after_start(log_dir: &LogDir, topic: &str, index: PartitionIndex) -> io::Result<()> {
+    let name = partition_directory(topic, index);
+    let unique = u128::from_be_bytes(random::bytes());
+    let deleted = log_dir.path.join(deleted_directory(topic, index, unique));
+    rename(&log_dir.path.join(&name), &deleted)?;
+    tracing::info!(target: LOGGER, directory = name, "removing the directory of a deleted topic");
+    log_dir.leftovers().push(deleted);
+    Ok(())
 }
 
 /// True if a move has left this directory, and the same partition is in its new place.
