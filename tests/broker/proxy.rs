@@ -3,6 +3,7 @@
 mod consumers;
 mod groups;
 mod logins;
+mod memory;
 mod records;
 mod rights;
 mod v3;

@@ -17,6 +17,7 @@ mod limits;
 mod links;
 mod produce;
 mod routes;
+mod scratch;
 mod topics;
 
 use std::io;
@@ -38,10 +39,11 @@ use crate::metadata::ClusterImage;
 use crate::node::services::{Figure, Service, Stopping};
 use crate::registry::Registry;
 use crate::registry::pool::Pool;
-use crate::server::{Port, Server};
+use crate::server::{Budget, Port, Server};
 
 pub struct Proxy {
     server: Arc<Server>,
+    budget: Arc<Budget>,
     /// The name and the socket of the listener at which it logs in as its callers.
     listener: (String, SocketAddr),
     image: watch::Receiver<Arc<ClusterImage>>,
@@ -62,15 +64,18 @@ impl Proxy {
         image: watch::Receiver<Arc<ClusterImage>>,
         registry: Option<Arc<Registry>>,
     ) -> io::Result<Arc<Proxy>> {
-        let server = Server::start("proxy")?;
+        let budget = Budget::new(Budget::share_bytes());
+        let server = Server::start_within("proxy", budget.clone())?;
+        let connections_max = port.connections_max.min(Budget::connections_max());
         let proxy = Arc::new(Proxy {
             server: server.clone(),
+            budget,
             listener,
             image,
             registry,
             threads: Pool::new("proxy-work", THREADS)?,
             links: links::Links::default(),
-            consumers: consumer::Consumers::new(port.connections_max / DESCRIPTORS_PER_CONSUMER),
+            consumers: consumer::Consumers::new(connections_max / DESCRIPTORS_PER_CONSUMER),
             conversions: Semaphore::new(CONVERSIONS_MAX),
             turn: AtomicUsize::new(0),
         });

@@ -5,6 +5,9 @@ use std::time::Duration;
 /// The body of a request, or one record of a stream. A record of 1 MiB has a third more in base64.
 pub(crate) const BODY_BYTES_MAX: usize = 8 << 20;
 
+/// The memory for each byte of a body: the body itself, its records, their batches, and the produce request.
+pub(crate) const BODY_WEIGHT: usize = 4;
+
 /// The records of one request, and the partitions or topics that one request names.
 pub(crate) const ITEMS_MAX: usize = 100_000;
 
@@ -39,7 +42,8 @@ pub(crate) const PAUSE_MAX: Duration = Duration::from_millis(500);
 /// How long records wait for their caller's quota. Few clients of HTTP wait longer for an answer.
 pub(crate) const QUOTA_WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// The memory of all requests that wait for a leader or a quota, and what a record's result counts in it.
+/// The memory of all requests that wait for a leader or a quota, and what a record's result counts in it. They get at most
+/// half of the proxy's budget.
 pub(crate) const WAITING_BYTES_MAX: usize = 256 << 20;
 pub(crate) const RESULT_BYTES: usize = 1 << 10;
 
@@ -70,6 +74,16 @@ pub(crate) const POLL_WAIT_MAX: Duration = Duration::from_secs(60);
 /// The bytes of keys and values in one answer, unless its first record has more, and that record as JSON.
 pub(crate) const POLL_BYTES_MAX: usize = 4 << 20;
 pub(crate) const RECORD_JSON_BYTES_MAX: usize = 32 << 20;
+
+/// A poll reserves memory for at least one batch of the default maximum size, because a fetch returns whole batches.
+pub(crate) const POLL_BYTES_MIN: usize = 1 << 20;
+
+/// The JSON for each reserved byte of records, and all memory for that byte: the fetched and decompressed copies count, too.
+pub(crate) const POLL_JSON_WEIGHT: usize = 4;
+pub(crate) const POLL_WEIGHT: usize = POLL_JSON_WEIGHT + 2;
+
+/// One poll may reserve this part of the free budget. Responses shrink as the budget fills, so many consumers fit.
+pub(crate) const POLL_SHARE_DIVISOR: usize = 4;
 
 /// A batch after decompression.
 pub(crate) const INFLATED_BYTES_MAX: usize = 128 << 20;

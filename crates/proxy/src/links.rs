@@ -12,6 +12,7 @@ use crate::codes::of_client;
 use crate::fault::{self, Fault, Result};
 use crate::limits::{BROKER_ANSWER_MAX, LINK_IDLE_MAX, THREADS, WAITING_BYTES_MAX};
 use crate::net::client::{Client, ClientError};
+use crate::server::Budget;
 use crate::tools::cluster::nodes::Cluster;
 use crate::tools::cluster::writer::Writer;
 use crate::{Proxy, lock};
@@ -42,7 +43,7 @@ impl Default for Links {
         Links {
             idle: Mutex::default(),
             throttled: Mutex::default(),
-            waiting: Semaphore::new(WAITING_BYTES_MAX),
+            waiting: Semaphore::new(WAITING_BYTES_MAX.min(Budget::share_bytes() / 2)),
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::admin::gate::Caller;
 use crate::codes::{self, NOT_ACCEPTABLE};
 use crate::fault::{self, Fault, Result};
 use crate::formats::Format;
-use crate::limits::BODY_BYTES_MAX;
+use crate::limits::{BODY_BYTES_MAX, BODY_WEIGHT};
 use crate::schemas::short;
 use crate::server::{Answer, Answering, Exchange, Handler, Payload};
 use crate::topics::Part;
@@ -30,6 +30,10 @@ pub(crate) struct Request {
 impl Handler for Proxy {
     fn content_type(&self) -> &'static str {
         CONTENT_TYPE
+    }
+
+    fn body_weight(&self) -> usize {
+        BODY_WEIGHT
     }
 
     fn handle(self: Arc<Self>, exchange: Exchange) -> Answering {

@@ -114,11 +114,11 @@ impl Instance<'_> {
                     receipt,
                 });
             }
-            let body = format!("[{}]", polled.records.trim_end_matches(','));
+            let body = ["[", polled.records.trim_end_matches(','), "]"].concat();
             Answer {
                 status: 200,
                 content_type: Some(self.settings.format.content_type()),
-                payload: Payload::Tracked(body.into(), sent),
+                payload: Payload::Tracked(polled.charge.cover(body.into()), sent),
             }
         });
         drop(reply.send(answer));

@@ -34,7 +34,7 @@ use crate::schemas::limits::STACK_BYTES;
 use crate::schemas::short;
 use crate::server::Answer;
 use crate::tools::cluster::nodes::{EARLIEST, LATEST};
-use crate::{Proxy, lock};
+use crate::{Proxy, lock, scratch};
 use commands::Action;
 use instance::{Instance, Settings};
 
@@ -272,7 +272,7 @@ impl Proxy {
                     ..
                 }) => {
                     instance.brokers.use_route(route);
-                    instance.perform(action, &request, reply);
+                    scratch::run(|| instance.perform(action, &request, reply));
                     last_request = Instant::now();
                 }
                 Err(RecvTimeoutError::Timeout) if last_request.elapsed() < idle_max => {}

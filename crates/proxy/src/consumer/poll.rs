@@ -1,25 +1,28 @@
 //! `GET …/records`. The positions move only once the answer has been sent.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::instance::{Instance, Interest};
+use crate::Proxy;
 use crate::codes::{ILLEGAL_STATE, KAFKA, KAFKA_PASSING, WRONG_FORMAT, of_client, of_command};
 use crate::fault::{self, Fault, Result};
 use crate::formats::{Converter, Format};
 use crate::limits::{
-    INFLATED_BYTES_MAX, ITEMS_MAX, POLL_BYTES_MAX, POLL_WAIT_MAX, RECORD_JSON_BYTES_MAX,
-    SENDING_WAIT,
+    INFLATED_BYTES_MAX, ITEMS_MAX, POLL_BYTES_MAX, POLL_BYTES_MIN, POLL_JSON_WEIGHT,
+    POLL_SHARE_DIVISOR, POLL_WAIT_MAX, POLL_WEIGHT, SENDING_WAIT,
 };
 use crate::net::client::{Answer, ClientError, check};
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
-use crate::protocol::records::Record;
+use crate::protocol::records::{BatchView, InflateError, Record};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::routes::Request;
 use crate::schemas::wire::{KEY_HEADER, VALUE_HEADER};
+use crate::server::{Charge, Purpose};
 use crate::tools::cluster::fetch::intact_batches;
 use crate::tools::cluster::nodes::Place;
 
@@ -35,6 +38,12 @@ pub(super) struct Polled<'a> {
     pub records: String,
     /// The positions after them.
     pub positions: BTreeMap<Place, i64>,
+    /// Covers the buffers of a round, and later the response.
+    pub charge: Charge,
+    proxy: &'a Proxy,
+    /// The bytes of records that the client allows, and that the budget allows in this round.
+    requested_bytes: usize,
+    reserved_bytes: usize,
     count: usize,
     bytes: usize,
     bytes_max: usize,
@@ -91,6 +100,10 @@ impl<'a> Instance<'a> {
         let mut polled = Polled {
             records: String::new(),
             positions: BTreeMap::new(),
+            charge: self.proxy.budget.charge(Purpose::Response),
+            proxy: self.proxy,
+            requested_bytes: bytes_max,
+            reserved_bytes: 0,
             count: 0,
             bytes: 0,
             bytes_max,
@@ -108,6 +121,7 @@ impl<'a> Instance<'a> {
             if polled.count > 0 {
                 return Ok(polled);
             }
+            polled.charge.set(0);
             // Markers of transactions move a position, too.
             std::mem::take(&mut polled.positions)
                 .into_iter()
@@ -122,7 +136,7 @@ impl<'a> Instance<'a> {
         }
     }
 
-    /// Fetches once from each leader. Returns false if it had nothing to ask for, or something has failed.
+    /// Fetches once from each leader. Returns false if it had nothing to ask for, memory is short, or something has failed.
     fn round(&mut self, wait: Duration, polled: &mut Polled<'_>) -> Result<bool> {
         // This comes before a rebalance takes partitions away. A commit that is overtaken or late is repeated in the next round.
         self.briefly(Self::commit_if_automatic).or_else(|fault| {
@@ -154,6 +168,11 @@ impl<'a> Instance<'a> {
                 .push((place.clone(), offset));
         }
         let mut is_sound = by_leader.remove(&-1).is_none();
+        if !by_leader.is_empty() && !polled.reserve(wait) {
+            return Ok(false);
+        }
+        // Idle consumers must not fill the budget. Beyond half of it, they pause between fetches without a reservation.
+        let may_wait = self.proxy.budget.is_half_free();
         let (mut leaders, mut out_of_range, mut failure) =
             (Vec::from_iter(by_leader), BTreeSet::new(), None);
         let (count, polls) = (leaders.len().max(1), self.polls);
@@ -165,7 +184,7 @@ impl<'a> Instance<'a> {
             // A busy partition would otherwise fill every answer.
             let first = polls / count % wanted.len();
             wanted.rotate_left(first);
-            let wait = if polled.count == 0 {
+            let wait = if polled.count == 0 && may_wait {
                 wait / count as u32
             } else {
                 Duration::ZERO
@@ -184,7 +203,7 @@ impl<'a> Instance<'a> {
             self.doubt_topics();
         }
         self.reset(&out_of_range)?;
-        failure.map_or(Ok(is_sound && !leaders.is_empty()), Err)
+        failure.map_or(Ok(is_sound && may_wait && !leaders.is_empty()), Err)
     }
 
     fn fetch(
@@ -274,6 +293,42 @@ impl<'a> Instance<'a> {
 }
 
 impl Polled<'_> {
+    /// Reserves the memory for a round whose fetches may wait this long. Returns false if there is none.
+    fn reserve(&mut self, wait: Duration) -> bool {
+        let share = match wait.is_zero() {
+            true => self.proxy.budget.free_bytes() / POLL_SHARE_DIVISOR / POLL_WEIGHT,
+            false => POLL_BYTES_MIN,
+        };
+        self.reserved_bytes = share.clamp(POLL_BYTES_MIN, POLL_BYTES_MAX);
+        self.bytes_max = self.requested_bytes.min(self.reserved_bytes);
+        self.is_full = false;
+        self.grow(self.reserved_bytes)
+    }
+
+    /// Grows the charge for this many bytes of records. Only a poll that has nothing to return waits for memory.
+    fn grow(&mut self, record_bytes: usize) -> bool {
+        let bytes = record_bytes * POLL_WEIGHT;
+        self.charge.try_grow(bytes)
+            || self.count == 0 && self.proxy.server.wait_for(self.charge.grow(bytes, ROUND))
+    }
+
+    /// Returns `None` if the budget has no room for the decompressed batch. A later round fetches it again.
+    fn inflate<'b>(
+        &mut self,
+        batch: &BatchView<'b>,
+    ) -> Result<Option<Cow<'b, [u8]>>, InflateError> {
+        let mut limit = self.reserved_bytes;
+        while self.grow(limit) {
+            match batch.inflate(limit) {
+                Err(InflateError::TooLarge { .. }) if limit < INFLATED_BYTES_MAX => {
+                    limit = INFLATED_BYTES_MAX.min(4 * limit);
+                }
+                inflated => return inflated.map(Some),
+            }
+        }
+        Ok(None)
+    }
+
     fn add_all(&mut self, place: &Place, mut next: i64, part: &PartitionData<'_>) -> Result<()> {
         let subjects = ["key", "value"].map(|it| format!("{}-{it}", place.0));
         for batch in intact_batches(place.1, part.records.as_ref()).map_err(of_command)? {
@@ -291,9 +346,10 @@ impl Polled<'_> {
             if self.is_full {
                 break;
             }
-            let inflated = batch
-                .inflate(INFLATED_BYTES_MAX)
-                .map_err(|why| unreadable(&why))?;
+            let Some(inflated) = self.inflate(&batch).map_err(|why| unreadable(&why))? else {
+                self.is_full = true;
+                break;
+            };
             for record in batch
                 .records(&inflated)
                 .take_while(|_| !batch.header().attributes.is_control())
@@ -322,7 +378,7 @@ impl Polled<'_> {
         self.is_full = self.count > 0
             && (self.bytes + len > self.bytes_max
                 || self.count == ITEMS_MAX
-                || self.records.len() > RECORD_JSON_BYTES_MAX / 2);
+                || self.records.len() > self.reserved_bytes * POLL_JSON_WEIGHT);
         if self.is_full {
             return Ok(false);
         }

@@ -16,12 +16,14 @@ use crate::limits::{
     SEARCH_WRITES_MAX, WRITE_BYTES,
 };
 use crate::links::Link;
+use crate::registry::limits::FREE_BODY_BYTES;
+use crate::server::Purpose;
 use crate::tools::cluster::nodes::Topic;
 use crate::tools::cluster::writer::Writer;
-use crate::{Proxy, topics};
+use crate::{Proxy, scratch, topics};
 
-/// Finds the topic, and converts the records.
-pub(super) type Prepare = Box<dyn FnOnce(&Proxy, &Caller, &mut Link) -> Result<Prepared> + Send>;
+/// Finds the topic, and converts the records. It owns the request body, whose charge covers the first attempt to write them.
+pub(super) type Prepare = Box<dyn Fn(&Proxy, &Caller, &mut Link) -> Result<Prepared> + Send>;
 
 struct Delivery {
     topic: Topic,
@@ -46,6 +48,7 @@ impl Proxy {
     pub(super) async fn deliver(
         self: &Arc<Self>,
         caller: Caller,
+        body_bytes: usize,
         prepare: Prepare,
     ) -> Result<String> {
         let (route, caller) = (self.route(&caller)?, Arc::new(caller));
@@ -69,7 +72,12 @@ impl Proxy {
                 }
             }
         };
+        let begin = move || match body_bytes {
+            ..=FREE_BODY_BYTES => begin(),
+            _ => scratch::run(begin),
+        };
         let (mut progress, mut pause, mut room) = (self.threads.run(begin).await?, PAUSE_MIN, None);
+        let mut charge = self.budget.charge(Purpose::Request);
         loop {
             let (delivery, bytes) = match progress {
                 Progress::Done(answer) => return Ok(answer),
@@ -82,6 +90,7 @@ impl Proxy {
                     .ok()
             });
             let waited = if room.is_some() {
+                charge.set(bytes);
                 if delivery
                     .lanes
                     .iter()

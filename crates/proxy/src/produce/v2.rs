@@ -54,6 +54,7 @@ impl Proxy {
         let (topic, Request { caller, body, .. }) = (topic.to_owned(), request);
         self.deliver(
             caller,
+            body.len(),
             Box::new(move |proxy, caller, link| {
                 proxy.prepare(caller, link, (&topic, partition), format, &body)
             }),

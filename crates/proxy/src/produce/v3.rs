@@ -26,7 +26,7 @@ use crate::registry::limits::{ARRIVAL_MAX, IDLE_MAX};
 use crate::registry::sandbox;
 use crate::schemas::short;
 use crate::schemas::wire::SchemaName;
-use crate::server::{Answer, Arriving, Exchange, Payload};
+use crate::server::{Answer, Arriving, Exchange, Payload, Purpose};
 use crate::{Proxy, lock, topics};
 
 #[derive(Deserialize)]
@@ -145,12 +145,14 @@ impl Proxy {
             (mpsc::channel(4), self.clone(), Arc::<str>::from(topic));
         self.server.spawn(Box::pin(async move {
             let send = async |lines: String| {
-                timeout(ARRIVAL_MAX, sender.send(lines.into()))
+                let lines = proxy.budget.charge(Purpose::Response).cover(lines.into());
+                timeout(ARRIVAL_MAX, sender.send(lines))
                     .await
                     .is_ok_and(|it| it.is_ok())
             };
             while !records.is_empty() {
                 let (count, name) = (records.len(), topic.clone());
+                let bytes = records.iter().map(Vec::len).sum();
                 let queue = Arc::new(Mutex::new(VecDeque::from(records)));
                 let shared = queue.clone();
                 // A stream can outlast a change of the ACLs.
@@ -158,6 +160,7 @@ impl Proxy {
                 let lines = proxy
                     .deliver(
                         caller.clone(),
+                        bytes,
                         Box::new(move |proxy, caller, link| {
                             proxy.prepare_each(caller, link, &name, &mut lock(&shared))
                         }),

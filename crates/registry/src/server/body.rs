@@ -1,4 +1,4 @@
-//! The bodies of requests and answers. Large ones share the server's room, by the bytes that have arrived or are unsent.
+//! The bodies of requests and answers. Large ones share the server's budget, by the bytes that have arrived or are unsent.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -8,27 +8,30 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, Bytes};
 use http_body_util::BodyExt;
 use hyper::body::{Body, Frame, Incoming, SizeHint};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 
+use super::{Budget, Charge, Purpose};
 use crate::fault::{self, Fault, Result};
-use crate::limits::{ARRIVAL_MAX, FREE_BODY_BYTES};
+use crate::limits::{ARRIVAL_MAX, FREE_BODY_BYTES, MEMORY_WAIT_MAX, SHORTAGE_STALL_MAX};
 
 pub struct Arriving {
     body: Incoming,
-    room: Arc<Semaphore>,
+    budget: Arc<Budget>,
+    weight: usize,
     /// The bytes that have arrived, and are not taken yet.
     pub bytes: Vec<u8>,
-    charge: Option<OwnedSemaphorePermit>,
+    charge: Charge,
 }
 
 impl Arriving {
-    pub(super) fn new(body: Incoming, room: Arc<Semaphore>) -> Arriving {
+    pub(super) fn new(body: Incoming, budget: Arc<Budget>, weight: usize) -> Arriving {
         Arriving {
             body,
-            room,
             bytes: Vec::new(),
-            charge: None,
+            charge: budget.charge(Purpose::Request),
+            budget,
+            weight,
         }
     }
 
@@ -38,10 +41,8 @@ impl Arriving {
         }
         let all = async {
             while self.more(bytes_max).await? {}
-            Ok(Bytes::from_owner(Charged {
-                bytes: std::mem::take(&mut self.bytes).into(),
-                _charge: self.charge.take(),
-            }))
+            let charge = std::mem::replace(&mut self.charge, self.budget.charge(Purpose::Request));
+            Ok(charge.attach(std::mem::take(&mut self.bytes).into()))
         };
         let late = || {
             Fault::new(
@@ -59,7 +60,18 @@ impl Arriving {
 
     /// Waits for further bytes. Returns false at the end of the body.
     pub async fn more(&mut self, bytes_max: usize) -> Result<bool> {
-        let Some(frame) = self.body.frame().await else {
+        // The reader of a stream may have taken bytes since the last call.
+        self.bytes.shrink_to(2 * self.bytes.len());
+        let cost = self.cost();
+        self.charge.set(cost);
+        let frame = tokio::select! {
+            biased;
+            frame = self.body.frame() => frame,
+            () = self.budget.shortage_after(SHORTAGE_STALL_MAX), if cost > 0 => {
+                return Err(Fault::new(408, "The body stalled while other requests needed its memory"));
+            }
+        };
+        let Some(frame) = frame else {
             return Ok(false);
         };
         let frame = frame.map_err(|why| {
@@ -74,20 +86,24 @@ impl Arriving {
                 format_args!("The body has more than {bytes_max} bytes"),
             ));
         }
-        self.charge = None;
-        match charge(&self.room, self.bytes.len()) {
-            Ok(charge) => self.charge = charge,
-            Err(busy) => {
-                self.discard().await;
-                return Err(busy);
-            }
+        if !self.charge.grow(self.cost(), MEMORY_WAIT_MAX).await {
+            self.discard().await;
+            return Err(busy());
         }
         Ok(true)
     }
 
+    fn cost(&self) -> usize {
+        match self.bytes.len() {
+            ..=FREE_BODY_BYTES => 0,
+            len => len * self.weight,
+        }
+    }
+
     /// Most clients read the answer only after they have sent everything.
     async fn discard(&mut self) {
-        (self.bytes, self.charge) = (Vec::new(), None);
+        self.bytes = Vec::new();
+        self.charge.set(0);
         let _ = timeout(ARRIVAL_MAX / 10, async {
             while let Some(Ok(_)) = self.body.frame().await {}
         })
@@ -95,30 +111,11 @@ impl Arriving {
     }
 }
 
-fn charge(room: &Arc<Semaphore>, len: usize) -> Result<Option<OwnedSemaphorePermit>> {
-    if len <= FREE_BODY_BYTES {
-        return Ok(None);
-    }
-    let charge = room
-        .clone()
-        .try_acquire_many_owned(u32::try_from(len).unwrap_or(u32::MAX));
-    charge.map(Some).map_err(|_| {
-        Fault::new(
-            fault::BUSY,
-            "Too many large requests and answers are under way: try again",
-        )
-    })
-}
-
-struct Charged {
-    bytes: Bytes,
-    _charge: Option<OwnedSemaphorePermit>,
-}
-
-impl AsRef<[u8]> for Charged {
-    fn as_ref(&self) -> &[u8] {
-        &self.bytes
-    }
+fn busy() -> Fault {
+    Fault::new(
+        fault::BUSY,
+        "Too many large requests and answers are under way: try again",
+    )
 }
 
 /// Gets a message once the last byte of an answer is written to its connection. It is dropped if that never happens.
@@ -129,28 +126,23 @@ pub enum Payload {
     Whole(Bytes),
     /// The answer reports work that is done, so it is sent even if the server has no room.
     Owed(Bytes),
-    /// The work counts as done only once the answer is sent.
+    /// The work counts as done only once the answer is sent. The handler charges these bytes, and also charges pieces.
     Tracked(Bytes, Receipt),
     Pieces(mpsc::Receiver<Bytes>),
 }
 
 impl Payload {
-    pub(super) fn charged(self, room: &Arc<Semaphore>) -> Result<Payload> {
-        let held = |bytes, _charge| Bytes::from_owner(Charged { bytes, _charge });
-        let paid = |bytes: Bytes| -> Result<Bytes> {
-            Ok(match charge(room, bytes.len())? {
-                None => bytes,
-                charge => held(bytes, charge),
-            })
-        };
+    pub(super) fn charged(self, budget: &Arc<Budget>) -> Result<Payload> {
+        let mut charge = budget.charge(Purpose::Response);
         Ok(match self {
-            Payload::Whole(bytes) => Payload::Whole(paid(bytes)?),
-            Payload::Tracked(bytes, receipt) => Payload::Tracked(paid(bytes)?, receipt),
-            // It takes what is left, so that no further large request gets in.
+            Payload::Whole(bytes) if bytes.len() > FREE_BODY_BYTES => {
+                if !charge.try_grow(bytes.len()) {
+                    return Err(busy());
+                }
+                Payload::Whole(charge.attach(bytes))
+            }
             Payload::Owed(bytes) if bytes.len() > FREE_BODY_BYTES => {
-                let len = bytes.len().min(room.available_permits());
-                let charge = room.clone().try_acquire_many_owned(len as u32);
-                Payload::Whole(held(bytes, charge.ok()))
+                Payload::Whole(charge.cover(bytes))
             }
             free => free,
         })
@@ -212,14 +204,17 @@ impl Body for Payload {
 #[tokio::test]
 async fn an_answer_needs_room_and_has_a_receipt_only_at_its_end() {
     const LEN: usize = 2 * FREE_BODY_BYTES;
-    let (room, body) = (Arc::new(Semaphore::new(LEN + 1)), Bytes::from(vec![0; LEN]));
+    let (room, body) = (Budget::new(LEN + 1), Bytes::from(vec![0; LEN]));
     let (sent, receipt) = std::sync::mpsc::channel();
-    let tracked = || Payload::Tracked(body.clone(), sent.clone()).charged(&room);
-    let frame = tracked().unwrap().frame().await;
+    let charged = room.charge(Purpose::Response).cover(body.clone());
+    let frame = Payload::Tracked(charged, sent).frame().await;
     let mut unsent = frame.unwrap().unwrap().into_data().ok().unwrap();
-    assert_eq!(tracked().err().map(|it| it.code), Some(fault::BUSY));
+    let whole = || Payload::Whole(body.clone()).charged(&room);
+    let overdraft = whole().unwrap();
+    assert_eq!(whole().err().map(|it| it.code), Some(fault::BUSY));
     let _owed = Payload::Owed(body.clone()).charged(&room).unwrap();
-    assert_eq!(room.available_permits(), 0);
+    drop(overdraft);
+    assert_eq!(room.free_bytes(), 0);
     unsent.advance(LEN - 1);
     assert!(receipt.try_recv().is_err());
     unsent.advance(1);

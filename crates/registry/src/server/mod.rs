@@ -3,6 +3,7 @@
 
 mod body;
 mod browsers;
+mod budget;
 mod stall;
 
 use std::collections::HashMap;
@@ -22,10 +23,12 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use ringlog_io::io::memory;
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Handle};
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use crate::admin::gate::{Caller, Denied, Gate, Origin, challenges};
@@ -34,6 +37,8 @@ use crate::fault::{self, Fault, Result};
 use crate::limits::{ARRIVAL_MAX, HEAD_BYTES_MAX, HELD_BYTES_MAX, IDLE_MAX, STALL_MAX};
 use crate::node::services::Figure;
 pub use body::{Arriving, Payload};
+#[doc(hidden)]
+pub use budget::{Budget, Charge, Purpose};
 use stall::Watched;
 
 /// Other values of `Content-Encoding` are ignored: some clients name their character set there.
@@ -44,6 +49,12 @@ pub type Answering = Pin<Box<dyn Future<Output = Result<Answer>> + Send>>;
 pub trait Handler: Send + Sync {
     /// The type of errors, and of other answers unless they have their own.
     fn content_type(&self) -> &'static str;
+
+    /// The memory that a request needs for each byte of its body.
+    #[doc(hidden)]
+    fn body_weight(&self) -> usize {
+        1
+    }
 
     fn handle(self: Arc<Self>, exchange: Exchange) -> Answering;
 }
@@ -97,8 +108,7 @@ pub struct Port {
 pub struct Server {
     name: &'static str,
     runtime: Handle,
-    /// The room for bodies, in bytes.
-    room: Arc<Semaphore>,
+    budget: Arc<Budget>,
     connections: Mutex<HashMap<u64, Arc<Connection>>>,
     /// Counts connections and requests, which puts them in order.
     events: AtomicU64,
@@ -118,11 +128,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 impl Server {
     /// Starts the thread, which runs until the process ends.
     pub fn start(name: &'static str) -> io::Result<Arc<Server>> {
+        Server::start_within(name, Budget::new(Budget::share_bytes().min(HELD_BYTES_MAX)))
+    }
+
+    #[doc(hidden)]
+    pub fn start_within(name: &'static str, budget: Arc<Budget>) -> io::Result<Arc<Server>> {
         let runtime = crate::admin::web::prepare(Builder::new_current_thread().thread_name(name))?;
         let server = Server {
             name,
             runtime: runtime.handle().clone(),
-            room: Arc::new(Semaphore::new(HELD_BYTES_MAX)),
+            budget,
             connections: Mutex::default(),
             events: AtomicU64::default(),
             answers: Default::default(),
@@ -160,7 +175,7 @@ impl Server {
                             stream,
                             origin(&gate, peer, has_tls),
                             &handler,
-                            port.connections_max,
+                            port.connections_max.min(Budget::connections_max()),
                         ),
                         Err(_) => sleep(EXHAUSTED_PAUSE).await,
                     }
@@ -223,7 +238,10 @@ impl Server {
             .header_read_timeout(IDLE_MAX)
             .max_buf_size(HEAD_BYTES_MAX);
         builder
-            .serve_connection(TokioIo::new(Watched::new(stream, STALL_MAX)), service)
+            .serve_connection(
+                TokioIo::new(Watched::new(stream, STALL_MAX, self.budget.clone())),
+                service,
+            )
             .await
             .map_err(io::Error::other)
     }
@@ -252,13 +270,8 @@ impl Server {
                 ))
             }
             Ok(caller) => {
-                handler
-                    .handle(Exchange {
-                        body: Arriving::new(body, self.room.clone()),
-                        head,
-                        caller,
-                    })
-                    .await
+                let body = Arriving::new(body, self.budget.clone(), handler.body_weight());
+                handler.handle(Exchange { body, head, caller }).await
             }
             Err(Denied::Unknown { passwords, tokens }) => {
                 headers = challenges(passwords, tokens);
@@ -272,7 +285,7 @@ impl Server {
         };
         let answered = answered.and_then(|it| {
             Ok(Answer {
-                payload: it.payload.charged(&self.room)?,
+                payload: it.payload.charged(&self.budget)?,
                 ..it
             })
         });
@@ -341,6 +354,10 @@ fn origin(gate: &Arc<Gate>, address: SocketAddr, is_encrypted: bool) -> Origin {
 
 async fn secure(mut stream: TcpStream, origin: &mut Origin) -> io::Result<Box<dyn Stream>> {
     stream.set_nodelay(true)?;
+    // The kernel charges unsent bytes to the control group. Some sandboxes lack the option.
+    if let Some(limit) = memory::allowed_bytes() {
+        let _ = SockRef::from(&stream).set_tcp_notsent_lowat(memory::socket_unsent_bytes(limit));
+    }
     if !origin.is_encrypted {
         return Ok(Box::new(stream));
     }

@@ -2,27 +2,34 @@
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::{Sleep, sleep};
+use tokio::time::{Instant, timeout};
 
-use super::Stream;
+use super::{Budget, Stream};
+use crate::limits::{SHORTAGE_RESPONSE_MAX, SHORTAGE_STALL_MAX};
 
 pub(super) struct Watched {
     stream: Box<dyn Stream>,
     limit: Duration,
     /// Runs while a write waits.
-    stall: Option<Pin<Box<Sleep>>>,
+    stall: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
+    /// When the current response first had to wait.
+    blocked_since: Option<Instant>,
+    budget: Arc<Budget>,
 }
 
 impl Watched {
-    pub(super) fn new(stream: Box<dyn Stream>, limit: Duration) -> Watched {
+    pub(super) fn new(stream: Box<dyn Stream>, limit: Duration, budget: Arc<Budget>) -> Watched {
         Watched {
             stream,
             limit,
             stall: None,
+            blocked_since: None,
+            budget,
         }
     }
 
@@ -35,9 +42,17 @@ impl Watched {
             self.stall = None;
             return written;
         }
-        let stall = self
-            .stall
-            .get_or_insert_with(|| Box::pin(sleep(self.limit)));
+        let stall = self.stall.get_or_insert_with(|| {
+            let age = self
+                .blocked_since
+                .get_or_insert_with(Instant::now)
+                .elapsed();
+            let grace = SHORTAGE_STALL_MAX.min(SHORTAGE_RESPONSE_MAX.saturating_sub(age));
+            let (limit, budget) = (self.limit, self.budget.clone());
+            Box::pin(async move {
+                let _ = timeout(limit, budget.shortage_after(grace)).await;
+            })
+        });
         ready!(stall.as_mut().poll(cx));
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
@@ -80,7 +95,11 @@ impl AsyncWrite for Watched {
         // A socket is always flushed, so that is no sign of progress.
         match Pin::new(&mut self.stream).poll_flush(cx) {
             Poll::Pending => self.watch(cx, Poll::Pending),
-            flushed => flushed,
+            flushed => {
+                // hyper flushes only after it has written all that it has.
+                self.blocked_since = None;
+                flushed
+            }
         }
     }
 
@@ -97,7 +116,7 @@ async fn a_write_fails_only_if_the_client_takes_nothing() {
 
     let (near, mut far) = tokio::io::duplex(4);
     let (mut near, mut taken) = (
-        Watched::new(Box::new(near), Duration::from_millis(1)),
+        Watched::new(Box::new(near), Duration::from_millis(1), Budget::new(0)),
         [0; 64],
     );
     let (written, read) = tokio::join!(near.write_all(&[7; 64]), far.read_exact(&mut taken));
