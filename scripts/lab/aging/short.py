@@ -13,9 +13,9 @@ from .connections import ENDINGS, ConnectionChurn
 from .resources import descriptor_figures
 
 # The connections for each ending, with and without TLS.
-CONNECTIONS = 50
-# The broker may open a few files by itself. A leak in only one kind of connection is five times as large.
-TOLERANCE = CONNECTIONS // 5
+CONNECTIONS = 80
+# More than all polls of an idle broker, and half of what a leak in only one kind of connection would leave.
+TOLERANCE = CONNECTIONS // 2
 # The seconds for one step, which allow for idle priority on a busy machine, and the rounds of waiting for the counts to fall.
 TIMEOUT, RELEASE_ROUNDS = 900, 30
 
@@ -38,6 +38,9 @@ def run(home: Path, binary: Path) -> list[str]:
 
     try:
         broker.wait_until(lambda: READY.search(broker.output()), seconds=TIMEOUT)
+        # The ready line can precede the first polls of the listeners.
+        connect(False, ENDINGS[0], 1)
+        connect(True, ENDINGS[0], 1)
         before = read_counts(pid)
         for ending in ENDINGS:
             connect(False, ending, CONNECTIONS)
