@@ -46,6 +46,9 @@ pub const CATCH_UP_MAX: Duration = Duration::from_secs(3);
 /// How long a change is tried. Kafka's controllers need about 12 seconds for a failover, and clients wait 30 or 60.
 pub const WRITE_MAX: Duration = Duration::from_secs(20);
 
+/// The same including the waits for child processes. A change continues after its client has left, so it needs a limit.
+pub(crate) const CHANGE_MAX: Duration = Duration::from_secs(60);
+
 /// How long after the start requests and produced records wait for the first reading of the topic.
 pub const LOAD_WAIT_MAX: Duration = Duration::from_secs(10);
 
@@ -58,15 +61,16 @@ pub const WRITES_IN_A_ROW_MAX: usize = 8;
 /// The threads that decide requests. They parse and compare no schemas.
 pub const WORKERS: usize = 2;
 
-/// The child processes for lookups, for compatibility checks, and for the schemas of records. A user occupies at most one child
-/// for lookups, so the second is free for other users.
-pub(crate) const LOOKUP_CHILDREN: usize = 2;
+/// The child processes for lookups, for compatibility checks, and for the schemas of records. Registrations share the children
+/// for lookups, but leave one free. A client's registrations occupy at most one child, so the second is free for other clients.
+pub(crate) const LOOKUP_CHILDREN: usize = REGISTRATION_CHILDREN + 1;
+pub(crate) const REGISTRATION_CHILDREN: usize = 2;
 pub(crate) const CHECK_CHILDREN: usize = 1;
 pub(crate) const RECORD_CHILDREN: usize = 1;
 
-/// The memory that a child may allocate: an eighth of the broker's, so that all children together take at most half. The minimum
+/// The memory that a child may allocate: a tenth of the broker's, so that all children together take at most half. The minimum
 /// fits schemas with thousands of fields. The maximum makes a runaway allocation fail quickly on a large host.
-pub(crate) const CHILD_MEMORY_SHARE: u64 = 8;
+pub(crate) const CHILD_MEMORY_SHARE: u64 = 10;
 pub(crate) const CHILD_BYTES_MIN: u64 = 64 << 20;
 pub(crate) const CHILD_BYTES_MAX: u64 = 512 << 20;
 const _: () =

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::content::{Content, Reference};
 use crate::job::{InputText, SchemaInput};
 use crate::limits::{PARSED_BYTES_MAX, REFERENCES_MAX};
-use crate::sandbox::{Compiled, Expiry, RECORDS, compile};
+use crate::sandbox::{Client, Compiled, Expiry, Lane, RECORDS, compile};
 use crate::schemas::limits::SCHEMA_BYTES_MAX;
 use crate::schemas::{Error, Origin, Result, Schema, SchemaType, short};
 use crate::state::State;
@@ -127,7 +127,9 @@ impl Sources {
     /// Blocks until a child process has tried it.
     pub fn parse(&self) -> Result<Schema> {
         let input = self.input()?;
-        let compiled = RECORDS.run_blocking("", move |worker| compile(worker, &input));
+        let compiled = RECORDS.run_blocking(Lane::General(Client::Broker), move |worker| {
+            compile(worker, &input)
+        });
         compiled.map_err(|it| Error::Invalid(it.message))?.schema
     }
 
@@ -199,9 +201,11 @@ impl Parsed {
         };
         let (cache, content) = (Parsed(self.0.clone()), content.clone());
         // A task that was ahead in the queue may have compiled the same schema.
-        RECORDS.run_blocking("", move |worker| match cache.cached(&content) {
-            Some(parsed) => Ok(parsed),
-            None => Ok(cache.insert(content, compile(worker, &input)?)),
+        RECORDS.run_blocking(Lane::General(Client::Broker), move |worker| {
+            match cache.cached(&content) {
+                Some(parsed) => Ok(parsed),
+                None => Ok(cache.insert(content, compile(worker, &input)?)),
+            }
         })
     }
 

@@ -1,10 +1,13 @@
 //! Schemas are parsed and compared in child processes. No schema takes the broker down, and lookups do not wait for checks.
 
+use std::io::{self, Write};
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::mpsc;
 use std::{fs, thread};
 
 use serde_json::{Value, json};
+use socket2::{Domain, Socket, Type};
 
 use super::protection::{self, protected};
 use super::topic::write;
@@ -186,13 +189,74 @@ fn lookups_and_other_changes_do_not_wait_for_checks() {
 #[test]
 fn lookups_do_not_wait_for_the_new_schemas_of_another_user() {
     let options = protected("SASL_PLAINTEXT").set("allow.everyone.if.no.acl.found", true);
-    let (broker, admin, ann) = protection::start(options);
+    let (broker, admin, ann) = protection::start(options.set("ringlog.core.dumps.enable", true));
     let child = new_child(&broker, || ann.register("a", INT));
     let register = || assert_eq!(ann.register("b", r#""long""#), 2);
     while_stuck(&broker, child, register, || {
+        await_job(&broker);
         assert_eq!(admin.register("a", r#"{"type": "int"}"#), 1);
         // A repeated text needs no child, so not even the same user waits.
         assert_eq!(ann.register("a", INT), 1);
+    });
+}
+
+#[test]
+fn lookups_do_not_wait_for_registrations_from_the_same_address() {
+    let broker = capped();
+    let registry = broker.registry();
+    let child = new_child(&broker, || registry.register("a", r#"{"type": "int"}"#));
+    let register = || assert_eq!(registry.register("b", r#""long""#), 2);
+    while_stuck(&broker, child, register, || {
+        await_job(&broker);
+        assert_eq!(
+            registry.ok("POST /subjects/a", json!({"schema": INT}))["id"],
+            1
+        );
+        assert_eq!(registry.register("a", INT), 1);
+    });
+}
+
+#[test]
+fn anonymous_clients_are_told_apart_by_their_address() {
+    let broker = capped();
+    let registry = broker.registry();
+    let child = new_child(&broker, || registry.register("a", INT));
+    let register = || assert_eq!(registry.register("b", r#""long""#), 2);
+    while_stuck(&broker, child, register, || {
+        await_job(&broker);
+        let mut socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+        socket
+            .bind(&SocketAddr::from(([127, 0, 0, 2], 0)).into())
+            .unwrap();
+        socket.connect(&registry.address.into()).unwrap();
+        socket.set_read_timeout(Some(PATIENCE)).unwrap();
+        let body = json!({"schema": r#"{"type": "int"}"#}).to_string();
+        let head = "POST /subjects/a/versions HTTP/1.1\r\nhost: localhost\r\nconnection: close";
+        write!(
+            socket,
+            "{head}\r\ncontent-length: {}\r\n\r\n{body}",
+            body.len()
+        )
+        .unwrap();
+        let response = io::read_to_string(socket).unwrap();
+        assert!(response.contains(r#""id":1,"#), "{response}");
+    });
+}
+
+/// Waits until the only thread for lookups is blocked on its child's socket, so that the next request cannot get that child.
+fn await_job(broker: &Broker) {
+    let pid = broker.pid();
+    // Some hosts show system calls only to a debugger.
+    if fs::read(format!("/proc/{pid}/syscall")).is_err() {
+        return std::thread::sleep(std::time::Duration::from_secs(2));
+    }
+    wait_until("a job for the stopped child", PATIENCE, || {
+        let threads = fs::read_dir(format!("/proc/{pid}/task")).unwrap();
+        threads.flatten().any(|it| {
+            let read = |name| fs::read_to_string(it.path().join(name)).unwrap_or_default();
+            read("comm") == "schema-lookup\n"
+                && read("syscall").starts_with(&format!("{} ", libc::SYS_recvfrom))
+        })
     });
 }
 
@@ -295,8 +359,8 @@ fn waiting_registrations_hold_no_large_results() {
         for at in requests {
             let (http, body) = (broker.registry(), body.clone());
             thread::spawn(move || http.try_text("POST /subjects/a/versions?normalize=true", &body));
-            // An uncached lookup waits until the earlier schemas are printed.
-            registry.ok("POST /subjects/a", json!({"schema": " ".repeat(at) + INT}));
+            // An uncached registration waits until the earlier schemas are printed.
+            registry.register("a", &(" ".repeat(at + 1) + INT));
         }
         broker.rss_kib()
     });
@@ -348,6 +412,8 @@ fn other_changes_do_not_wait_for_the_losers_of_a_race() {
                 &format!("PUT /config/other{at}"),
                 json!({"compatibility": "NONE"}),
             );
+            let large = format!("POST /subjects/large{at}/versions?normalize=true");
+            registry.ok(&large, expanding(100));
         }
         send_signal(child, "CONT");
     });

@@ -19,6 +19,7 @@ use crate::limits::{
 };
 use crate::schemas::{Origin, Result, Schema, SchemaType};
 use queue::Queue;
+pub(crate) use queue::{Client, Lane};
 pub(crate) use worker::Worker;
 
 /// For finding a request's schema among the stored ones, and for other formats of stored schemas.
@@ -57,7 +58,9 @@ pub fn name_of(
     if let Some(json) = CACHE.get(&key) {
         return Ok(decode(&json));
     }
-    let reply = LOOKUPS.run_blocking(&caller.principal.name, move |worker| worker.run(&job))?;
+    let reply = LOOKUPS.run_blocking(Lane::General(Client::of(caller)), move |worker| {
+        worker.run(&job)
+    })?;
     let output = reply.output.inspect(|it| CACHE.insert(key, it));
     Ok(output.and_then(|it| decode(&it)))
 }

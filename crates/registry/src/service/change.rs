@@ -1,17 +1,20 @@
 //! Writes a change. It is confirmed once this node has read it back. If another node was quicker, it is decided again.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
-use tokio::time::{sleep, timeout_at};
+use tokio::time::{sleep, timeout};
 
 use super::Registry;
+use super::turns::Turn;
 use crate::admin::gate::Caller;
 use crate::api::{Outcome, Request};
 use crate::fault::{self, Fault, Result};
 use crate::io::random;
-use crate::limits::{BATCH_BYTES, RETRY_PAUSE, WAITING_BYTES_MAX, WRITE_MAX, WRITES_IN_A_ROW_MAX};
+use crate::limits::{
+    BATCH_BYTES, CHANGE_MAX, RETRY_PAUSE, WAITING_BYTES_MAX, WRITE_MAX, WRITES_IN_A_ROW_MAX,
+};
 use crate::log::{Appended, Position, WriteId};
 use crate::record::{Entry, Key};
 use crate::server::Answer;
@@ -46,6 +49,7 @@ impl Registry {
         caller: Caller,
         request: Arc<Request>,
         decided: Option<(Outcome, Position)>,
+        subject_turn: Option<Turn>,
         authorization: Option<String>,
     ) -> Result<Answer> {
         let obstacle = Fault::new(fault::TIMEOUT, "other changes were ahead of it");
@@ -61,8 +65,8 @@ impl Registry {
         };
         let (sender, receiver) = oneshot::channel();
         self.server.spawn(Box::pin(async move {
-            let ended = timeout_at((Instant::now() + WRITE_MAX).into(), change.run(decided)).await;
-            let ended = ended.unwrap_or_else(|_| Err(change.overdue()));
+            let ended = timeout(CHANGE_MAX, change.run(decided, subject_turn)).await;
+            let ended = ended.unwrap_or_else(|_| Err(change.overdue(CHANGE_MAX)));
             let result = match &ended {
                 Ok((..300, body)) => Ok(str::from_utf8(body).unwrap_or_default()),
                 Ok((status, _)) => Err((*status).into()),
@@ -86,14 +90,14 @@ type Ended = (u16, bytes::Bytes);
 type Decision = Result<(Outcome, Position)>;
 
 impl Change {
-    fn overdue(&self) -> Fault {
+    fn overdue(&self, limit: Duration) -> Fault {
         let (code, seconds, why) = (
             if self.attempts.is_empty() {
                 self.obstacle.code
             } else {
                 fault::TIMEOUT
             },
-            WRITE_MAX.as_secs(),
+            limit.as_secs(),
             &self.obstacle.message,
         );
         let outlook = if self.attempts.is_empty() && self.body.is_none() {
@@ -107,26 +111,47 @@ impl Change {
         )
     }
 
-    async fn run(&mut self, decided: Option<(Outcome, Position)>) -> Result<Ended> {
-        let (registry, mut lane) = (self.registry.clone(), None);
-        let is_large = self.is_large_registration(decided.as_ref().map(|it| &it.0));
-        let mut decided = decided.map(Ok);
-        if is_large {
-            lane = registry.slow_lane.try_lock().ok();
-            if lane.is_none() {
-                decided = None;
-                self.request.jobs().drop_large();
-                lane = Some(registry.slow_lane.lock().await);
-            }
-        }
+    async fn run(
+        &mut self,
+        decided: Option<(Outcome, Position)>,
+        mut subject_turn: Option<Turn>,
+    ) -> Result<Ended> {
+        let (registry, mut decided) = (self.registry.clone(), decided.map(Ok));
+        let (mut slow_lane, mut time_left) = (None, WRITE_MAX);
         loop {
-            if let Some(ended) = self.take_turn(decided).await? {
+            let outcome = decided.as_ref().and_then(|it| Some(&it.as_ref().ok()?.0));
+            if slow_lane.is_none() && self.is_large_registration(outcome) {
+                slow_lane = registry.turns.try_slow_lane();
+                if slow_lane.is_none() {
+                    decided = None;
+                    self.request.jobs().drop_large();
+                    slow_lane = Some(registry.turns.slow_lane().await?);
+                }
+            }
+            let started = Instant::now();
+            let Ok(ended) = timeout(time_left, self.take_turn(decided.take())).await else {
+                registry.turns.note_write_timeout();
+                return Err(self.overdue(WRITE_MAX));
+            };
+            if let Some(ended) = ended? {
                 return Ok(ended);
             }
-            if lane.is_none() {
-                lane = Some(registry.slow_lane.lock().await);
+            time_left = time_left.saturating_sub(started.elapsed());
+            let (caller, request) = (&self.caller, &self.request);
+            if slow_lane.is_some() {
+                decided = registry
+                    .decide_in_slow_lane(caller, request)
+                    .await
+                    .transpose();
             }
-            decided = Some(registry.decide_on_worker(&self.caller, &self.request).await);
+            if decided.is_none() {
+                slow_lane = None;
+                decided = Some(
+                    registry
+                        .decide(caller, request, Some(&mut subject_turn))
+                        .await,
+                );
+            }
         }
     }
 

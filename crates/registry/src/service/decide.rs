@@ -5,18 +5,21 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::Registry;
+use super::turns::Turn;
 use crate::admin::gate::Caller;
-use crate::api::{Attempt, Outcome, Request};
+use crate::api::{Attempt, Nature, Outcome, Request};
 use crate::fault::{self, Fault, Result};
-use crate::job::Job;
+use crate::job::{Job, JobKey};
 use crate::limits::{LIST_BYTES_MAX, REQUEST_JOBS_TIME_MAX};
 use crate::log::Position;
-use crate::sandbox::{self, Worker};
+use crate::sandbox::{self, Client, Lane, Worker};
+use crate::state::State;
 
 /// Where a request is decided. It only moves to later stages.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Stage {
     Lookup,
+    Registration,
     Check,
 }
 
@@ -25,32 +28,42 @@ enum Step {
     MoveTo(Stage),
 }
 
+impl Step {
+    fn decided(self) -> Option<(Outcome, Position)> {
+        match self {
+            Step::Decided(outcome, position) => Some((outcome, position)),
+            Step::MoveTo(_) => None,
+        }
+    }
+}
+
 impl Registry {
-    pub(super) async fn decide_on_worker(
+    /// If `subject_turn` is given and empty, a request that needs a comparison first waits for its subject's turn and puts it there.
+    pub(super) async fn decide(
         self: &Arc<Self>,
         caller: &Caller,
         request: &Arc<Request>,
+        mut subject_turn: Option<&mut Option<Turn>>,
     ) -> Result<(Outcome, Position)> {
-        self.demand_loaded()?;
-        let (user, mut stage) = (&caller.principal.name, None);
+        let mut step = self.step_without_jobs(caller, request).await?;
         loop {
-            let (registry, caller, request) = (self.clone(), caller.clone(), request.clone());
-            let advance = move |worker: Option<&mut Worker>| {
-                registry.advance(&caller, &request, stage.zip(worker))
-            };
-            let step = match stage {
-                None => self.workers.run(move || advance(None)).await,
-                Some(Stage::Lookup) => {
-                    sandbox::LOOKUPS
-                        .run(user, move |it| advance(Some(it)))
-                        .await
-                }
-                Some(Stage::Check) => sandbox::CHECKS.run(user, move |it| advance(Some(it))).await,
-            };
-            match step? {
+            let stage = match step {
                 Step::Decided(outcome, position) => return Ok((outcome, position)),
-                Step::MoveTo(next) => stage = Some(next),
+                Step::MoveTo(stage) => stage,
+            };
+            if stage == Stage::Check
+                && let Some(turn) = subject_turn.take().filter(|it| it.is_none())
+            {
+                let subject = self.log.glance().state.unaliased(&request.scope());
+                *turn = Some(self.turns.subject(subject).await?);
+                // The previous holder has often registered the same schema.
+                if let Some(decided) = self.decide_without_jobs(caller, request).await? {
+                    return Ok(decided);
+                }
             }
+            step = self
+                .step(caller, request, stage, Client::of(caller))
+                .await?;
         }
     }
 
@@ -60,13 +73,47 @@ impl Registry {
         caller: &Caller,
         request: &Arc<Request>,
     ) -> Result<Option<(Outcome, Position)>> {
+        Ok(self.step_without_jobs(caller, request).await?.decided())
+    }
+
+    /// `None` if the decision needs a comparison. Other clients wait for the slow lane, so this passes the caller's other requests.
+    pub(super) async fn decide_in_slow_lane(
+        self: &Arc<Self>,
+        caller: &Caller,
+        request: &Arc<Request>,
+    ) -> Result<Option<(Outcome, Position)>> {
+        let step = self.step(caller, request, Stage::Registration, Client::Broker);
+        Ok(step.await?.decided())
+    }
+
+    async fn step_without_jobs(
+        self: &Arc<Self>,
+        caller: &Caller,
+        request: &Arc<Request>,
+    ) -> Result<Step> {
         self.demand_loaded()?;
         let (registry, caller, request) = (self.clone(), caller.clone(), request.clone());
         let advance = move || registry.advance(&caller, &request, None);
-        Ok(match self.workers.run(advance).await? {
-            Step::Decided(outcome, position) => Some((outcome, position)),
-            Step::MoveTo(_) => None,
-        })
+        self.workers.run(advance).await
+    }
+
+    async fn step(
+        self: &Arc<Self>,
+        caller: &Caller,
+        request: &Arc<Request>,
+        stage: Stage,
+        client: Client,
+    ) -> Result<Step> {
+        self.demand_loaded()?;
+        let (queue, lane) = match stage {
+            Stage::Lookup => (&sandbox::LOOKUPS, Lane::General(client)),
+            Stage::Registration => (&sandbox::LOOKUPS, Lane::Registrations(client)),
+            Stage::Check if request.is_check => (&sandbox::CHECKS, Lane::General(client)),
+            Stage::Check => (&sandbox::CHECKS, Lane::Registrations(client)),
+        };
+        let (registry, caller, request) = (self.clone(), caller.clone(), request.clone());
+        let advance = move |it: &mut Worker| registry.advance(&caller, &request, Some((stage, it)));
+        queue.run(lane, advance).await
     }
 
     fn demand_loaded(&self) -> Result<()> {
@@ -102,6 +149,9 @@ impl Registry {
             let is_check = request.is_check || matches!(jobs[..], [(_, Job::Compare(_))]);
             let needed = if is_check {
                 Stage::Check
+            } else if worker.is_none() && self.log.study(|it| may_be_new(&it.state, request, &jobs))
+            {
+                Stage::Registration
             } else {
                 Stage::Lookup
             };
@@ -127,4 +177,14 @@ impl Registry {
             }
         }
     }
+}
+
+/// Producers look their schema up by registering it. That can be recognized without a job if they send exactly the stored text.
+fn may_be_new(state: &State, request: &Request, jobs: &[(JobKey, Job)]) -> bool {
+    let is_stored = |text: &str| {
+        let versions = state.versions(&state.unaliased(&request.scope()));
+        versions.iter().any(|it| *it.content.text == *text)
+    };
+    matches!(request.nature, Nature::Change(_))
+        && !matches!(jobs, [(_, Job::Print { schema, .. })] if is_stored(schema.text.as_str()))
 }

@@ -3,6 +3,7 @@
 
 mod change;
 mod decide;
+mod turns;
 
 use std::io;
 use std::sync::Arc;
@@ -50,9 +51,7 @@ pub struct Registry {
     started: Instant,
     /// This node's changes take turns. It has the number of those that followed each other without a pause.
     writing: tokio::sync::Mutex<(usize, Instant)>,
-    /// Registrations that are large, or that need jobs again, take turns here before they take `writing`. So only one waits with
-    /// large results, and the losers of a race do not race each other again.
-    slow_lane: tokio::sync::Mutex<()>,
+    turns: turns::Turns,
 }
 
 /// What a caller may do with subjects. A subject such as `orders-value` also has the ACLs of its topic.
@@ -113,7 +112,7 @@ impl Registry {
             group: settings.group,
             started: Instant::now(),
             writing: (0, Instant::now()).into(),
-            slow_lane: ().into(),
+            turns: turns::Turns::default(),
         });
         server.open(port, registry.clone()).map(|()| registry)
     }
@@ -193,7 +192,9 @@ impl Registry {
         {
             return Err(fault.clone());
         }
-        match self.decide_on_worker(caller, request).await {
+        let mut subject_turn = None;
+        let turn = (is_change && caught_up.is_ok()).then_some(&mut subject_turn);
+        match self.decide(caller, request, turn).await {
             // Without the end of the topic, a request that seems to change nothing may well do so. An id stays right, though.
             Ok((outcome, _))
                 if outcome.records.is_empty()
@@ -213,8 +214,14 @@ impl Registry {
                 Err(fault)
             }
             decided if is_change => {
-                self.change(caller.clone(), request.clone(), decided.ok(), authorization)
-                    .await
+                self.change(
+                    caller.clone(),
+                    request.clone(),
+                    decided.ok(),
+                    subject_turn,
+                    authorization,
+                )
+                .await
             }
             decided => caught_up.and(decided.map(|it| Answer::of(it.0.body))),
         }
