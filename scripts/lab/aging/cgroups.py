@@ -49,8 +49,8 @@ def memory_cgroups(count: int) -> Iterator[list[Cgroup]]:
             parent = prepare_parent(cleanup)
             cgroups = [Cgroup(create(parent, str(index + 1), cleanup)) for index in range(count)]
         except OSError as error:
-            print(f"Cannot create cgroups ({error}), so slab and socket memory are measured for the whole machine. "
-                  "Run the trial under `systemd-run --user --scope -p Delegate=yes` to measure each node.", flush=True)
+            print(f"Cannot create cgroups ({error}), so the kernel's memory is known only for the whole machine. "
+                  "Run the trial under `systemd-run --user --scope -p Delegate=yes`.", flush=True)
             cgroups = []
         yield cgroups
 
