@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::admin::gate::Caller;
 use crate::admin::route::Route;
@@ -35,7 +35,11 @@ pub(crate) struct Links {
     /// By principal, the time at which its quota lets it write again.
     throttled: Mutex<HashMap<String, Instant>>,
     /// A permit for each byte of the requests that wait without a link.
-    pub waiting: Semaphore,
+    waiting: Semaphore,
+}
+
+pub(crate) fn waiting_bytes_max() -> usize {
+    WAITING_BYTES_MAX.min(Budget::share_bytes() / 2)
 }
 
 impl Default for Links {
@@ -43,12 +47,16 @@ impl Default for Links {
         Links {
             idle: Mutex::default(),
             throttled: Mutex::default(),
-            waiting: Semaphore::new(WAITING_BYTES_MAX.min(Budget::share_bytes() / 2)),
+            waiting: Semaphore::new(waiting_bytes_max()),
         }
     }
 }
 
 impl Links {
+    pub(crate) fn waiting_room(&self, bytes: usize) -> Option<SemaphorePermit<'_>> {
+        self.waiting.try_acquire_many(bytes.try_into().ok()?).ok()
+    }
+
     /// The broker only mutes the connection. So the proxy holds back the caller's writes, or new links would evade the quota.
     pub(crate) fn throttle(&self, caller: &Caller, link: &mut Link, time: Duration) {
         if !time.is_zero() {

@@ -145,6 +145,9 @@ pub const STALL_MAX: Duration = Duration::from_secs(60);
 pub(crate) const SHORTAGE_STALL_MAX: Duration = Duration::from_secs(5);
 pub(crate) const SHORTAGE_RESPONSE_MAX: Duration = Duration::from_secs(30);
 
+/// The same for a request body, or for one record of a stream. It ends well before others give up their wait for memory.
+pub(crate) const SHORTAGE_ARRIVAL_MAX: Duration = Duration::from_secs(10);
+
 /// The part of the broker's memory limit that is the budget of a server.
 pub(crate) const SERVER_MEMORY_SHARE: u64 = 8;
 

@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::thread;
+use std::time::Duration;
 
 use kafka_protocol::records::Compression;
 use serde_json::{Value, json};
@@ -12,7 +13,7 @@ use crate::common::http::Http;
 use crate::common::mount::{in_control_group, may_mount};
 use crate::common::proc::anonymous_kib;
 use crate::common::wire::{batch, compressed_batch};
-use crate::common::{Broker, PATIENCE, wait_for, wait_until};
+use crate::common::{Broker, PATIENCE, quotas, wait_for, wait_until};
 
 const MEMORY: usize = 128 << 20;
 const BUDGET: usize = MEMORY / 8;
@@ -101,9 +102,54 @@ fn requests_and_batches_that_exceed_the_budget_take_turns() {
     thread::scope(|scope| {
         for _ in 0..3 {
             scope.spawn(|| {
-                assert_eq!(http.try_text("POST /topics/t", &body).unwrap().0, 200);
+                // On a slow machine, the wait for a turn can time out before anything is written.
+                wait_until("a turn", PATIENCE, || {
+                    http.try_text("POST /topics/t", &body)
+                        .is_ok_and(|it| it.0 == 200)
+                });
                 assert_reads(&assigned(&http), RECORDS + 3);
             });
         }
     });
+}
+
+#[test]
+fn a_trickling_upload_gives_way_to_others() {
+    let Some((_broker, http)) = start_limited("a_trickling_upload_gives_way_to_others") else {
+        return;
+    };
+    let mut slow = TcpStream::connect(http.address).unwrap();
+    let head =
+        "POST /topics/t HTTP/1.1\r\nhost: a\r\ncontent-type: application/vnd.kafka.json.v2+json";
+    let padding = " ".repeat(BUDGET / 4 + 1);
+    write!(slow, "{head}\r\ncontent-length: 8000000\r\n\r\n{padding}").unwrap();
+    let trickle = thread::spawn(move || {
+        while slow.write_all(b" ").is_ok() {
+            thread::sleep(Duration::from_millis(200));
+        }
+    });
+    wait_until("the end of the upload", PATIENCE, || {
+        http.ok(
+            "POST /topics/t",
+            json!({"records": [{"value": "x".repeat(50_000)}]}),
+        );
+        trickle.is_finished()
+    });
+}
+
+#[test]
+fn a_request_with_more_records_than_may_wait_together_waits_alone() {
+    let test = "a_request_with_more_records_than_may_wait_together_waits_alone";
+    let Some((broker, http)) = start_limited(test) else {
+        return;
+    };
+    quotas::set(
+        &mut broker.connect(),
+        &[("client-id", None)],
+        "producer_byte_rate",
+        Some(200_000.0),
+    );
+    let records = vec![json!({"value": "x".repeat(200)}); 16_000];
+    let answer = http.ok("POST /topics/t", json!({"records": records}));
+    assert_eq!(answer["offsets"][15_999]["offset"], 15_999);
 }

@@ -12,10 +12,10 @@ use crate::admin::gate::Caller;
 use crate::codes::{KAFKA_PASSING, no_topic, of_client};
 use crate::fault::{Fault, Result};
 use crate::limits::{
-    BATCH_BYTES, LEADER_SILENCE_MAX, PAUSE_MAX, PAUSE_MIN, QUOTA_WAIT_MAX, RESULT_BYTES,
-    SEARCH_WRITES_MAX, WRITE_BYTES,
+    BATCH_BYTES, BODY_WEIGHT, LEADER_SILENCE_MAX, PAUSE_MAX, PAUSE_MIN, QUOTA_WAIT_MAX,
+    RESULT_BYTES, SEARCH_WRITES_MAX, WRITE_BYTES,
 };
-use crate::links::Link;
+use crate::links::{Link, waiting_bytes_max};
 use crate::registry::limits::FREE_BODY_BYTES;
 use crate::server::Purpose;
 use crate::tools::cluster::nodes::Topic;
@@ -54,8 +54,10 @@ impl Proxy {
         let (route, caller) = (self.route(&caller)?, Arc::new(caller));
         let shared = || (self.clone(), caller.clone(), route.clone());
         let latest = Instant::now() + QUOTA_WAIT_MAX;
-        // If the wait is too long, the records fail below, each with its result.
-        _ = self.await_quota(&caller, latest).await;
+        // If the wait is too long or has no room, the records wait or fail below, each with its result.
+        if let Some(_room) = self.links.waiting_room(body_bytes * BODY_WEIGHT) {
+            _ = self.await_quota(&caller, latest).await;
+        }
         let (proxy, who, way) = shared();
         let begin = move || {
             let mut link = proxy.link(way).map_err(of_client)?;
@@ -83,12 +85,9 @@ impl Proxy {
                 Progress::Done(answer) => return Ok(answer),
                 Progress::Waiting(delivery, bytes) => (delivery, bytes),
             };
-            room = room.or_else(|| {
-                self.links
-                    .waiting
-                    .try_acquire_many(bytes.try_into().ok()?)
-                    .ok()
-            });
+            // A request that is larger than the room may wait alone.
+            let bytes = bytes.min(waiting_bytes_max());
+            room = room.or_else(|| self.links.waiting_room(bytes));
             let waited = if room.is_some() {
                 charge.set(bytes);
                 if delivery

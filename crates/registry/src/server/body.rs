@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::time::{Duration, Instant};
 
 use bytes::{Buf, Bytes};
 use http_body_util::BodyExt;
@@ -13,7 +14,9 @@ use tokio::time::timeout;
 
 use super::{Budget, Charge, Purpose};
 use crate::fault::{self, Fault, Result};
-use crate::limits::{ARRIVAL_MAX, FREE_BODY_BYTES, MEMORY_WAIT_MAX, SHORTAGE_STALL_MAX};
+use crate::limits::{
+    ARRIVAL_MAX, FREE_BODY_BYTES, MEMORY_WAIT_MAX, SHORTAGE_ARRIVAL_MAX, SHORTAGE_STALL_MAX,
+};
 
 pub struct Arriving {
     body: Incoming,
@@ -22,6 +25,9 @@ pub struct Arriving {
     /// The bytes that have arrived, and are not taken yet.
     pub bytes: Vec<u8>,
     charge: Charge,
+    /// The length of `bytes` after the last frame, and how long the client has taken to send the charged ones.
+    last_len: usize,
+    waited: Duration,
 }
 
 impl Arriving {
@@ -32,6 +38,8 @@ impl Arriving {
             charge: budget.charge(Purpose::Request),
             budget,
             weight,
+            last_len: 0,
+            waited: Duration::ZERO,
         }
     }
 
@@ -64,13 +72,21 @@ impl Arriving {
         self.bytes.shrink_to(2 * self.bytes.len());
         let cost = self.cost();
         self.charge.set(cost);
+        if self.bytes.len() < self.last_len {
+            self.waited = Duration::ZERO;
+        }
+        let grace = SHORTAGE_STALL_MAX.min(SHORTAGE_ARRIVAL_MAX.saturating_sub(self.waited));
+        let begun = Instant::now();
         let frame = tokio::select! {
             biased;
             frame = self.body.frame() => frame,
-            () = self.budget.shortage_after(SHORTAGE_STALL_MAX), if cost > 0 => {
+            () = self.budget.shortage_after(grace), if cost > 0 => {
                 return Err(Fault::new(408, "The body stalled while other requests needed its memory"));
             }
         };
+        if cost > 0 {
+            self.waited += begun.elapsed();
+        }
         let Some(frame) = frame else {
             return Ok(false);
         };
@@ -86,6 +102,7 @@ impl Arriving {
                 format_args!("The body has more than {bytes_max} bytes"),
             ));
         }
+        self.last_len = self.bytes.len();
         if !self.charge.grow(self.cost(), MEMORY_WAIT_MAX).await {
             self.discard().await;
             return Err(busy());
