@@ -126,7 +126,8 @@ impl Partitions {
             || hosted.state.borrow().writes().durable_offset() >= moved.start && !lacks_files();
         let refusal = || {
             let state = hosted.state.borrow();
-            let is_stuck = lacks_files() && state.writes().waits_for_space();
+            let needs_space = lacks_files() || state.writes().is_write_stalled();
+            let is_stuck = needs_space && state.writes().waits_for_space();
             let full = is_stuck.then_some(ErrorCode::KafkaStorageError);
             state.refusal().or(full).filter(|_| !is_synced())
         };

@@ -123,7 +123,7 @@ impl Fixture {
     }
 }
 
-fn copy(flag: &str, from: &Path, to: &Path) {
+pub(super) fn copy(flag: &str, from: &Path, to: &Path) {
     let status = Command::new("cp").arg(flag).args([from, to]).status();
     assert!(status.expect("cp is installed").success());
 }
@@ -204,6 +204,33 @@ fn journaled_records_without_space_in_their_segment_are_readable_and_survive_a_s
     fixture.assert_readable();
     fixture.free_space();
     fixture.assert_resumes();
+}
+
+/// With `ringlog.durability=write`, the records below the new start may need a sync that the stalled write prevents.
+#[test]
+fn delete_records_does_not_wait_for_a_stalled_write() {
+    let test = "delete_records_does_not_wait_for_a_stalled_write";
+    let Some(mut fixture) = Fixture::start(test, XFS) else {
+        return;
+    };
+    warm_up(&fixture.broker);
+    let mut connection = fixture.broker.connect();
+    connection.create_topic("lazy", 1, &[("ringlog.durability", "write")]);
+    // The first request waits for the partition's files, and syncs the segment.
+    assert_eq!(connection.produce("lazy", 0, large_batch()), (0, 0));
+    assert_eq!(topics::delete_records(&mut connection, "lazy", 1), (0, 1));
+    assert_eq!(connection.produce("lazy", 0, batch(&[b"small"])), (0, 1));
+    fixture.reflink(&fixture.segment("lazy-0"));
+    fixture.fill();
+    assert_eq!(
+        super::first_refusal(&mut connection, "lazy"),
+        KAFKA_STORAGE_ERROR
+    );
+    let (error, _) = topics::delete_records(&mut connection, "lazy", 2);
+    assert!(matches!(error, 0 | KAFKA_STORAGE_ERROR), "{error}");
+    fixture.free_space();
+    super::wait_until_accepted(&mut connection, "lazy");
+    assert_eq!(topics::delete_records(&mut connection, "lazy", 2), (0, 2));
 }
 
 #[test]
