@@ -380,10 +380,14 @@ impl Hosted {
 
     /// Leaves the directory for good, as soon as no job or I/O changes files in it.
     pub async fn leave_directory(&self) {
-        let is_idle = || self.jobs.get() == 0 && self.residence.get() != Residence::Changing;
-        let at_rest = || is_idle() && self.state.borrow().is_settled();
-        self.progress.until(at_rest).await;
+        self.progress.until(|| self.is_directory_idle()).await;
         self.residence.set(Residence::Left);
+    }
+
+    /// True if no job, move or I/O changes files in the directory.
+    pub(crate) fn is_directory_idle(&self) -> bool {
+        let is_idle = self.jobs.get() == 0 && self.residence.get() != Residence::Changing;
+        is_idle && self.state.borrow().is_settled()
     }
 
     /// Fails once the partition has left its directory. A file that was opened there by name may then belong to another

@@ -132,9 +132,19 @@ impl Hosted {
         }
     }
 
-    /// True if it is closed, and has no I/O.
+    /// True if it is closed, and has no I/O in flight or to repeat.
     pub fn has_ended(&self) -> bool {
-        self.is_closed() && self.state.borrow().writes().is_idle()
+        self.is_closed() && self.state.borrow().writes().is_idle() && !self.is_stalled_stray()
+    }
+
+    /// True if the partition is to be set aside, but the disk is too full to write its journaled records to the segment.
+    pub(crate) fn is_stalled_stray(&self) -> bool {
+        let state = self.state.borrow();
+        let writes = state.writes();
+        self.is_stray.get()
+            && writes.is_write_stalled()
+            && !writes.is_poisoned()
+            && writes.synced_offset() < writes.journaled_offset()
     }
 
     /// The memory of all tails.

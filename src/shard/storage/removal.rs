@@ -25,6 +25,7 @@ use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;
 use crate::node::checkpoints::strays::SavedOffsets;
 use crate::node::log_dirs::LogDir;
+use crate::partition::Partition;
 use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
@@ -139,6 +140,9 @@ impl Storage {
     /// Renames a partition's directory once its I/O has ended, and removes it later.
     async fn remove_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.forget_move(hosted).await;
+        if hosted.is_stray.get() {
+            self.finish_stray_writes(hosted).await;
+        }
         hosted.leave_directory().await;
         self.files.forget_partition(hosted.id);
         self.count_unwritten(hosted);
@@ -171,6 +175,19 @@ impl Storage {
         if may_return || self.is_unreplayed(hosted.id) {
             // If the entries stay on a disk that fails, the next start sets their directory aside.
             let _ = self.forget_entries(hosted.id).await;
+        }
+    }
+
+    /// Repeats a write that found the disk full until the segment has all journaled records. The journal drops them once the
+    /// partition has left its directory.
+    async fn finish_stray_writes(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        loop {
+            hosted.progress.until(|| hosted.is_directory_idle()).await;
+            if !hosted.is_stalled_stray() {
+                return;
+            }
+            sleep(SPACE_RETRY).await;
+            self.change(hosted, Partition::retry_reserve);
         }
     }
 
