@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 
 use crate::base::{Offset, TimestampMs};
 use crate::io::files::{
-    copy_part, create_directory, remove_directory, remove_file, rename, replace, sync_file_system,
+    copy_part, create_directory, is_full, remove_directory, remove_file, rename, replace,
+    sync_file_system, sync_parent,
 };
 use crate::io::fs::{self, WriteFile};
+use crate::io::spare_space::{SpareShare, with_spare};
 use crate::limits::MOVE_STEP_BYTES;
 use crate::log::files::{FileKind, FileName, MOVED, is_passing_file};
 
@@ -173,7 +175,7 @@ impl Copy {
     /// ignores it if the process ends now.
     pub(crate) fn put_in_place(&self, directory: &Path) -> io::Result<()> {
         let mark = self.from.join(MOVED);
-        replace(&mark, b"")?;
+        create_mark(&mark)?;
         let renamed = rename(&self.to, directory);
         if renamed.is_err() {
             // The partition stays. The name may have changed although its sync has failed.
@@ -189,6 +191,18 @@ impl Copy {
 
     fn file(&self, directory: &Path, base: Offset, kind: FileKind) -> PathBuf {
         directory.join(FileName::new(base, kind).to_string())
+    }
+}
+
+/// Creates an empty file, durably. XFS needs free blocks even for that, and a move may be the way to free a full disk.
+fn create_mark(mark: &Path) -> io::Result<()> {
+    match replace(mark, b"") {
+        // If the file exists, the error comes from a sync, which must not be repeated.
+        Err(error) if is_full(&error) && !mark.exists() => {
+            with_spare(mark, SpareShare::All, || WriteFile::open(mark))?.sync_all()?;
+            sync_parent(mark)
+        }
+        result => result,
     }
 }
 
