@@ -70,7 +70,7 @@ fn assert_records(broker: &Broker, topic: &str, offsets: std::ops::Range<i64>, v
     assert_eq!((error, intact), (0, offsets.collect()));
 }
 
-fn strays(data_dir: &Path) -> Vec<PathBuf> {
+pub(super) fn strays(data_dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(data_dir).expect("a directory");
     let paths = entries.map(|entry| entry.expect("an entry").path());
     paths
