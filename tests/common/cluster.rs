@@ -8,7 +8,7 @@ use std::process::{Child, Command};
 use std::time::Duration;
 
 use super::broker::{Log, field, free_address, ringlog_binary, send_signal, spawn_logged};
-use super::topics::{assigned, configs, creation};
+use super::topics::{assigned, configs, create, creation};
 use super::wire::{
     Connection, batch, decode_records, fetch_request, metadata_request, produce_request,
 };
@@ -155,6 +155,19 @@ impl Cluster {
     /// The log of the node's last process.
     pub fn log(&self, id: i32) -> String {
         self.nodes[&id].log.text_since_start()
+    }
+
+    /// Creates topics until snapshots have replaced all earlier metadata records. The controller serves records from memory until
+    /// the second snapshot after them is complete, which the third one shows.
+    pub fn replace_metadata_log(&self) {
+        let mut numbers = 0..1000;
+        for _ in 0..3 {
+            let logs = super::files::segments(&self.path(CONTROLLER, "data/__cluster_metadata-0"));
+            while logs.iter().any(|it| it.exists()) {
+                let number = numbers.next().expect("a snapshot");
+                create(&mut self.connect(1), &format!("filler{number}"), 30);
+            }
+        }
     }
 
     pub fn signal(&self, id: i32, signal: &str) {

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
-use crate::common::files::{copy_dir, segments};
+use crate::common::files::copy_dir;
 use crate::common::{journal, topics, wait_until};
 
 /// Writes ten records to `t`, and then kills its follower 2 and its leader 1. Both stay eligible.
@@ -135,10 +135,7 @@ fn slow_scans_of_stray_directories_do_not_block_other_topics() {
     for topic in strays {
         assert_eq!(topics::delete(&mut cluster.connect(1), topic), 0);
     }
-    let logs = segments(&cluster.path(CONTROLLER, "data/__cluster_metadata-0"));
-    for number in (0..1000).take_while(|_| logs.iter().any(|it| it.exists())) {
-        topics::create(&mut cluster.connect(1), &format!("filler{number}"), 30);
-    }
+    cluster.replace_metadata_log();
     cluster.signal(2, "CONT");
     wait_until("a scan", LIMIT, || {
         strays.iter().any(|it| !pipe(it).exists())

@@ -71,10 +71,7 @@ impl Fixture {
         cluster.signal(2, "STOP");
         wait_until("no leader", LIMIT, || cluster.state(1, "t").0 == -1);
         assert_eq!(topics::delete(&mut cluster.connect(1), "t"), 0);
-        let logs = segments(&cluster.path(CONTROLLER, "data/__cluster_metadata-0"));
-        for number in (0..1000).take_while(|_| logs.iter().any(|it| it.exists())) {
-            topics::create(&mut cluster.connect(1), &format!("filler{number}"), 30);
-        }
+        cluster.replace_metadata_log();
         self.fill();
         cluster.signal(2, "CONT");
         // The file system may find space for the write after all.
@@ -110,7 +107,6 @@ fn move_to(cluster: &Cluster, to: &str) {
 }
 
 #[test]
-#[ignore = "the broker sometimes gets the deletion record instead of a snapshot"]
 fn a_stray_partition_gets_its_journaled_records_when_space_is_free() {
     let test = "a_stray_partition_gets_its_journaled_records_when_space_is_free";
     let Some(fixture) = Fixture::start(test) else {
@@ -122,7 +118,6 @@ fn a_stray_partition_gets_its_journaled_records_when_space_is_free() {
 }
 
 #[test]
-#[ignore = "the broker sometimes gets the deletion record instead of a snapshot"]
 fn a_stray_partition_gets_its_journaled_records_at_the_next_start() {
     let test = "a_stray_partition_gets_its_journaled_records_at_the_next_start";
     let Some(mut fixture) = Fixture::start(test) else {
