@@ -85,7 +85,10 @@ impl Shard {
     /// Carries out one step. Returns the partition if its files must be deleted.
     fn carry_out(self: &Rc<Self>, step: &Step<'_>, has_new_settings: bool) -> Option<Rc<Hosted>> {
         let (id, partitions) = (step.id(), &self.partitions);
-        if let Change::Create { epoch } = step.change {
+        // A shutdown would not close a new partition, and so would not be clean. The next start creates it.
+        if let Change::Create { epoch } = step.change
+            && !self.draining.get()
+        {
             partitions.create(id, step.topic, epoch);
         }
         let hosted = partitions.get(id)?;

@@ -132,6 +132,37 @@ fn a_start_removes_a_deleted_topic_unless_its_name_is_in_use_again() {
 }
 
 #[test]
+fn a_shutdown_during_creations_is_clean() {
+    let mut cluster = Cluster::with_controller(2);
+    let (mut connection, mut count) = (cluster.connect(1), 0);
+    for _ in 0..3 {
+        let is_stopped = AtomicBool::new(false);
+        let mut create = || {
+            count += 1;
+            assert_eq!(
+                topics::create_on(&mut connection, &format!("t{count}"), &[1, 2]),
+                0
+            );
+        };
+        (0..10).for_each(|_| create());
+        std::thread::scope(|scope| {
+            scope.spawn(|| {
+                (0..60)
+                    .take_while(|_| !is_stopped.load(Relaxed))
+                    .for_each(|_| create())
+            });
+            cluster.stop(2);
+            is_stopped.store(true, Relaxed);
+        });
+        assert!(cluster.path(2, "data/.kafka_cleanshutdown").exists());
+        cluster.start(&[2]);
+    }
+    for number in 1..=count {
+        cluster.await_isr(1, &format!("t{number}"), 2);
+    }
+}
+
+#[test]
 fn a_shutdown_during_a_deletion_is_clean() {
     const PARTITIONS: i32 = 24;
     let mut broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
