@@ -139,10 +139,8 @@ fn a_shutdown_during_creations_is_clean() {
         let is_stopped = AtomicBool::new(false);
         let mut create = || {
             count += 1;
-            assert_eq!(
-                topics::create_on(&mut connection, &format!("t{count}"), &[1, 2]),
-                0
-            );
+            let request = topics::creation(vec![topics::assigned(&format!("t{count}"), [[1, 2]])]);
+            assert_eq!(connection.call(5, &request).topics[0].error_code, 0);
         };
         (0..10).for_each(|_| create());
         std::thread::scope(|scope| {
