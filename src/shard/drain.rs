@@ -5,7 +5,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::MonoMs;
+use crate::base::{MonoMs, TopicPartition};
 use crate::io::timer::in_time;
 use crate::io::timer::sleep;
 use crate::io::{blocking, clock, executor, files};
@@ -124,6 +124,13 @@ async fn settle(shard: Rc<Shard>, deadline: MonoMs) {
             checkpoints.retain(|it| it.log_dir != log_dir.id);
         }
     }
+    // A partition may be deleted after it was closed. The next start would apply its offsets to a new topic with the same name.
+    checkpoints.retain(|it| {
+        let (topic, partition) = (it.topic_id, it.partition);
+        partitions
+            .get(TopicPartition { topic, partition })
+            .is_some()
+    });
     partitions.log_dirs.report(shard.id, &checkpoints);
 }
 
