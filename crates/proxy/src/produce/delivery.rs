@@ -85,8 +85,8 @@ impl Proxy {
                 Progress::Done(answer) => return Ok(answer),
                 Progress::Waiting(delivery, bytes) => (delivery, bytes),
             };
-            // A request that is larger than the room may wait alone.
-            let bytes = bytes.min(waiting_bytes_max());
+            // A request that is larger than the room may wait, too, and leaves a quarter of it to others.
+            let bytes = bytes.min(waiting_bytes_max() / 4 * 3);
             room = room.or_else(|| self.links.waiting_room(bytes));
             let waited = if room.is_some() {
                 charge.set(bytes);
