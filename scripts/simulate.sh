@@ -23,15 +23,15 @@ proofs=(
     CheckpointIsNotSynced:10
     FailedPartitionsFreeTheJournal:74
     TornBlocksCount:44
-    EarlierLapsCount:11
+    EarlierLapsCount:15
     ReplayPassesHoles:25
-    ReplayIsNotSynced:29
+    ReplayIsNotSynced:38
     ReplayIntoSealed:41
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:183
     ReplayRestoresRemoved:311
-    DeletionKeepsFirstEntries:82
-    TakenNameLosesRecords:225
+    DeletionKeepsFirstEntries:117
+    TakenNameLosesRecords:227
     TrimBeforeFiles:53
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
@@ -39,12 +39,12 @@ proofs=(
     MoveKeepsEntries:33
     ReplayPassesDamage:13
     ReplayMissesFiles:15
-    ReplayMissesFolder:9
+    ReplayMissesFolder:11
     MissingIsDeleted:17
-    MissingIsSealed:13
+    MissingIsSealed:27
     ReplayOverwritesOthers:47
-    ReplayLeavesGap:11
-    EntriesProveNothing:50
+    ReplayLeavesGap:20
+    EntriesProveNothing:66
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
@@ -58,7 +58,7 @@ storm_proofs=(
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:1
-    HeirsLackProducers:21
+    HeirsLackProducers:37
     FailedCopiesCount:1
 )
 # The same for the mistakes of an operator.
