@@ -178,10 +178,11 @@ pub fn fill_inodes(data_dir: &Path) {
 }
 
 /// A starter that stands in for control groups of both versions, in a mount namespace of its own. It detaches its copies of the
-/// mounts of other tests, which could otherwise not mount their file systems anew.
+/// mounts of other tests, which could otherwise not mount their file systems anew. The mount point in `OWN_MOUNT` stays.
 pub fn in_control_group(quota: &str, memory: &str) -> Vec<String> {
     let script = format!(
-        r#"grep '^/dev/loop.*/[.]tmp' /proc/self/mounts | cut -d ' ' -f 2 | xargs -r umount --lazy --no-canonicalize 2> /dev/null
+        r#"grep "^/dev/loop.*/[.]tmp" /proc/self/mounts | cut -d " " -f 2 | grep -vxF "$OWN_MOUNT" |
+        xargs -r umount --lazy --no-canonicalize 2> /dev/null
         mount -t tmpfs none /sys/fs/cgroup && (cd /sys/fs/cgroup && mkdir cpu memory &&
         echo {quota} 100000 | tee cpu.max > cpu/cpu.max && echo {memory} | tee memory.max > memory/memory.max) && exec "$@""#
     );

@@ -23,7 +23,12 @@ fn a_follower_copies_no_more_than_its_disk_takes() {
     let starter = cluster.home.path().join("in-128-mib");
     let words = in_control_group("max", &(128 << 20).to_string()).join("' '");
     let script = format!(
-        "#!/bin/sh\nexec '{words}' '{}' \"$@\"\n",
+        "#!/bin/sh\nexport OWN_MOUNT='{}'\nexec '{words}' '{}' \"$@\"\n",
+        cluster
+            .data_dir(2)
+            .canonicalize()
+            .expect("it exists")
+            .display(),
         ringlog_binary().display()
     );
     std::fs::write(&starter, script).expect("writable");
