@@ -40,7 +40,7 @@ pub(crate) struct Memory {
 #[derive(Clone, Copy)]
 pub(crate) struct Measurement {
     pub limit: usize,
-    /// All memory except that of the budgets that shrink.
+    /// Anonymous memory, excluding requests, fetches, responses and the remote cache.
     pub fixed: usize,
     /// The part of it that is the state of clients.
     pub state: usize,
