@@ -55,7 +55,7 @@ pub struct Checkpoints {
     kept: Mutex<Kept>,
     /// The last report of each shard.
     reported: Mutex<BTreeMap<ShardId, Vec<PartitionCheckpoint>>>,
-    /// The partitions that were offline from the start. No shard reports them.
+    /// The partitions that no shard reports: those that were offline from the start, and incomplete stray ones.
     offline: Mutex<Vec<PartitionCheckpoint>>,
     /// The files that are older than these reports. Lock `reported` first.
     outdated: Mutex<Outdated>,

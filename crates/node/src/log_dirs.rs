@@ -228,6 +228,7 @@ pub struct LogDirs {
     withheld: Mutex<BTreeSet<TopicPartition>>,
     restored: Mutex<BTreeSet<TopicPartition>>,
     restorable_strays: Mutex<BTreeSet<TopicPartition>>,
+    incomplete_strays: Mutex<BTreeSet<TopicPartition>>,
     unknown_strays: Mutex<BTreeSet<TopicPartition>>,
     /// The shards that have reported their partitions in this round of checkpoints.
     round: Mutex<BTreeSet<ShardId>>,
@@ -245,6 +246,7 @@ impl LogDirs {
             withheld: Mutex::default(),
             restored: Mutex::default(),
             restorable_strays: Mutex::default(),
+            incomplete_strays: Mutex::default(),
             unknown_strays: Mutex::default(),
             round: Mutex::default(),
         }
@@ -298,6 +300,14 @@ impl LogDirs {
     #[doc(hidden)]
     pub fn unknown_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
         let strays = self.unknown_strays.lock();
+        strays.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The stray partitions whose directories keep their names until they have all journaled records. A replica that returns
+    /// meanwhile, on any shard, must neither write to such a directory nor set it aside.
+    #[doc(hidden)]
+    pub fn incomplete_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
+        let strays = self.incomplete_strays.lock();
         strays.unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -137,14 +137,20 @@ impl Hosted {
         self.is_closed() && self.state.borrow().writes().is_idle() && !self.is_stalled_stray()
     }
 
-    /// True if the partition is to be set aside, but the disk is too full to write its journaled records to the segment.
+    /// True if the partition is to be set aside, but its journaled records wait for disk space or for the first files.
     pub(crate) fn is_stalled_stray(&self) -> bool {
         let state = self.state.borrow();
         let writes = state.writes();
         self.is_stray.get()
-            && writes.is_write_stalled()
+            && writes.is_out_of_space()
             && !writes.is_poisoned()
-            && writes.synced_offset() < writes.journaled_offset()
+            && self.needs_journal()
+    }
+
+    /// True if the journal has records that the segments have not synced.
+    pub(crate) fn needs_journal(&self) -> bool {
+        let state = self.state.borrow();
+        state.writes().synced_offset() < state.writes().journaled_offset()
     }
 
     /// The memory of all tails.

@@ -91,7 +91,9 @@ impl Partitions {
         let info = topic.partition(id.partition);
         if info.is_some_and(|info| self.log_dirs.lacks(info.directory)) {
             state.poison(&mut Effects::new());
-        } else if self.log_dirs.unknown_strays().contains(&id) {
+        } else if self.log_dirs.unknown_strays().contains(&id)
+            || self.log_dirs.incomplete_strays().contains(&id)
+        {
             tracing::error!(
                 topic = %topic.name, partition = %id.partition,
                 "the metadata has a partition again whose directory was set aside as -stray: it is offline until a start of the \

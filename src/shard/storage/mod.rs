@@ -45,6 +45,7 @@ use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::TaskBell;
 use crate::limits::{DISK_RING_ENTRIES, JOURNAL_FILE_BYTES};
+use crate::node::log_dirs::LogDirs;
 use crate::shard::buffers::Buffers;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
@@ -53,6 +54,7 @@ use crate::shard::start::ShardStart;
 
 pub struct Storage {
     metrics: Metrics,
+    log_dirs: Arc<LogDirs>,
     /// The partitions with I/O to start.
     dirty: RefCell<Vec<Rc<Hosted>>>,
     dirty_bell: TaskBell,
@@ -90,6 +92,7 @@ impl Storage {
         let buffers = Buffers::of_shard(start.shards);
         Rc::new(Storage {
             metrics,
+            log_dirs: start.log_dirs.clone(),
             dirty: RefCell::default(),
             dirty_bell: TaskBell::default(),
             files: open_files::OpenFiles::new(start.descriptors.segment_files - journal_files),

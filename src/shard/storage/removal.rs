@@ -1,7 +1,9 @@
 //! Removes the files of deleted partitions: their directories are renamed first, and removed later. Without proof of a
-//! deletion, a directory is only [set aside](super::stray).
+//! deletion, a directory is only [set aside](strays).
 
-use std::cell::{Cell, LazyCell, RefCell};
+mod strays;
+
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,14 +20,10 @@ use crate::io::timer::in_time;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, random};
 use crate::limits::{RENAMES_AT_ONCE, RETIRE_WAIT_MS_MAX};
-use crate::log::files::{
-    PARTITION_METADATA, deleted_directory, parse_future_directory, partition_directory,
-};
+use crate::log::files::{PARTITION_METADATA, deleted_directory, partition_directory};
 use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;
-use crate::node::checkpoints::strays::SavedOffsets;
 use crate::node::log_dirs::LogDir;
-use crate::partition::Partition;
 use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
@@ -33,7 +31,7 @@ use crate::shard::hosted::moving::{CopyState, Move};
 use crate::shard::storage::Storage;
 use crate::shard::storage::apply::SPACE_RETRY;
 use crate::shard::storage::files::{hold_ruin, move_aside, owner};
-use crate::shard::storage::stray::{StrayReason, rename_to_stray, save_offsets};
+use strays::forget_strays;
 
 /// What is left of removed replicas. A reassignment may bring a partition back meanwhile, and the topic's id does not tell the two
 /// replicas apart.
@@ -42,6 +40,8 @@ pub struct Leaving {
     named: RefCell<BTreeMap<TopicPartition, usize>>,
     /// The directories that are renamed. They show a replay that their partition's entries are not needed.
     renamed: RefCell<BTreeSet<(TopicPartition, PathBuf)>>,
+    /// Stray partitions that only a replay can complete. The journal keeps the entries of a partition only while it exists.
+    incomplete: RefCell<Vec<Rc<Hosted>>>,
     renames: Semaphore,
     /// Setting a directory aside scans its segments. That may take only one of the threads that appends need.
     stray_scans: Semaphore,
@@ -52,6 +52,7 @@ impl Default for Leaving {
         Leaving {
             named: RefCell::default(),
             renamed: RefCell::default(),
+            incomplete: RefCell::default(),
             renames: Semaphore::new(RENAMES_AT_ONCE),
             stray_scans: Semaphore::new(1),
         }
@@ -141,15 +142,10 @@ impl Storage {
     async fn remove_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.forget_move(hosted).await;
         if hosted.is_stray.get() {
-            self.finish_stray_writes(hosted).await;
+            return self.remove_stray(hosted).await;
         }
         hosted.leave_directory().await;
-        self.files.forget_partition(hosted.id);
-        self.count_unwritten(hosted);
-        if hosted.is_stray.get() {
-            let _turn = self.leaving.stray_scans.acquire().await;
-            return set_aside(hosted).await;
-        }
+        self.release_files(hosted);
         let topic = hosted.topic.borrow().clone();
         let directory = hosted.directory().to_owned();
         let aside = self
@@ -178,17 +174,9 @@ impl Storage {
         }
     }
 
-    /// Repeats a write that found the disk full until the segment has all journaled records. The journal drops them once the
-    /// partition has left its directory.
-    async fn finish_stray_writes(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        loop {
-            hosted.progress.until(|| hosted.is_directory_idle()).await;
-            if !hosted.is_stalled_stray() {
-                return;
-            }
-            sleep(SPACE_RETRY).await;
-            self.change(hosted, Partition::retry_reserve);
-        }
+    fn release_files(&self, hosted: &Hosted) {
+        self.files.forget_partition(hosted.id);
+        self.count_unwritten(hosted);
     }
 
     /// The wait has a limit, because the disk may be full. A start can tell from the cluster's state that the entries are not needed.
@@ -268,67 +256,6 @@ impl Storage {
         });
         renamed.ok()?.then_some(aside)
     }
-}
-
-/// Keeps the files of a partition that the metadata lacks. If that fails, the next start does it.
-async fn set_aside(hosted: &Hosted) {
-    let checkpoint = hosted.checkpoint(&hosted.state.borrow());
-    let offsets = SavedOffsets {
-        log_start: checkpoint.log_start,
-        compacted: hosted.compacted.get(),
-        high_watermark: Some(checkpoint.high_watermark),
-    };
-    let directory = hosted.directory().to_owned();
-    let (topic, id) = (checkpoint.topic, hosted.id);
-    let work = move || {
-        if owner(&directory)? != Some(id.topic) {
-            return Ok(None);
-        }
-        save_offsets(&directory, id.partition, offsets);
-        rename_to_stray(&directory, &topic, id.partition, StrayReason::Unknown).map(Some)
-    };
-    match blocking::run(work).await {
-        Ok(None) => {}
-        Ok(Some(aside)) => tracing::warn!(
-            target: "ringlog::shard::partitions::removal",
-            partition = %hosted.name(), kept_as = %aside.display(),
-            "the metadata no longer has a partition, but has no record of its deletion: if the metadata is outdated, restart with \
-             the right metadata, which restores the partition. Delete the directory only if you do not need its data"
-        ),
-        Err(error) => tracing::error!(
-            target: "ringlog::shard::partitions::removal",
-            partition = %hosted.name(), %error,
-            "cannot rename the directory of a partition that the metadata no longer has: check the disk, and restart the broker"
-        ),
-    }
-}
-
-/// Forgets the checkpoints of stray partitions with one write, after their directories have got a copy and a new name. Entries
-/// that stay are dropped by the next start, or by the next partition with that name.
-async fn forget_strays(log_dir: Arc<LogDir>, strays: BTreeSet<(Arc<str>, PartitionIndex)>) {
-    if strays.is_empty() {
-        return;
-    }
-    let forget = move || {
-        // A newer topic that moves here sets its offsets before it takes the name. So this check needs the checkpoints' lock.
-        let has_moves = LazyCell::new(|| has_future_directory(&log_dir.path).unwrap_or(true));
-        log_dir.checkpoints.retain(|topic, index| {
-            !strays.contains(&(topic.into(), index))
-                || *has_moves
-                || std::fs::exists(log_dir.path.join(partition_directory(topic, index)))
-                    .unwrap_or(true)
-        })
-    };
-    let _ = blocking::run(forget).await;
-}
-
-fn has_future_directory(data_dir: &Path) -> io::Result<bool> {
-    for entry in std::fs::read_dir(data_dir)? {
-        if parse_future_directory(&entry?.file_name().to_string_lossy()).is_some() {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 fn name_of(hosted: &Hosted) -> (Arc<str>, PartitionIndex) {

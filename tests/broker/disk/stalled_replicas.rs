@@ -1,6 +1,8 @@
-//! A replica leaves its directory while the disk is too full to write its journaled records to the segment.
+//! A replica leaves its directory while it cannot write its journaled records to the segment.
 
 use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use super::failed_writes::copy;
 use super::old_metadata::strays;
@@ -10,7 +12,7 @@ use crate::common::mount::{self, Kind, Mount};
 use crate::common::wire::decode_records;
 use crate::common::{journal, topics, wait_until};
 
-/// Broker 2 has the only replica of `t`, on a full disk. Only the journal has the last record.
+/// Broker 2 has the only replica of `t`. Only the journal has the last record.
 struct Fixture {
     // The mount point is inside the cluster's directory, so it is dropped first.
     _mount: Mount,
@@ -19,40 +21,65 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn start(test: &str) -> Option<Fixture> {
+    /// Broker 2 has a file system of its own, and no partition yet.
+    fn empty(test: &str, kind: Kind, log_dirs: &str) -> Option<Fixture> {
         let mut cluster = Cluster::with_controller(2);
         let disk = cluster.path(2, "disk");
         fs::create_dir(&disk).expect("writable");
-        let _mount = Mount::new(test, Kind::Xfs(300), &disk)?;
+        let _mount = Mount::new(test, kind, &disk)?;
         cluster.stop(2);
         cluster.stop(CONTROLLER);
         let snapshots = "metadata.log.max.record.bytes.between.snapshots=2000";
         cluster.configure(CONTROLLER, snapshots);
-        cluster.configure(2, "log.dirs=disk,data\nmetadata.log.dir=data");
+        cluster.configure(2, &format!("log.dirs={log_dirs}\nmetadata.log.dir=data"));
         cluster.start(&[CONTROLLER, 2]);
-        cluster.create("t", [2], "1");
-        cluster.write(2, "t", 1);
-        move_to(&cluster, "disk");
-
-        let segment = segments(&disk.join("t-0")).remove(0);
-        let read = || fs::read(&segment).expect("a segment");
-        let mut records = 0;
-        wait_until("a record that only the journal has", LIMIT, || {
-            for _ in 0..10 {
-                cluster.write(2, "t", 1);
-            }
-            let before = read();
-            records = cluster.write(2, "t", 1) as usize + 1;
-            disk.join(journal::FOLDER).exists() && read() == before
-        });
-        copy("--reflink=always", &segment, &disk.join("copy"));
-        let fixture = Fixture {
+        Some(Fixture {
             _mount,
             cluster,
-            records,
-        };
+            records: 0,
+        })
+    }
+
+    /// Creates a topic, and writes until only the journal has the last record. Returns the segment.
+    fn write_to_journal(&mut self, topic: &str) -> PathBuf {
+        let (cluster, disk) = (&self.cluster, self.cluster.path(2, "disk"));
+        cluster.create(topic, [2], "1");
+        cluster.write(2, topic, 1);
+        move_to(cluster, topic, "disk");
+        let segment = segments(&disk.join(format!("{topic}-0"))).remove(0);
+        let read = || fs::read(&segment).expect("a segment");
+        wait_until("a record that only the journal has", LIMIT, || {
+            for _ in 0..10 {
+                cluster.write(2, topic, 1);
+            }
+            let before = read();
+            self.records = cluster.write(2, topic, 1) as usize + 1;
+            disk.join(journal::FOLDER).exists() && read() == before
+        });
+        segment
+    }
+
+    /// The disk is too full to write the segment.
+    fn start(test: &str) -> Option<Fixture> {
+        let mut fixture = Fixture::empty(test, Kind::Xfs(300), "disk,data")?;
+        let segment = fixture.write_to_journal("t");
+        let target = fixture.cluster.path(2, "disk/copy");
+        copy("--reflink=always", &segment, &target);
         fixture.fill();
         Some(fixture)
+    }
+
+    /// The partition is a stray one, and cannot create its files, because a file has the name of its directory.
+    fn stray_without_files(test: &str) -> Option<(Fixture, PathBuf)> {
+        let mut fixture = Fixture::empty(test, Kind::Ext4(1024), "disk")?;
+        fixture.write_to_journal("warm-up");
+        let obstacle = fixture.cluster.path(2, "disk/t-0");
+        fs::write(&obstacle, "").expect("writable");
+        fixture.cluster.create("t", [2], "1");
+        fixture.records = fixture.cluster.write(2, "t", 3) as usize + 3;
+        fixture.delete_unnoticed();
+        fixture.resume();
+        Some((fixture, obstacle))
     }
 
     fn fill(&self) {
@@ -65,13 +92,27 @@ impl Fixture {
         fs::remove_file(self.cluster.path(2, "disk/ballast")).expect("a file of ours");
     }
 
-    /// Broker 2 gets a metadata snapshot without `t`, and no record of its deletion.
-    fn make_stray(&self) {
+    /// Pauses broker 2. It will get a metadata snapshot without `t`, and no record of its deletion.
+    fn delete_unnoticed(&self) {
         let cluster = &self.cluster;
         cluster.signal(2, "STOP");
         wait_until("no leader", LIMIT, || cluster.state(1, "t").0 == -1);
         assert_eq!(topics::delete(&mut cluster.connect(1), "t"), 0);
         cluster.replace_metadata_log();
+    }
+
+    fn resume(&self) {
+        self.cluster.signal(2, "CONT");
+        wait_until("the snapshot", LIMIT, || {
+            self.cluster.connect(2).metadata("t").topics[0]
+                .partitions
+                .is_empty()
+        });
+    }
+
+    fn make_stray(&self) {
+        let cluster = &self.cluster;
+        self.delete_unnoticed();
         self.fill();
         cluster.signal(2, "CONT");
         // The file system may find space for the write after all.
@@ -97,11 +138,14 @@ impl Fixture {
     }
 }
 
-fn move_to(cluster: &Cluster, to: &str) {
+fn move_to(cluster: &Cluster, topic: &str, to: &str) {
     let to = cluster.path(2, to);
-    assert_eq!(topics::ask_to_move(&mut cluster.connect(2), "t", 0, &to), 0);
+    assert_eq!(
+        topics::ask_to_move(&mut cluster.connect(2), topic, 0, &to),
+        0
+    );
     wait_until("the move", LIMIT, || {
-        let directory = to.join("t-0");
+        let directory = to.join(format!("{topic}-0"));
         directory.exists() && !segments(&directory).is_empty()
     });
 }
@@ -136,8 +180,59 @@ fn a_move_from_a_full_disk_keeps_the_journaled_records() {
     let Some(mut fixture) = Fixture::start(test) else {
         return;
     };
-    move_to(&fixture.cluster, "data");
+    move_to(&fixture.cluster, "t", "data");
     fixture.cluster.kill(&[2]);
     fixture.cluster.start(&[2]);
     fixture.cluster.await_records(2, "t", fixture.records);
+}
+
+/// On ext4, writes to an immutable file fail even if it is open already.
+fn change_attribute(change: &str, file: &Path) {
+    let status = Command::new("chattr").arg(change).arg(file).status();
+    assert!(status.expect("chattr runs").success());
+}
+
+#[test]
+fn a_stray_partition_keeps_its_journaled_records_after_a_disk_error() {
+    let test = "a_stray_partition_keeps_its_journaled_records_after_a_disk_error";
+    let Some(mut fixture) = Fixture::empty(test, Kind::Ext4(1024), "disk") else {
+        return;
+    };
+    let segment = fixture.write_to_journal("t");
+    change_attribute("+i", &segment);
+    fixture.delete_unnoticed();
+    fixture.resume();
+    fixture.cluster.stop(2);
+    let checkpoint = fixture
+        .cluster
+        .path(2, "disk/replication-offset-checkpoint");
+    let high_watermarks = fs::read_to_string(checkpoint).expect("a checkpoint");
+    let stray = strays(&fixture.cluster.path(2, "disk")).pop();
+    change_attribute("-i", &stray.map_or(segment, |it| segments(&it).remove(0)));
+    fixture.cluster.start(&[2]);
+    fixture.assert_stray_is_complete();
+    assert!(high_watermarks.contains(&format!("\nt 0 {}\n", fixture.records)));
+}
+
+#[test]
+fn a_stray_partition_retries_the_creation_of_its_files() {
+    let test = "a_stray_partition_retries_the_creation_of_its_files";
+    let Some((fixture, obstacle)) = Fixture::stray_without_files(test) else {
+        return;
+    };
+    fixture.cluster.await_log(2, "so the journal keeps them");
+    fs::remove_file(obstacle).expect("a file of ours");
+    fixture.assert_stray_is_complete();
+}
+
+#[test]
+fn a_stray_partition_without_files_gets_them_at_the_next_start() {
+    let test = "a_stray_partition_without_files_gets_them_at_the_next_start";
+    let Some((mut fixture, obstacle)) = Fixture::stray_without_files(test) else {
+        return;
+    };
+    fixture.cluster.stop(2);
+    fs::remove_file(obstacle).expect("a file of ours");
+    fixture.cluster.start(&[2]);
+    fixture.assert_stray_is_complete();
 }

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Checkpoints, Offsets, lock};
+use super::{Checkpoints, Offsets, PartitionCheckpoint, lock};
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::log::files::{CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_START_OFFSETS, RECOVERY_POINTS};
 
@@ -34,6 +34,13 @@ impl Checkpoints {
             compacted: self.compacted(topic, id.partition),
             high_watermark: high_watermark.filter(|_| self.may_be_about(topic, id.topic)),
         }
+    }
+
+    /// Keeps the offsets of a stray partition whose directory keeps its name, although no shard reports it any more.
+    #[doc(hidden)]
+    pub fn keep_offline(&self, checkpoint: PartitionCheckpoint) {
+        lock(&self.offline).push(checkpoint);
+        self.outdate(super::Outdated::All);
     }
 
     /// Replaces all offsets under the names of these partitions, durably. The present ones may belong to another topic with

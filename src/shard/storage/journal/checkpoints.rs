@@ -60,6 +60,7 @@ impl Member {
             Some(_) if is_lost && hosted.check_directory().is_ok() => Need::Replay,
             Some(_) if !writes.is_poisoned() && !state.is_still() => Need::Sync,
             Some(_) if writes.is_write_stalled() && hosted.check_directory().is_ok() => Need::Space,
+            Some(_) if hosted.is_stray.get() && !writes.is_poisoned() => Need::Space,
             Some(_) => Need::Nothing, // It is deleted.
         }
     }

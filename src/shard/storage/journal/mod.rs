@@ -262,12 +262,9 @@ impl Storage {
 
     /// Takes a partition offline although its disk works. Its segment first gets what the journal has.
     pub(crate) fn stop(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        let needs_journal =
-            |state: &Partition| state.writes().synced_offset() < state.writes().journaled_offset();
         // One without files cannot write its segment, so its records stay for the next start.
         let lacks_files = hosted.state.borrow().writes().is_ahead_of_files();
-        if lacks_files || !needs_journal(&hosted.state.borrow()) && hosted.state.borrow().is_still()
-        {
+        if lacks_files || !hosted.needs_journal() && hosted.state.borrow().is_still() {
             return self.change(hosted, Partition::poison);
         }
         self.change(hosted, |state, effects| {
