@@ -35,7 +35,9 @@ impl MemoryWatch {
             }
         }
         publish(shard);
+        shard.partitions.storage.pool.begin_second();
         if shard.id.index() == 0 {
+            memory::expire_huge_pages();
             let limit = is_slow_check.then(memory::current_limit_bytes).flatten();
             let limit = limit.map_or(shared.limit(), |it| it as usize);
             measure(shard, limit, state_bytes);

@@ -216,3 +216,24 @@ fn budgets_follow_a_resized_container() {
     resize(&broker, MIB, 0.12);
     resize(&broker, 8 * MEMORY, 1.0);
 }
+
+#[test]
+fn only_a_high_throughput_allows_huge_pages() {
+    let allows = |pid: u32| {
+        let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("a process");
+        status.contains("THP_enabled:\t1")
+    };
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    let mut connection = broker.connect();
+    connection.create_topic("t", 10, &[]);
+    let mut produce = |partitions| {
+        let records = batch(&[&vec![1; 900_000]]);
+        connection.call(7, &produce_to_all("t", partitions, -1, records));
+    };
+    produce(4);
+    assert!(!allows(broker.pid()));
+    wait_until("the host's setting", LIMIT, || {
+        produce(10);
+        allows(broker.pid()) == allows(std::process::id())
+    });
+}

@@ -26,8 +26,8 @@ const CLASSES: [(usize, usize); 4] = [
     (1024 * 1024, 8),
 ];
 
-/// A shard whose chunks hold more than this has load.
-const HELD_UNDER_LOAD_BYTES: usize = 2 << 20;
+/// A shard that appends this much within a second gets huge pages.
+const HIGH_THROUGHPUT_BYTES: usize = 4 << 20;
 
 /// Rounds up to a whole number of pages.
 pub(crate) const fn page_up(bytes: usize) -> usize {
@@ -72,6 +72,8 @@ pub struct ChunkPool {
     open_bytes: AtomicUsize,
     /// The size of the chunks that tails have released, but that readers still hold.
     pinned_bytes: AtomicUsize,
+    /// The bytes that tails have appended in the current second.
+    appended_bytes: AtomicUsize,
 }
 
 impl ChunkPool {
@@ -83,6 +85,7 @@ impl ChunkPool {
             held_bytes_max,
             open_bytes: AtomicUsize::new(0),
             pinned_bytes: AtomicUsize::new(0),
+            appended_bytes: AtomicUsize::new(0),
         })
     }
 
@@ -128,13 +131,26 @@ impl ChunkPool {
             .fetch_sub(counted(before), Ordering::Relaxed);
     }
 
+    /// Allows huge pages as soon as the throughput is high. By the end of the second, the pool would be full of small pages.
+    pub(crate) fn count_append(&self, bytes: usize) {
+        // Only the shard's thread appends, so this needs no atomic addition.
+        let before = self.appended_bytes.load(Ordering::Relaxed);
+        self.appended_bytes.store(before + bytes, Ordering::Relaxed);
+        if before < HIGH_THROUGHPUT_BYTES && before + bytes >= HIGH_THROUGHPUT_BYTES {
+            use_huge_pages();
+        }
+    }
+
+    /// Restarts the measurement of the throughput.
+    #[doc(hidden)]
+    pub fn begin_second(&self) {
+        self.appended_bytes.store(0, Ordering::Relaxed);
+    }
+
     pub(crate) fn take(self: &Arc<Self>, class: ChunkClass) -> ChunkWriter {
-        let memory = self.idle[class.0 as usize].pop().unwrap_or_else(|| {
-            if self.held_bytes() + class.bytes() > HELD_UNDER_LOAD_BYTES {
-                use_huge_pages();
-            }
-            Memory::new(class)
-        });
+        let memory = self.idle[class.0 as usize]
+            .pop()
+            .unwrap_or_else(|| Memory::new(class));
         self.held_bytes.fetch_add(class.bytes(), Ordering::Relaxed);
         let chunk = Chunk {
             memory: Some(memory),

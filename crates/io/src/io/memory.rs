@@ -2,8 +2,7 @@
 
 use std::fs;
 use std::path::Path;
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 // Links mimalloc, even into programs that use another allocator.
 use mimalloc as _;
@@ -22,25 +21,70 @@ pub fn give_back() {
     unsafe { mi_collect(false) }
 }
 
-/// True from [`spare_huge_pages`] until [`use_huge_pages`].
-static SPARES_HUGE_PAGES: AtomicBool = AtomicBool::new(false);
+/// Whether the process may get transparent huge pages.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum HugePages {
+    /// Somebody else decides.
+    Unmanaged,
+    Forbidden,
+    Allowed {
+        quiet_seconds: u32,
+    },
+}
 
-/// Does without transparent huge pages until the process has load. Each thread has a heap of its own, of which an idle one uses
-/// little, so they would double the memory of an idle broker.
+static HUGE_PAGES: Mutex<HugePages> = Mutex::new(HugePages::Unmanaged);
+
+/// Huge pages are forbidden again after this time without high throughput.
+const QUIET_SECONDS_MAX: u32 = 60;
+
+impl HugePages {
+    fn with_load(self) -> HugePages {
+        match self {
+            HugePages::Unmanaged => self,
+            _ => HugePages::Allowed { quiet_seconds: 0 },
+        }
+    }
+
+    fn a_second_later(self) -> HugePages {
+        match self {
+            HugePages::Allowed { quiet_seconds } if quiet_seconds < QUIET_SECONDS_MAX => {
+                let quiet_seconds = quiet_seconds + 1;
+                HugePages::Allowed { quiet_seconds }
+            }
+            HugePages::Allowed { .. } => HugePages::Forbidden,
+            _ => self,
+        }
+    }
+}
+
+fn change_huge_pages(change: fn(HugePages) -> HugePages) {
+    let mut state = HUGE_PAGES.lock().unwrap_or_else(PoisonError::into_inner);
+    let was_forbidden = *state == HugePages::Forbidden;
+    *state = change(*state);
+    if was_forbidden != (*state == HugePages::Forbidden) {
+        prctl(libc::PR_SET_THP_DISABLE, (!was_forbidden).into());
+    }
+}
+
+/// Forbids transparent huge pages except during high throughput. The kernel fills the gaps of a heap to make them, which can double
+/// the memory of a broker.
 #[doc(hidden)]
 pub fn spare_huge_pages() {
     // If whoever started the process has forbidden them, that stays.
-    let is_ours =
-        prctl(libc::PR_GET_THP_DISABLE, 0) == 0 && prctl(libc::PR_SET_THP_DISABLE, 1) == 0;
-    SPARES_HUGE_PAGES.store(is_ours, Ordering::Relaxed);
+    if prctl(libc::PR_GET_THP_DISABLE, 0) == 0 {
+        change_huge_pages(|_| HugePages::Forbidden);
+    }
 }
 
-/// Allows them again. Direct writes from small pages reach less throughput.
+/// Allows them for a while. Direct writes from small pages reach less throughput.
 pub(crate) fn use_huge_pages() {
-    if SPARES_HUGE_PAGES.load(Ordering::Relaxed) && SPARES_HUGE_PAGES.swap(false, Ordering::Relaxed)
-    {
-        prctl(libc::PR_SET_THP_DISABLE, 0);
-    }
+    change_huge_pages(HugePages::with_load);
+}
+
+/// Forbids them again once the throughput has stayed low. One thread calls this once a second.
+#[doc(hidden)]
+pub fn expire_huge_pages() {
+    change_huge_pages(HugePages::a_second_later);
 }
 
 /// Only for options that take one number.
@@ -108,6 +152,16 @@ mod tests {
     #[test]
     fn the_process_uses_a_part_of_what_it_may() {
         assert!(resident_bytes().unwrap() < allowed_bytes().unwrap());
+    }
+
+    #[test]
+    fn huge_pages_end_after_the_load() {
+        let wait =
+            |state| (0..QUIET_SECONDS_MAX).fold(state, |it: HugePages, _| it.a_second_later());
+        let renewed = wait(wait(HugePages::Forbidden.with_load()).with_load());
+        assert!(matches!(renewed, HugePages::Allowed { .. }));
+        assert_eq!(renewed.a_second_later(), HugePages::Forbidden);
+        assert_eq!(wait(HugePages::Unmanaged.with_load()), HugePages::Unmanaged);
     }
 
     #[test]

@@ -82,6 +82,7 @@ impl TailBuffer {
     pub fn append(&mut self, pieces: &[&[u8]]) -> u64 {
         let position = self.end;
         let mut left: usize = pieces.iter().map(|piece| piece.len()).sum();
+        self.pool.count_append(left);
         for piece in pieces {
             self.append_sized(piece, left);
             left -= piece.len();
