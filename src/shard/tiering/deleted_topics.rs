@@ -3,7 +3,7 @@
 //! That is the work of the broker that leads their part of `__remote_log_metadata`, so it also happens if no replica has seen the
 //! deletion.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::state::{Step, Tiering, Trouble};
@@ -30,8 +30,7 @@ impl Tiering {
         }
         let mut outcome = self.catch_up_with_all().await;
         let mut partitions = self.without_topic();
-        let deleted = BTreeSet::from_iter(self.hub.image().deleted_topics());
-        partitions.retain(|it| condemns_all || deleted.contains(&it.topic));
+        partitions.retain(|it| condemns_all || self.hub.image().was_deleted(it.topic));
         let mut is_store_away = false;
         for partition in partitions {
             outcome = outcome.and(self.condemn(partition, &mut is_store_away).await);
@@ -46,17 +45,15 @@ impl Tiering {
         }
         let mut outcome = self.catch_up_with_all().await;
         let partitions = self.without_topic();
-        let mut deleted = BTreeSet::new();
-        if !partitions.is_empty() {
-            deleted.extend(self.hub.image().deleted_topics());
-        }
         let condemned = |remote: &RemoteLog| {
             rules::some_of(remote.unfinished().filter(|it| it.1 == State::Deleting))
         };
         for partition in &partitions {
             outcome = outcome.and(self.delete_as_owner(*partition, condemned).await);
         }
-        let others = partitions.iter().filter(|it| !deleted.contains(&it.topic));
+        let others = partitions
+            .iter()
+            .filter(|it| !self.hub.image().was_deleted(it.topic));
         outcome.and(self.report_unknown(others, unknown).await)
     }
 

@@ -2,19 +2,23 @@
 //!
 //! A topic that an image lacks is not necessarily deleted: the metadata may be older than the data, or belong to another
 //! cluster. Only a `RemoveTopicRecord` proves a deletion. Snapshots do not contain these records, so the image remembers those
-//! that this process has applied.
+//! that this process has read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use crate::base::TopicId;
 use crate::limits::DELETED_TOPICS_REMEMBERED;
 
-/// The ids of recently deleted topics, in two generations.
+/// A change that deletes a topic copies only the current generation, so that one is closed at this size.
+const GENERATION_IDS: usize = 512;
+
+/// The ids of recently deleted topics.
 #[derive(Clone, Default)]
 pub(super) struct DeletedTopics {
     current: Arc<BTreeSet<TopicId>>,
-    previous: Arc<BTreeSet<TopicId>>,
+    /// The closed generations, oldest first. Each is sorted.
+    previous: Arc<VecDeque<Arc<[TopicId]>>>,
 }
 
 impl DeletedTopics {
@@ -24,17 +28,26 @@ impl DeletedTopics {
 
     /// Call this only between two images, so that each image has all deletions since the one before it.
     pub(super) fn forget_oldest(&mut self) {
-        if self.current.len() >= DELETED_TOPICS_REMEMBERED {
-            self.previous = std::mem::take(&mut self.current);
+        if self.current.len() < GENERATION_IDS {
+            return;
+        }
+        let previous = Arc::make_mut(&mut self.previous);
+        previous.push_back(std::mem::take(&mut self.current).iter().copied().collect());
+        let newer_ids = |all: &VecDeque<Arc<[TopicId]>>| -> usize {
+            all.iter().skip(1).map(|it| it.len()).sum()
+        };
+        while newer_ids(previous) >= DELETED_TOPICS_REMEMBERED {
+            previous.pop_front();
         }
     }
 
     pub(super) fn contains(&self, id: TopicId) -> bool {
-        self.current.contains(&id) || self.previous.contains(&id)
+        self.current.contains(&id) || self.previous.iter().any(|it| it.binary_search(&id).is_ok())
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = TopicId> {
-        self.previous.iter().chain(self.current.iter()).copied()
+        let previous = self.previous.iter().flat_map(|it| it.iter());
+        previous.chain(self.current.iter()).copied()
     }
 }
 
@@ -71,6 +84,19 @@ mod tests {
             let topic = earlier.topic_by_id(ID).unwrap();
             assert_eq!(image.proves_removal(topic, PartitionIndex(0)), expected);
         }
+    }
+
+    #[test]
+    fn a_deletion_copies_few_ids_however_many_are_remembered() {
+        let id = |number: usize| TopicId((number as u128).to_le_bytes());
+        let mut deleted = DeletedTopics::default();
+        for number in 0..2 * DELETED_TOPICS_REMEMBERED {
+            deleted.forget_oldest();
+            deleted.insert(id(number));
+            assert!(deleted.current.len() <= GENERATION_IDS);
+            assert!(deleted.contains(id(number.saturating_sub(DELETED_TOPICS_REMEMBERED))));
+        }
+        assert!(deleted.iter().count() <= DELETED_TOPICS_REMEMBERED + GENERATION_IDS);
     }
 
     #[test]
