@@ -274,8 +274,12 @@ pub(crate) const DISK_SHARE_MAX: f64 = 0.9;
 pub(crate) const DISK_SHARE_STEP: f64 = 0.05;
 
 /// The least number of deleted topics that an image remembers. Shards, coordinators and tiered storage need an id only until they
-/// have acted on the deletion. Each change that deletes a topic copies up to this many ids.
+/// have acted on the deletion.
 pub(crate) const DELETED_TOPICS_REMEMBERED: usize = 1 << 14;
+
+/// A starting broker looks for missed topic deletions from this many records before its stored position. It may have received
+/// the last records of its previous run without acting on them.
+pub(crate) const MISSED_DELETIONS_MARGIN_RECORDS: i64 = 4_096;
 
 /// A smaller partition frees too little of a disk to be worth a move.
 pub(crate) const DISK_MOVE_BYTES_MIN: u64 = 1 << 20;

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
-use crate::common::files::copy_dir;
+use crate::common::files::{copy_dir, with_extension};
 use crate::common::{journal, topics, wait_until};
 
 /// Writes ten records to `t`, and then kills its follower 2 and its leader 1. Both stay eligible.
@@ -154,4 +154,34 @@ fn slow_scans_of_stray_directories_do_not_block_other_topics() {
     wait_until("a checkpoint without the strays", LIMIT, || {
         fs::read_to_string(data.join("log-start-offset-checkpoint")).is_ok_and(|it| it == "0\n0\n")
     });
+}
+
+#[test]
+fn a_start_finds_a_deletion_before_the_newest_snapshot() {
+    let mut cluster = Cluster::with_controller(2);
+    cluster.stop(CONTROLLER);
+    cluster.configure(
+        CONTROLLER,
+        "metadata.log.max.record.bytes.between.snapshots=100000",
+    );
+    cluster.start(&[CONTROLLER]);
+    cluster.create("t", [2], "1");
+    cluster.write(2, "t", 1);
+    let data = cluster.path(2, "data");
+    wait_until("a stored position", LIMIT, || {
+        data.join("ringlog-metadata-position").exists()
+    });
+    cluster.stop(2);
+
+    assert_eq!(topics::delete(&mut cluster.connect(1), "t"), 0);
+    let log = cluster.path(CONTROLLER, "data/__cluster_metadata-0");
+    let (before, mut connection) = (with_extension(&log, "checkpoint"), cluster.connect(1));
+    // This exceeds the distance between snapshots in one step, so there is exactly one.
+    connection.create_topic("filler", 2000, &[]);
+    wait_until("a snapshot", LIMIT, || {
+        with_extension(&log, "checkpoint") != before
+    });
+    cluster.start(&[2]);
+    assert!(!data.join("t-0").exists());
+    assert!(super::old_metadata::strays(&data).is_empty());
 }

@@ -482,7 +482,7 @@ impl Control {
             News::Snapshot { records, end } => {
                 self.controller.on_snapshot(&records, end, &mut effects)?;
             }
-            News::Registered => {}
+            News::Registered | News::EarlierDeletions(_) => {}
             News::Unfenced => self.is_unfenced = true,
             News::MayStop => self.may_stop = true,
             News::Reply { to, token, reply } => effects.push(Effect::Reply { to, token, reply }),

@@ -9,6 +9,7 @@ use thiserror::Error;
 use super::{Batch, BatchPosition, Record, RecordError, Replay, SnapshotName, feature};
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, NodeId, Offset, TopicId};
+use crate::limits::MISSED_DELETIONS_MARGIN_RECORDS;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData, ReplicaState,
@@ -107,6 +108,27 @@ impl Observer {
     #[doc(hidden)]
     pub fn position(&self) -> Option<BatchPosition> {
         self.newest
+    }
+
+    /// A second observer for the records that a restarting broker would skip by loading this snapshot, as far as the leader still
+    /// has them. `response` is the one that named the snapshot.
+    #[doc(hidden)]
+    pub fn of_skipped_records(
+        &self,
+        snapshot: SnapshotName,
+        response: &FetchResponse<'_>,
+    ) -> Option<Observer> {
+        let stored = self.newest.filter(|_| self.next == Offset::ZERO)?;
+        let data = response.responses.first()?.partitions.first()?;
+        // A fetch at the log start needs the exact epoch there. After it, any epoch that ends later is accepted.
+        let earliest = Offset(data.log_start_offset.max(0).saturating_add(1));
+        let next = earliest.max(stored.base.plus(-MISSED_DELETIONS_MARGIN_RECORDS));
+        (next < snapshot.end).then(|| Observer {
+            next,
+            last_epoch: snapshot.epoch,
+            epoch: self.epoch,
+            ..Observer::new(self.node, &self.cluster_id)
+        })
     }
 
     /// Makes the next request verify the log, because it goes to another process.

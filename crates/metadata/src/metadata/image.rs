@@ -287,6 +287,17 @@ impl ClusterImage {
         self.deleted_topics.contains(id)
     }
 
+    /// Adds deletions that were recorded before the snapshot from which this image was made.
+    #[doc(hidden)]
+    pub fn with_deletions(mut self, ids: impl IntoIterator<Item = TopicId>) -> ClusterImage {
+        for id in ids {
+            if self.topic_by_id(id).is_none() {
+                self.deleted_topics.insert(id);
+            }
+        }
+        self
+    }
+
     /// True if a replica that this image lacks was removed on purpose: its topic was deleted, or a later state of the partition
     /// has other replicas. `earlier` is the topic in the last image that had the replica.
     #[doc(hidden)]

@@ -8,7 +8,7 @@ use super::connection::{Connection, SOON};
 use super::link::Cluster;
 use super::position::PositionFile;
 use super::{MemberError, News};
-use crate::base::{LeaderEpoch, Offset};
+use crate::base::{LeaderEpoch, Offset, TopicId};
 use crate::io::clock;
 use crate::io::worker::sleep;
 use crate::kraft::{Heard, ObserveError, Observer, Record, SnapshotName};
@@ -231,17 +231,46 @@ async fn step(
                 "reading a snapshot of the cluster's metadata"
             );
             let bytes = download(cluster, connection, name, observer.epoch()).await?;
+            let deletions = match observer.of_skipped_records(name, &response) {
+                Some(skipped) => read_deletions(connection, skipped, name.end).await?,
+                None => Vec::new(),
+            };
             let records = observer.take_snapshot(name, &bytes).map_err(Ended::Fatal)?;
-            News::Snapshot {
+            cluster.tell(News::Snapshot {
                 records,
                 end: name.end,
-            }
+            });
+            News::EarlierDeletions(deletions)
         }
     };
     match cluster.tell(news) {
         true => Ok(()),
         false => Err(Ended::Stopped),
     }
+}
+
+/// The topics that the log deletes, at least up to `until`. A snapshot does not show deletions, so the start would keep their
+/// directories as strays. That is safe, so any unexpected response only ends the search.
+async fn read_deletions(
+    connection: &mut Connection,
+    mut observer: Observer,
+    until: Offset,
+) -> io::Result<Vec<TopicId>> {
+    let (mut deleted, mut position) = (Vec::new(), Offset::ZERO);
+    while position < until {
+        let answer = connection.call(&observer.request()).await?;
+        match observer.take(&answer.read()?) {
+            Ok(Heard::Records { records, end, .. }) if end > position => {
+                deleted.extend(records.iter().filter_map(|record| match record {
+                    Record::RemoveTopic(it) => Some(it.topic_id),
+                    _ => None,
+                }));
+                position = end;
+            }
+            _ => break,
+        }
+    }
+    Ok(deleted)
 }
 
 /// Reads a whole snapshot, in pieces.

@@ -98,6 +98,9 @@ pub enum News {
     },
     /// These records replace the whole state.
     Snapshot { records: Vec<Record>, end: Offset },
+    /// The log has recorded the deletion of these topics before the first snapshot.
+    #[doc(hidden)]
+    EarlierDeletions(Vec<TopicId>),
     /// The broker has a new epoch.
     Registered,
     /// The broker may lead partitions now.
@@ -322,7 +325,11 @@ async fn next_image(
             end,
             is_current,
         }) => (image.apply_until(&records, end)?, is_current),
-        Some(News::Snapshot { records, end }) => (empty.apply_until(&records, end)?, false),
+        Some(News::Snapshot { records, end }) => {
+            let next = empty.apply_until(&records, end)?;
+            (next.with_deletions(image.deleted_topics()), false)
+        }
+        Some(News::EarlierDeletions(ids)) => (image.with_deletions(ids), false),
         Some(News::Failed(why)) => return Err(why),
         Some(_) => (image, false),
         None => {
