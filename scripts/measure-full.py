@@ -77,7 +77,11 @@ def measure_start(node: Node, kind: str, after: str) -> None:
     anonymous, resident = memory_mib(node, "RssAnon"), memory_mib(node, "VmRSS")
     # Polling Kafka's long log slows its start down.
     start = f"start in {seconds:.2f} s, " if kind == "ringlog" else ""
-    print(f"{kind} after {after}: {start}{anonymous} MiB anonymous, {resident} MiB resident", flush=True)
+    # The segments are sparse, so their blocks say nothing.
+    disk = sum(it.stat().st_blocks for it in (node.home / "data").rglob("*") if it.suffix != ".log") >> 11
+    segments = sum(it.stat().st_size for it in (node.home / "data").glob("*/*.log")) >> 20
+    print(f"{kind} after {after}: {start}{anonymous} MiB anonymous, {resident} MiB resident, "
+          f"{segments} MiB of segments, {disk} MiB of other files", flush=True)
 
 
 def measure_memory(options: argparse.Namespace, home: str) -> None:
