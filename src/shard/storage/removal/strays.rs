@@ -22,21 +22,16 @@ use crate::shard::storage::stray::{StrayReason, rename_to_stray, save_offsets};
 
 impl Storage {
     pub(super) async fn remove_stray(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        let incomplete = || self.log_dirs.incomplete_strays();
-        let belongs_to_earlier_replica = incomplete().contains(&hosted.id);
-        if hosted.needs_journal() {
-            incomplete().insert(hosted.id);
-        }
+        self.log_dirs.incomplete_strays().insert(hosted.id);
         self.finish_stray_writes(hosted).await;
         if hosted.needs_journal() {
             return self.keep_for_replay(hosted);
         }
         hosted.leave_directory().await;
         self.release_files(hosted);
-        if !belongs_to_earlier_replica {
-            let _turn = self.leaving.stray_scans.acquire().await;
-            set_aside(hosted).await;
-            incomplete().remove(&hosted.id);
+        let _turn = self.leaving.stray_scans.acquire().await;
+        if set_aside(hosted).await {
+            self.log_dirs.incomplete_strays().remove(&hosted.id);
         }
     }
 
@@ -49,6 +44,7 @@ impl Storage {
                 return;
             }
             if attempt == 0 {
+                keep_checkpoint(hosted);
                 tracing::warn!(
                     target: "ringlog::shard::partitions::removal",
                     partition = %hosted.name(),
@@ -65,11 +61,7 @@ impl Storage {
     fn keep_for_replay(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.change(hosted, Partition::poison);
         hosted.log_dir().leave_open();
-        self.log_dirs.incomplete_strays().insert(hosted.id);
-        if hosted.has_directory.get() {
-            let checkpoint = hosted.checkpoint(&hosted.state.borrow());
-            hosted.log_dir().checkpoints.keep_offline(checkpoint);
-        }
+        keep_checkpoint(hosted);
         hosted.free_if_ended();
         self.release_files(hosted);
         self.leaving.incomplete.borrow_mut().push(hosted.clone());
@@ -82,8 +74,16 @@ impl Storage {
     }
 }
 
-/// Keeps the files of a partition that the metadata lacks. If that fails, the next start does it.
-async fn set_aside(hosted: &Hosted) {
+/// The next start needs the high watermark to tell whether the log is complete.
+fn keep_checkpoint(hosted: &Hosted) {
+    if hosted.has_directory.get() {
+        let checkpoint = hosted.checkpoint(&hosted.state.borrow());
+        hosted.log_dir().checkpoints.keep_offline(checkpoint);
+    }
+}
+
+/// Keeps the files of a partition that the metadata lacks. Returns false if that fails. The next start then does it.
+async fn set_aside(hosted: &Hosted) -> bool {
     let checkpoint = hosted.checkpoint(&hosted.state.borrow());
     let offsets = SavedOffsets {
         log_start: checkpoint.log_start,
@@ -99,7 +99,8 @@ async fn set_aside(hosted: &Hosted) {
         save_offsets(&directory, id.partition, offsets);
         rename_to_stray(&directory, &topic, id.partition, StrayReason::Unknown).map(Some)
     };
-    match blocking::run(work).await {
+    let result = blocking::run(work).await;
+    match &result {
         Ok(None) => {}
         Ok(Some(aside)) => tracing::warn!(
             target: "ringlog::shard::partitions::removal",
@@ -113,6 +114,7 @@ async fn set_aside(hosted: &Hosted) {
             "cannot rename the directory of a partition that the metadata no longer has: check the disk, and restart the broker"
         ),
     }
+    result.is_ok()
 }
 
 /// Forgets the checkpoints of stray partitions with one write, after their directories have got a copy and a new name. Entries
