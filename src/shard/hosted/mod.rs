@@ -107,6 +107,8 @@ pub struct Hosted {
     pub may_have_removed: Cell<bool>,
     /// It was removed without proof of a deletion, so its directory is set aside.
     pub(crate) is_stray: Cell<bool>,
+    /// It was removed while its directory still belonged to an earlier, stray replica. It was offline, and has no files.
+    pub(crate) is_behind_stray: Cell<bool>,
     pub(crate) remote: RemoteState,
 }
 
@@ -248,6 +250,7 @@ impl Hosted {
             deleting: Default::default(),
             may_have_removed: Cell::default(),
             is_stray: Cell::default(),
+            is_behind_stray: Cell::default(),
             remote: RemoteState::default(),
         })
     }

@@ -96,8 +96,8 @@ impl Partitions {
         {
             tracing::error!(
                 topic = %topic.name, partition = %id.partition,
-                "the metadata has a partition again whose directory was set aside as -stray: it is offline until a start of the \
-                 broker restores the directory, or logs why it does not"
+                "the metadata has a partition again that had become stray: it is offline until a start of the \
+                 broker restores its directory, or logs why it does not"
             );
             state.poison(&mut Effects::new());
         } else if self.log_dirs.restorable_strays().remove(&id) {
@@ -205,6 +205,8 @@ impl Partitions {
     pub fn remove(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.take_out(hosted);
         self.storage.leaving.begin(hosted.id);
+        let is_behind_stray = self.log_dirs.incomplete_strays().contains(&hosted.id);
+        hosted.is_behind_stray.set(is_behind_stray);
         let error = self.not_hosted(hosted.id);
         self.storage
             .change(hosted, |state, effects| state.close(error, effects));
@@ -221,6 +223,9 @@ impl Partitions {
         // Its newest records may be only in the journal.
         self.storage.change(hosted, Partition::flush);
         self.remove(hosted);
+        if !hosted.is_behind_stray.get() {
+            self.log_dirs.incomplete_strays().insert(id);
+        }
     }
 
     /// Closes a partition that is held for its handover.

@@ -141,8 +141,8 @@ impl Storage {
     /// Renames a partition's directory once its I/O has ended, and removes it later.
     async fn remove_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         self.forget_move(hosted).await;
-        // The directory belongs to an earlier replica, which may still write to it. This one was offline and has no files.
-        if self.log_dirs.incomplete_strays().contains(&hosted.id) {
+        // The earlier replica may still write to the directory.
+        if hosted.is_behind_stray.get() {
             return hosted.leave_directory().await;
         }
         if hosted.is_stray.get() {

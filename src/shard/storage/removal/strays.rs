@@ -22,7 +22,6 @@ use crate::shard::storage::stray::{StrayReason, rename_to_stray, save_offsets};
 
 impl Storage {
     pub(super) async fn remove_stray(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        self.log_dirs.incomplete_strays().insert(hosted.id);
         self.finish_stray_writes(hosted).await;
         if hosted.needs_journal() {
             return self.keep_for_replay(hosted);
@@ -32,6 +31,8 @@ impl Storage {
         let _turn = self.leaving.stray_scans.acquire().await;
         if set_aside(hosted).await {
             self.log_dirs.incomplete_strays().remove(&hosted.id);
+        } else {
+            keep_checkpoint(hosted);
         }
     }
 

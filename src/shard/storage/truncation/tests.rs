@@ -310,6 +310,50 @@ fn a_partition_that_the_metadata_only_lacks_keeps_its_records() {
 }
 
 #[test]
+fn a_replica_that_returns_leaves_the_directory_of_a_stray_one_alone() {
+    on_bench(1, |bench| async move {
+        let (partitions, old) = (bench.partitions.clone(), bench.hosted.clone());
+        let ack = old.append_own(&partitions, &bench.batch());
+        assert_eq!(ack.unwrap().await, Some(Ok(())));
+        partitions.remove_as_stray(&old);
+        for remove in [Partitions::remove_as_stray, Partitions::remove] {
+            let returned = partitions.create(ID, image().topic("t").unwrap(), LeaderEpoch(0));
+            assert!(returned.is_closed(), "it would overwrite the segment");
+            remove(&partitions, &returned);
+            partitions.storage.remove_all_files(vec![returned]).await;
+            assert!(bench.data_dir.join("t-0").exists());
+        }
+        partitions.storage.remove_all_files(vec![old]).await;
+        while partitions.storage.leaving.contains(ID) {
+            sleep(Duration::from_millis(10)).await;
+        }
+        assert!(!bench.data_dir.join("t-0").exists());
+        assert!(partitions.log_dirs.incomplete_strays().is_empty());
+    });
+}
+
+#[test]
+fn a_stray_partition_that_cannot_be_renamed_keeps_its_high_watermark() {
+    on_bench(1, |bench| async move {
+        let (partitions, old) = (bench.partitions.clone(), bench.hosted.clone());
+        let ack = old.append_own(&partitions, &bench.batch());
+        assert_eq!(ack.unwrap().await, Some(Ok(())));
+        let unreadable = bench.data_dir.join("t-0/partition.metadata");
+        fs::remove_file(&unreadable).unwrap();
+        fs::create_dir(&unreadable).unwrap();
+        partitions.remove_as_stray(&old);
+        partitions.storage.remove_all_files(vec![old.clone()]).await;
+        while partitions.storage.leaving.contains(ID) {
+            sleep(Duration::from_millis(10)).await;
+        }
+        assert!(unreadable.exists());
+        old.log_dir().checkpoints.write_reported().unwrap();
+        let checkpoint = fs::read_to_string(bench.data_dir.join("replication-offset-checkpoint"));
+        assert_eq!(checkpoint.unwrap(), "0\n1\nt 0 1\n");
+    });
+}
+
+#[test]
 fn markers_count_when_producers_are_loaded_again() {
     let data = tempfile::tempdir().unwrap();
     let (id, epoch) = (ProducerId(9), ProducerEpoch(0));
