@@ -11,11 +11,11 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:84
-    OrphansCount:87
-    RepairKeepsPrefix:244
+    OrphansCount:90
+    RepairKeepsPrefix:407
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:158
-    TruncationKeepsEntries:18
+    CutKeepsProducers:224
+    TruncationKeepsEntries:22
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:5
     JournalLeavesGap:2
@@ -50,7 +50,7 @@ proofs=(
 storm_proofs=(
     MetadataIsNotSynced:1
     AnswersBeforeCommit:2
-    EmptyNodesFoundAlone:721
+    EmptyNodesFoundAlone:757
     AnyReplicaIsElected:7
     EveryLeaverIsEligible:2
     StaleProposalsCount:809
@@ -58,7 +58,7 @@ storm_proofs=(
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:1
-    HeirsLackProducers:37
+    HeirsLackProducers:42
     FailedCopiesCount:1
 )
 # The same for the mistakes of an operator.
@@ -114,27 +114,53 @@ if [[ $# -gt 0 ]]; then
     exit
 fi
 
-sim --seeds 15 --hours 0.1
-sim --cluster --seeds 25 --hours 0.1
-for proof in "${proofs[@]}"; do
-    sim --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.1
-done
-sim --storm --seeds 40 --hours 0.02
-for proof in "${storm_proofs[@]}"; do
-    sim --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.02
-done
-sim --tiers --seeds 4 --hours 0.1
-for proof in "${tier_proofs[@]}"; do
-    sim --tiers --defect "${proof%:*}" --seed "${proof#*:}" --prove 200 --hours 0.1
-done
-sim --mistakes --seeds 200
-# A voter returns with its real disk just before the leader would replace it.
-sim --mistakes --seed 3469
-for proof in "${mistake_proofs[@]}"; do
-    sim --mistakes --defect "${proof%:*}" --seed "${proof#*:}" --prove 200
-done
+# proof_runs ARGUMENTS PROOF...: prints the arguments of one run for each proof.
+proof_runs() {
+    local arguments=$1 proof; shift
+    for proof; do
+        echo "--defect ${proof%:*} --seed ${proof#*:} --prove 200 $arguments"
+    done
+}
+
+# The longest runs come first, so that all cores finish together.
+runs() {
+    echo --cluster --seeds 25 --hours 0.1
+    echo --mistakes --seeds 200
+    echo --storm --seeds 40 --hours 0.02
+    echo --seeds 15 --hours 0.1
+    echo --tiers --seeds 4 --hours 0.1
+    # A voter returns with its real disk just before the leader would replace it.
+    echo --mistakes --seed 3469
+    proof_runs "--hours 0.1" "${proofs[@]}"
+    proof_runs "--hours 0.02" "${storm_proofs[@]}"
+    proof_runs "--tiers --hours 0.1" "${tier_proofs[@]}"
+    proof_runs --mistakes "${mistake_proofs[@]}"
+}
+
+# Prints the output of a run in one piece, because other runs print at the same time.
+run() {
+    local output status=0
+    output=$("$RINGLOG_SIM" sim "$@" 2>&1) || status=1
+    ((status == 0)) || output+=$'\n'"FAILED: sim $*"
+    flock "$log" cat <<< "-- sim $* ($SECONDS s)"$'\n'"$output"
+    return $status
+}
+
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+export RINGLOG_SIM log
+export -f run
+# Each run keeps its disks in memory, so a large machine does not use all of its cores.
+runs | xargs -L 1 -P "$(($(nproc) < 4 ? $(nproc) : 4))" bash -c 'run "$@"' run | tee "$log"
+
 # Only the consumers of a single node read several partitions in a session.
 for defect in UnsentRecordsRest CommitsAreNoNews; do
     told=$(sim --defect $defect --seeds 20 --hours 0.1 2>&1) || true
     grep -m 1 '^the session ' <<< "$told" || { echo "no seed finds $defect" >&2; exit 1; }
+done
+
+# A search for a later seed can take longer than all other runs together.
+for proof in "${proofs[@]}" "${storm_proofs[@]}" "${tier_proofs[@]}" "${mistake_proofs[@]}"; do
+    found=$(sed -n "s/^${proof%:*} was found by seed \([0-9]*\):.*/\1/p" "$log")
+    [[ $found == "${proof#*:}" ]] || echo "OUTDATED: replace $proof with ${proof%:*}:$found in scripts/simulate.sh"
 done
