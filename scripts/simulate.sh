@@ -151,7 +151,8 @@ trap 'rm -f "$log"' EXIT
 export RINGLOG_SIM log
 export -f run
 # Each run keeps its disks in memory, so a large machine does not use all of its cores.
-runs | xargs -L 1 -P "$(($(nproc) < 4 ? $(nproc) : 4))" bash -c 'run "$@"' run | tee "$log"
+runs | xargs -L 1 -P "$(($(nproc) < 4 ? $(nproc) : 4))" bash -c 'run "$@"' run | tee "$log" ||
+    { grep -a '^FAILED: ' "$log"; exit 1; }
 
 # Only the consumers of a single node read several partitions in a session.
 for defect in UnsentRecordsRest CommitsAreNoNews; do
