@@ -1,6 +1,7 @@
-"""Request latency, and noise references: fixed work without a broker, measured at the same time."""
+"""Request latency, and noise references: work that cannot age, measured at the same time."""
 
 import contextlib
+import functools
 import os
 import statistics
 import time
@@ -41,7 +42,19 @@ def compute_ms(repeats: int) -> float | None:
     return median_ms(lambda: sum(range(500_000)), repeats)
 
 
+def metadata_figures(client: Client) -> Figures:
+    """Alternates between the first node and the last one, which is never older than a minute, so that both meet the same noise."""
+    request = {0: wire.metadata(["retained"])}
+    nodes = {METADATA: min(client.nodes), METADATA + REFERENCE: max(client.nodes)}
+    times: dict[str, list[float]] = {name: [] for name in nodes}
+    for _ in range(21):
+        for name, node in nodes.items():
+            if (ms := median_ms(functools.partial(client.exchange, {node: request}), 1)) is not None:
+                times[name].append(ms)
+    return {name: statistics.median(values) if values else None for name, values in times.items()}
+
+
 def latency_figures(client: Client, directory: Path) -> Figures:
     produce = wire.produce("retained", 0, wire.batch(b"k", b"v"))
-    return {METADATA: median_ms(lambda: client.call(wire.metadata(["retained"])), 21), METADATA + REFERENCE: compute_ms(1),
+    return {**metadata_figures(client),
             PRODUCE: median_ms(lambda: client.route({0: (("retained", 0), produce)}), 9), PRODUCE + REFERENCE: sync_ms(directory)}

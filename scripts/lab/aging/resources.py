@@ -76,6 +76,7 @@ def node_figures(node: LoopbackNode) -> Figures:
         "RSS, KiB": read_number(status, "VmRSS:"), "anonymous RSS, KiB": read_number(status, "RssAnon:"),
         "threads": read_number(status, "Threads:"), **descriptor_figures(node.pid), **disk_figures(node),
         f"{DETAIL}huge pages, KiB": read_number(f"/proc/{node.pid}/smaps_rollup", "AnonHugePages:"),
+        f"{DETAIL}page tables, KiB": read_number(status, "VmPTE:"),
         f"{DETAIL}CPU seconds": cpu_seconds(node.pid),
     }
 

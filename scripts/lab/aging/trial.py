@@ -15,7 +15,7 @@ from .latency import REFERENCE, compute_ms, latency_figures
 from .load import ROLL, TOPICS, WORKLOADS, Schemas
 from .pacing import PacedWorkload
 from .report import LOAD, Samples, show
-from .resources import cpu_seconds, disk_figures, disk_use, machine_figures, metric_figures, node_figures
+from .resources import DETAIL, cpu_seconds, disk_figures, disk_use, machine_figures, metric_figures, node_figures
 
 # The caches have their smallest sizes, so that they fill during the warm-up. Core dumps make /proc/PID readable without root.
 SETTINGS = """\
@@ -145,8 +145,8 @@ class Trial:
                     figures["slab, KiB"] = cgroup.slab_bytes() / 1024
             self.samples.add(node.name, figures)
         self.samples.add(self.restarted_node.name, disk_figures(self.restarted_node))
-        if not self.cgroups:
-            self.samples.add("machine", machine_figures())
+        prefix = DETAIL if self.cgroups else ""
+        self.samples.add("machine", {prefix + name: value for name, value in machine_figures().items()})
         kib, files = disk_use(self.cluster.bucket)
         self.samples.add("bucket", {"disk blocks, KiB": kib.total(), "files": files.total()})
 
