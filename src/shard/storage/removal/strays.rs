@@ -32,6 +32,8 @@ impl Storage {
         if set_aside(hosted).await {
             self.log_dirs.incomplete_strays().remove(&hosted.id);
         } else {
+            // After a clean shutdown, a new topic with this name would get the checkpoint.
+            hosted.log_dir().leave_open();
             keep_checkpoint(hosted);
         }
     }
@@ -112,7 +114,7 @@ async fn set_aside(hosted: &Hosted) -> bool {
         Err(error) => tracing::error!(
             target: "ringlog::shard::partitions::removal",
             partition = %hosted.name(), %error,
-            "cannot rename the directory of a partition that the metadata no longer has: check the disk, and restart the broker"
+            "cannot set aside the directory of a partition that the metadata no longer has: check the disk, and restart the broker"
         ),
     }
     result.is_ok()

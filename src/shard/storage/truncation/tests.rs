@@ -350,6 +350,10 @@ fn a_stray_partition_that_cannot_be_renamed_keeps_its_high_watermark() {
         old.log_dir().checkpoints.write_reported().unwrap();
         let checkpoint = fs::read_to_string(bench.data_dir.join("replication-offset-checkpoint"));
         assert_eq!(checkpoint.unwrap(), "0\n1\nt 0 1\n");
+        // The failure may also have come after the rename.
+        fs::remove_dir_all(bench.data_dir.join("t-0")).unwrap();
+        partitions.log_dirs.close(&image()).unwrap();
+        assert!(!bench.data_dir.join(".kafka_cleanshutdown").exists());
     });
 }
 
