@@ -173,7 +173,8 @@ impl ProducerError {
 /// The producers of one partition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Producers {
-    entries: BTreeMap<ProducerId, ProducerEntry>,
+    /// The entries are boxed, because ascending ids leave half of each node of the tree empty.
+    entries: BTreeMap<ProducerId, Box<ProducerEntry>>,
     /// Producers that may begin a transaction with their next batch (Kafka's `VerificationStateEntry`).
     pub(super) joining: Joining,
     /// The open transactions by their first offsets, because each marker asks for the oldest one.
@@ -183,11 +184,11 @@ pub struct Producers {
 impl Producers {
     /// All producers with their states, by id.
     pub fn iter(&self) -> impl Iterator<Item = (ProducerId, &ProducerEntry)> {
-        self.entries.iter().map(|(&id, entry)| (id, entry))
+        self.entries.iter().map(|(&id, entry)| (id, &**entry))
     }
 
     pub fn get(&self, id: ProducerId) -> Option<&ProducerEntry> {
-        self.entries.get(&id)
+        self.entries.get(&id).map(Box::as_ref)
     }
 
     /// The number of known producers.
@@ -396,7 +397,9 @@ impl Producers {
         }
         match self.entries.entry(id) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(free) => free.insert(ProducerEntry::empty(NO_EPOCH, NO_TIMESTAMP)),
+            Entry::Vacant(free) => {
+                free.insert(Box::new(ProducerEntry::empty(NO_EPOCH, NO_TIMESTAMP)))
+            }
         }
     }
 

@@ -63,8 +63,9 @@ impl RecentBatches {
         while self.batches.front().is_some_and(&gone) {
             self.batches.pop_front();
         }
-        if self.batches.is_empty() {
-            self.batches.shrink_to_fit();
+        // An idle partition keeps the batches of its last page, so the window is rarely empty.
+        if self.batches.len() <= self.batches.capacity() / 8 {
+            self.batches.shrink_to(2 * self.batches.len());
         }
     }
 
@@ -75,5 +76,27 @@ impl RecentBatches {
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &RecentBatch> {
         self.batches.iter()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_window_that_was_full_frees_its_memory() {
+        let (mut recent, last) = (RecentBatches::default(), RECENT_BATCHES_MAX as i64);
+        for offset in (1..=last).map(Offset) {
+            recent.push(RecentBatch {
+                base_offset: offset,
+                last_offset: offset,
+                position: 0,
+                size_bytes: 70,
+                max_timestamp: TimestampMs(0),
+            });
+        }
+        recent.evict_while(|it| it.base_offset < Offset(last));
+        assert_eq!(recent.find(Offset(last)), Some(0));
+        assert!(recent.batches.capacity() <= 4);
     }
 }
