@@ -4,15 +4,18 @@ use std::fs;
 use std::time::Duration;
 
 use kafka_protocol::messages::{FetchRequest, MetadataRequest};
+use kafka_protocol::records::Compression;
+use serde_json::Value;
 
 use crate::common::broker::Kind;
+use crate::common::groups::{await_commit, await_coordinator, commit_request};
 use crate::common::metrics::{get, value};
 use crate::common::mount::{in_control_group, may_mount};
 use crate::common::proc::anonymous_kib;
 use crate::common::tiered::{EARLIEST_LOCAL, SETTINGS};
 use crate::common::wire::{
-    Connection, Heard, batch, fetch_request, list_offsets_request, metadata_request,
-    produce_request, produce_to_all,
+    Connection, Heard, batch, decode_records, encode_records, fetch_request, list_offsets_request,
+    metadata_request, produce_request, produce_to_all,
 };
 use crate::common::{Broker, Options, wait_for, wait_until};
 
@@ -236,4 +239,82 @@ fn only_a_high_throughput_allows_huge_pages() {
         produce(10);
         allows(broker.pid()) == allows(std::process::id())
     });
+}
+
+/// The manual says about 300 bytes. A restart leaves only the producers in memory.
+#[test]
+fn a_producer_takes_less_than_400_bytes_in_each_partition() {
+    const PARTITIONS: i32 = 100;
+    const PRODUCERS: i64 = 1000;
+    let mut broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    broker.connect().create_topic("t", PARTITIONS, &[]);
+    let mut records = decode_records(batch(&[b"x"]));
+    let [before, after] = [0..1, 1..PRODUCERS + 1].map(|producers| {
+        let mut connection = broker.connect();
+        for id in producers {
+            let record = &mut records[0];
+            (record.producer_id, record.producer_epoch, record.sequence) = (id, 0, 0);
+            let batch = encode_records(&records, Compression::None);
+            let response = connection.call(7, &produce_to_all("t", PARTITIONS, 1, batch));
+            let mut results = response.responses[0].partition_responses.iter();
+            assert!(results.all(|it| it.error_code == 0));
+        }
+        broker.terminate("TERM");
+        broker.restart();
+        anonymous_kib(broker.pid()) << 10
+    });
+    let each = after.saturating_sub(before) / (PRODUCERS as u64 * PARTITIONS as u64);
+    assert!((100..400).contains(&each), "{each} bytes");
+}
+
+#[test]
+fn the_console_replays_schemas_into_an_eighth_of_the_memory() {
+    let test = "the_console_replays_schemas_into_an_eighth_of_the_memory";
+    let Some(broker) = start(test, Options::default()) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("_schemas", 1, &[]);
+    let records = batch(&[&[b' '; 900_000]]);
+    for _ in 0..22 {
+        assert_eq!(connection.produce("_schemas", 0, records.clone()).0, 0);
+    }
+    let page = wait_for("the end of the replay", LIMIT, || {
+        Some(get(broker.admin(), "/api/schemas")).filter(|it| !it.contains("and continues"))
+    });
+    assert!(
+        page.contains(&format!("only the first {} bytes", MEMORY / 8)),
+        "{page}"
+    );
+}
+
+/// It holds the offsets of 50 groups at a time.
+#[test]
+fn the_console_ranks_groups_that_it_reads_in_steps() {
+    const GROUPS: i64 = 120;
+    let options = Options::default().set("offsets.topic.num.partitions", 1);
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    for topic in ["a", "b"] {
+        connection.create_topic(topic, 1, &[]);
+        let records = batch(&[&b"x"[..]; GROUPS as usize]);
+        assert_eq!(connection.produce(topic, 0, records).0, 0);
+    }
+    await_coordinator(&mut connection, "g", 0);
+    for number in 0..GROUPS {
+        // Each offset occurs once, and only the last step has the second topic.
+        let (topic, offset) = (if number < 110 { "a" } else { "b" }, number * 7 % GROUPS);
+        let request = commit_request(&format!("g{number:03}"), topic, offset, "");
+        await_commit(&mut connection, 7, &request);
+    }
+    let lags = |path, pointer| {
+        let page: Value = serde_json::from_str(&get(broker.admin(), path)).expect("JSON");
+        let groups = page.pointer(pointer).and_then(Value::as_array).expect(path);
+        Vec::from_iter(groups.iter().filter_map(|it| it["lag"].as_i64()))
+    };
+    assert_eq!(
+        lags("/api/groups?sort=lag&limit=200", "/groups"),
+        Vec::from_iter(1..=GROUPS)
+    );
+    assert_eq!(lags("/api/topics", "/topics/0/groups"), [120, 119, 118]);
 }

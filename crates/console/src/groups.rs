@@ -13,7 +13,9 @@ use super::records::position;
 use super::topics::Named;
 use super::workers::{Brokers, Outcome, Reply};
 use crate::base::CollectMap;
-use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX};
+use crate::limits::{
+    CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX,
+};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::net::client::ClientError;
 use crate::tools::cluster::fetch::time_of_record;
@@ -31,7 +33,61 @@ struct Progress {
     lag: Option<i64>,
 }
 
+impl Progress {
+    fn lag_behind(self, end: Option<&i64>) -> Option<i64> {
+        let behind = end.zip(self.offset);
+        self.lag
+            .or(behind.map(|(end, offset)| (end - offset).max(0)))
+    }
+}
+
 type Partitions = BTreeMap<Place, Progress>;
+
+/// Only share groups come with their lags.
+fn read_progress(cluster: &mut Cluster, groups: &[Group]) -> Outcome<BTreeMap<String, Partitions>> {
+    let (shares, others): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(Group::is_share);
+    let progress = |offset, lag| Progress {
+        offset: Some(offset),
+        lag,
+    };
+    let mut groups: BTreeMap<String, Partitions> = BTreeMap::new();
+    for (name, offsets) in cluster.visible_committed(&others)? {
+        let offsets = offsets
+            .into_iter()
+            .map(|(place, it)| (place, progress(it, None)));
+        groups.insert(name, offsets.collect_map());
+    }
+    for group in shares {
+        let shares = unless_refused(cluster.shares(&group))?
+            .into_iter()
+            .flatten();
+        let shares = shares.map(|(place, it)| (place, progress(it.start, it.lag)));
+        groups.insert(group.name, shares.collect_map());
+    }
+    Ok(groups)
+}
+
+/// The total lag of each group. It holds the offsets of only a few groups at a time, and asks for each topic's ends once.
+fn read_totals(cluster: &mut Cluster, groups: &[Group]) -> Outcome<BTreeMap<String, Option<i64>>> {
+    let (mut unread, mut ends, mut totals) = (cluster.topics()?, BTreeMap::new(), BTreeMap::new());
+    for step in groups.chunks(CONSOLE_GROUPS_PER_STEP) {
+        let progress = read_progress(cluster, step)?;
+        let names: BTreeSet<_> = progress
+            .values()
+            .flatten()
+            .map(|(place, _)| &place.0)
+            .collect();
+        let mut topics = Vec::from_iter(unread.extract_if(.., |it| names.contains(&it.name)));
+        ends.extend(cluster.ends(&mut topics)?);
+        for (name, partitions) in progress {
+            let lags = partitions
+                .iter()
+                .filter_map(|(place, it)| it.lag_behind(ends.get(place)));
+            totals.insert(name, lags.reduce(i64::saturating_add));
+        }
+    }
+    Ok(totals)
+}
 
 /// The progress of some groups. A group that the visitor may not describe is missing.
 struct Lags {
@@ -45,30 +101,11 @@ struct Lags {
 
 impl Lags {
     fn read(cluster: &mut Cluster, groups: &[Group]) -> Outcome<Lags> {
-        let (shares, others): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(Group::is_share);
-        let progress = |offset, lag| Progress {
-            offset: Some(offset),
-            lag,
-        };
-        let mut groups: BTreeMap<String, Partitions> = BTreeMap::new();
-        for (name, offsets) in cluster.visible_committed(&others)? {
-            let offsets = offsets
-                .into_iter()
-                .map(|(place, it)| (place, progress(it, None)));
-            groups.insert(name, offsets.collect_map());
-        }
-        for group in shares {
-            let shares = unless_refused(cluster.shares(&group))?
-                .into_iter()
-                .flatten();
-            let shares = shares.map(|(place, it)| (place, progress(it.start, it.lag)));
-            groups.insert(group.name, shares.collect_map());
-        }
+        let mut groups = read_progress(cluster, groups)?;
         let mut topics = read_topics(cluster, groups.values().flat_map(BTreeMap::keys))?;
         let ends = cluster.ends(&mut topics)?;
         for (place, it) in groups.values_mut().flatten() {
-            let behind = ends.get(place).zip(it.offset);
-            it.lag = it.lag.or(behind.map(|(end, offset)| (end - offset).max(0)));
+            it.lag = it.lag_behind(ends.get(place));
         }
         Ok(Lags {
             groups,
@@ -145,9 +182,14 @@ pub(super) async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Repl
         match paging.column() {
             "" | "name" => {}
             "state" => groups.sort_by(|a, b| a.state.cmp(&b.state)),
-            "lag" if total <= CONSOLE_GROUPS_MAX => {
+            // With a single reading, the order matches the figures exactly.
+            "lag" if total <= CONSOLE_GROUPS_PER_STEP => {
                 let lags = lags.insert(Lags::read(cluster, &groups)?);
                 groups.sort_by_cached_key(|group| lags.total(group));
+            }
+            "lag" if total <= CONSOLE_GROUPS_MAX => {
+                let totals = read_totals(cluster, &groups)?;
+                groups.sort_by_cached_key(|group| totals.get(&group.name).copied().flatten());
             }
             _ => {
                 let why =

@@ -19,9 +19,10 @@ use super::workers::{Brokers, Outcome};
 use crate::access::Operation;
 use crate::admin::gate::Caller;
 use crate::base::TopicId;
+use crate::io::memory;
 use crate::limits::{
-    CONSOLE_REPLAY_BYTES_MAX, CONSOLE_REPLAY_KEPT_MS, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX,
-    CONSOLE_SCHEMAS_MAX,
+    CONSOLE_REPLAY_BYTES_MAX, CONSOLE_REPLAY_KEPT_MS, CONSOLE_REPLAY_MEMORY_SHARE,
+    CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX, CONSOLE_SCHEMAS_MAX,
 };
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
 use crate::net::client::ClientError;
@@ -287,8 +288,9 @@ impl Progress {
                 ..Progress::default()
             };
         }
+        let bytes_max = memory::cache_bytes(CONSOLE_REPLAY_MEMORY_SHARE, CONSOLE_REPLAY_BYTES_MAX);
         loop {
-            let (from, is_full) = (self.offset, self.bytes >= CONSOLE_REPLAY_BYTES_MAX);
+            let (from, is_full) = (self.offset, self.bytes >= bytes_max);
             let answer = fetch_from(cluster, topic, 0, if is_full { log.end } else { from })?;
             // An answer without the partition has no refusal, but is no permission either.
             let response: FetchResponse<'_> = answer.read()?;
@@ -297,7 +299,7 @@ impl Progress {
             }
             each_batch(&answer, |_, batch| {
                 let is_open = self.offset == from || Instant::now() < deadline;
-                match is_open && self.bytes < CONSOLE_REPLAY_BYTES_MAX {
+                match is_open && self.bytes < bytes_max {
                     true => self.apply(batch),
                     false => Ok(()),
                 }
@@ -307,7 +309,7 @@ impl Progress {
                 return Ok(None);
             } else if is_full {
                 return Ok(Some(format!(
-                    "Newer schemas are missing: the console reads only the first {CONSOLE_REPLAY_BYTES_MAX} bytes of the topic {name}."
+                    "Newer schemas are missing: the console reads only the first {bytes_max} bytes of the topic {name}."
                 )));
             } else if offset == from || Instant::now() >= deadline {
                 return Ok(Some(format!(

@@ -12,7 +12,7 @@ use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::admin::surveyor::Findings;
 use crate::base::CollectMap;
-use crate::limits::CONSOLE_GROUPS_MAX;
+use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP};
 use crate::metadata::ClusterImage;
 use crate::tools::cluster::config::{Resource, Setting, describe_each};
 use crate::tools::cluster::groups::lags_by_topic;
@@ -137,8 +137,27 @@ struct Figures {
     sizes: BTreeMap<Place, u64>,
     remote: RemoteSizes,
     settings: BTreeMap<String, Vec<Setting>>,
-    lags: BTreeMap<String, Vec<(i64, String)>>,
+    lags: LagsByTopic,
     extras: Extras,
+}
+
+/// The lags and names of each topic's groups, the largest lag first.
+type LagsByTopic = BTreeMap<String, Vec<(i64, String)>>;
+
+fn read_lags(cluster: &mut Cluster, ends: &BTreeMap<Place, i64>) -> Outcome<LagsByTopic> {
+    let (mut groups, mut all) = (cluster.list_groups()?, LagsByTopic::new());
+    groups.truncate(CONSOLE_GROUPS_MAX);
+    // A step needs one request for each of its coordinators.
+    groups.sort_by_key(|it| it.node);
+    for step in groups.chunks(CONSOLE_GROUPS_PER_STEP) {
+        for (topic, lags) in lags_by_topic(&cluster.visible_committed(step)?, ends) {
+            all.entry(topic).or_default().extend(lags);
+        }
+    }
+    for lags in all.values_mut() {
+        lags.sort_unstable_by(|a, b| b.cmp(a));
+    }
+    Ok(all)
 }
 
 impl Figures {
@@ -159,11 +178,7 @@ impl Figures {
                 .is_some_and(|it| tiers::is_tiered(it))
         };
         // The topics matter more than their readers, whose coordinator may be loading.
-        let committed = cluster.list_groups().and_then(|mut groups| {
-            groups.truncate(CONSOLE_GROUPS_MAX);
-            cluster.visible_committed(&groups)
-        });
-        let committed = committed.unwrap_or_default();
+        let lags = read_lags(cluster, &ends).unwrap_or_default();
         Ok(Figures {
             // A request that is certain to be refused would fill the audit log.
             sizes: match extras.findings.is_some() {
@@ -172,7 +187,7 @@ impl Figures {
             },
             remote: cluster.remote_sizes(topics.iter().filter(is_tiered))?,
             settings,
-            lags: lags_by_topic(&committed, &ends),
+            lags,
             starts,
             ends,
             extras,

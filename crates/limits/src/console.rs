@@ -25,6 +25,10 @@ pub const CONSOLE_LOGIN_MS_MAX: u64 = 60_000;
 /// The groups whose offsets one request reads, to sort by lag or to find the readers of topics.
 pub const CONSOLE_GROUPS_MAX: usize = 2_000;
 
+/// The groups whose offsets such a request holds at a time. With 500 partitions each, they take about 5 MB.
+#[doc(hidden)]
+pub const CONSOLE_GROUPS_PER_STEP: usize = 50;
+
 /// The partitions whose records one request reads. Their offsets must fit into an address.
 pub const CONSOLE_PARTITIONS_MAX: usize = 500;
 
@@ -61,6 +65,10 @@ pub const CONSOLE_DECODE_MS_MAX: u64 = 2_000;
 
 /// The records of a registry's topic that the console replays into its memory. 100,000 schemas of 1 KB have half of this.
 pub const CONSOLE_REPLAY_BYTES_MAX: usize = 256 << 20;
+
+/// The part of a small memory limit that these records may use.
+#[doc(hidden)]
+pub const CONSOLE_REPLAY_MEMORY_SHARE: u64 = 8;
 
 /// The time for which the console keeps those schemas after their last use.
 pub const CONSOLE_REPLAY_KEPT_MS: u64 = 60_000;

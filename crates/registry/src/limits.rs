@@ -18,6 +18,9 @@ pub const LIST_BYTES_MAX: usize = 64 << 20;
 /// The memory of the schemas that are kept parsed for records. That is some thousands of ordinary ones.
 pub const PARSED_BYTES_MAX: usize = 128 << 20;
 
+/// The part of a small memory limit that these schemas may use.
+pub(crate) const PARSED_MEMORY_SHARE: u64 = 16;
+
 /// The records of one write. A change with more than twice as much, such as the removal of 10,000 versions, takes several.
 pub const BATCH_BYTES: usize = 256 << 10;
 

@@ -3,9 +3,11 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use ringlog_io::io::memory;
+
 use crate::content::{Content, Reference};
 use crate::job::{InputText, SchemaInput};
-use crate::limits::{PARSED_BYTES_MAX, REFERENCES_MAX};
+use crate::limits::{PARSED_BYTES_MAX, PARSED_MEMORY_SHARE, REFERENCES_MAX};
 use crate::sandbox::{Client, Compiled, Expiry, Lane, RECORDS, compile};
 use crate::schemas::limits::SCHEMA_BYTES_MAX;
 use crate::schemas::{Error, Origin, Result, Schema, SchemaType, short};
@@ -225,7 +227,7 @@ impl Parsed {
         let mut dropped = Vec::from_iter(all.remove(&key));
         *weight = *weight + len - dropped.first().map_or(0, |it| it.2);
         let mut others = all.extract_if(|_, _| true);
-        while *weight > PARSED_BYTES_MAX
+        while *weight > memory::cache_bytes(PARSED_MEMORY_SHARE, PARSED_BYTES_MAX)
             && let Some((_, other)) = others.next()
         {
             *weight -= other.2;

@@ -76,12 +76,12 @@ pub fn spare_huge_pages() {
     }
 }
 
-/// Allows them for a while. Direct writes from small pages reach less throughput.
+/// Allows huge pages for a while. Direct writes from small pages reach less throughput.
 pub(crate) fn use_huge_pages() {
     change_huge_pages(HugePages::with_load);
 }
 
-/// Forbids them again once the throughput has stayed low. One thread calls this once a second.
+/// Forbids huge pages again once the throughput has stayed low. One thread calls this once a second.
 #[doc(hidden)]
 pub fn expire_huge_pages() {
     change_huge_pages(HugePages::a_second_later);
@@ -114,7 +114,13 @@ pub fn allowed_bytes() -> Option<u64> {
     *ALLOWED.get_or_init(current_limit_bytes)
 }
 
-/// The same at this moment. A container can be resized while it runs.
+/// The size of a cache that may use one part in `divisor` of that memory, and at most `bytes_max`.
+#[doc(hidden)]
+pub fn cache_bytes(divisor: u64, bytes_max: usize) -> usize {
+    allowed_bytes().map_or(bytes_max, |it| bytes_max.min((it / divisor) as usize))
+}
+
+/// The memory that the process may use at this moment. A container can be resized while it runs.
 #[doc(hidden)]
 pub fn current_limit_bytes() -> Option<u64> {
     let host = bytes_in(Path::new("/proc/meminfo"), "MemTotal:");
