@@ -155,6 +155,9 @@ pub(crate) const RESERVED_FREE_DIVISOR: u64 = 8;
 /// The least share of a partition of an internal topic, also while it is idle. Consumers can then still commit on a full disk.
 pub(crate) const INTERNAL_SHARE_MIN_BYTES: u64 = 1 << 20;
 
+/// The time for which other partitions leave freed spare space to the one that finishes an expired segment. That takes a few syncs.
+pub(crate) const SPARE_TURN_MS: i64 = 5_000;
+
 /// A partition without records for this long gives its reserved space back. Its next write may then wait for one reservation.
 pub(crate) const RESERVATION_IDLE_MS: i64 = 60_000;
 

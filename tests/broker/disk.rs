@@ -7,6 +7,7 @@ mod late_writes;
 mod old_metadata;
 mod replicas;
 mod reservations;
+mod spare_space;
 mod stalled_replicas;
 
 use std::fs::File;

@@ -162,6 +162,15 @@ pub fn fill(data_dir: &Path) -> PathBuf {
     path
 }
 
+/// The same, as if the broker had already used up its spare space.
+pub fn fill_without_spare(data_dir: &Path) -> PathBuf {
+    let path = data_dir.join(".ringlog-spare-space");
+    let spare = File::create(path).expect("a file of ours");
+    // Freed blocks become available with a commit.
+    spare.sync_all().expect("a working disk");
+    fill(data_dir)
+}
+
 /// Extends the file of [`fill`] until at most `bytes` are free. This is quick, because it writes no data.
 pub fn leave_free(data_dir: &Path, bytes: u64) {
     let volume = ringlog::io::volume::volume_of(data_dir).expect("a file system");

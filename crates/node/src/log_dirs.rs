@@ -13,7 +13,7 @@ use super::skipped_damage;
 use super::start_history::StartHistory;
 use super::turns::{Inflows, Turns};
 use super::used_producer_ids::UsedProducerIds;
-use crate::base::{ProducerId, ShardId, TopicId, TopicPartition};
+use crate::base::{MonoMs, ProducerId, ShardId, TopicId, TopicPartition};
 use crate::io::files::{is_shortage, remove_file};
 use crate::io::spare_space;
 use crate::log::files::{LOG_START_OFFSETS, META_PROPERTIES, future_directory};
@@ -32,6 +32,7 @@ pub struct LogDir {
     pub journal_folder: JournalFolder,
     unreplayed: Mutex<BTreeSet<TopicPartition>>,
     leftovers: Mutex<Vec<PathBuf>>,
+    spare_turn: Mutex<Option<(TopicPartition, MonoMs)>>,
     producer_ids: UsedProducerIds,
     has_failed: AtomicBool,
     is_gone: AtomicBool,
@@ -61,6 +62,7 @@ impl LogDir {
             unreplayed: Mutex::new(journal_folder::left(path)),
             journal_folder: JournalFolder::of(path),
             leftovers: Mutex::default(),
+            spare_turn: Mutex::default(),
             producer_ids: UsedProducerIds::read(path),
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
@@ -91,6 +93,13 @@ impl LogDir {
         self.leftovers
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The partition that uses spare space to finish an expired segment, and the end of its turn.
+    #[doc(hidden)]
+    pub fn spare_turn(&self) -> MutexGuard<'_, Option<(TopicPartition, MonoMs)>> {
+        let turn = self.spare_turn.lock();
+        turn.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Remembers that the directory is older than the broker's last start.
@@ -303,7 +312,7 @@ impl LogDirs {
         strays.unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The stray partitions whose directories keep their names until they have all journaled records. A replica that returns
+    /// The stray partitions whose directories are not renamed yet, and may still get journaled records. A replica that returns
     /// meanwhile, on any shard, must neither write to such a directory nor set it aside.
     #[doc(hidden)]
     pub fn incomplete_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {

@@ -11,7 +11,7 @@ use rustc_hash::FxHashMap;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
-use crate::io::clock::mono_us;
+use crate::io::clock::{self, mono_us};
 use crate::io::disk::{Completion, OpId};
 use crate::io::files::{is_shortage, is_write_without_space};
 use crate::io::segment_file::SegmentFile;
@@ -28,7 +28,7 @@ use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
 use crate::shard::storage::journal::EntriesKept;
-use crate::shard::storage::{remote_reserve, reservations};
+use crate::shard::storage::{reservations, spare};
 
 /// Operators set levels by this released name.
 const LOGGER: &str = "ringlog::shard::partitions::apply";
@@ -294,7 +294,7 @@ impl Storage {
         spawn(async move {
             let mut shortage = None;
             let reserve = async || storage.reserved(&hosted, op).await;
-            let result = remote_reserve::draw_on(&hosted, op.to - op.from, reserve).await;
+            let result = spare::draw_on(&hosted, op.to - op.from, reserve).await;
             let result = result.map_err(|error| {
                 // Before a partition's first write, nothing can be lost, so every failure may be retried.
                 let is_new = op.from == 0 && !hosted.has_directory.get();
@@ -323,13 +323,18 @@ impl Storage {
             0 => self.create_segment(hosted, op.segment).await?,
             _ => self.file(hosted, op.segment).await?,
         };
+        let log_dir = hosted.log_dir();
         let (allocated, volume) = blocking::run(move || {
             let allocated = file.allocate(op.from, op.to - op.from);
             if allocated.is_err() {
                 // Frees unused reserved space, because other partitions need it on a full disk.
                 file.set_len(op.from)?;
             }
-            Ok((allocated, reservations::measure(file.path())))
+            let volume = reservations::measure(file.path());
+            if let (Ok(()), Some(volume)) = (&allocated, volume) {
+                spare::refill_if_low(&log_dir.path, volume);
+            }
+            Ok((allocated, volume))
         })
         .await?;
         if let Some(volume) = volume {
@@ -402,6 +407,9 @@ impl Storage {
         let (storage, hosted) = (self.clone(), hosted.clone());
         spawn(async move {
             sleep(SPACE_RETRY).await;
+            while spare::must_wait(&hosted) {
+                sleep(SPACE_RETRY).await;
+            }
             if hosted.is_closed() {
                 return;
             }
@@ -413,9 +421,11 @@ impl Storage {
         let (storage, hosted) = (self.clone(), hosted.clone());
         spawn(async move {
             let result = storage.sealed(&hosted, &seal).await;
+            spare::end_turn(&hosted);
             let was_full = hosted.state.borrow().writes().is_out_of_space();
             let mut effects = Effects::new();
             let mut state = hosted.state.borrow_mut();
+            let is_expired = !seal.condemned && state.has_unsealed_expired_segment();
             match &result {
                 Ok(None) => state.on_sealed(Ok(()), &mut effects),
                 Ok(Some(_)) => state.on_seal_without_space(&mut effects),
@@ -435,6 +445,10 @@ impl Storage {
             hosted.drop_tail(seal.op.segment);
             storage.recovery_point_moved(&hosted);
             storage.apply(&hosted, &mut effects);
+            // The disk is full, and the next regular check may be minutes away.
+            if is_expired && matches!(result, Ok(None)) && !hosted.is_compacting() {
+                storage.change(&hosted, |state, out| state.retention(clock::now(), out));
+            }
         });
     }
 
@@ -442,12 +456,16 @@ impl Storage {
     async fn sealed(&self, hosted: &Rc<Hosted>, seal: &Seal) -> io::Result<Option<io::Error>> {
         let file = self.file_in_the_end(hosted, seal.op.segment).await?;
         let size_bytes = u64::from(seal.op.size_bytes);
-        match blocking::run(move || cut(&file, size_bytes)).await {
+        let cut_file = async || {
+            let file = file.clone();
+            blocking::run(move || cut(&file, size_bytes)).await
+        };
+        match spare::draw_on(hosted, 0, cut_file).await {
             Err(error) if files::is_full(&error) => return Ok(Some(error)),
             result => result?,
         }
         let write = async || self.write_beside(hosted, seal).await;
-        match remote_reserve::draw_on(hosted, 0, write).await {
+        match spare::draw_on(hosted, 0, write).await {
             Err(error) if is_shortage(&error) => Ok(Some(error)),
             written => written.map(|()| None),
         }

@@ -8,7 +8,7 @@
 //! | who waits for them | [`acks`], [`watchers`] |
 //! | a partition's first and last files | [`founding`], [`removal`], [`stray`] |
 //! | the small files beside a log | [`epochs`], [`recovery_points`] |
-//! | how a full disk can still record copies to remote storage | [`remote_reserve`] |
+//! | which writes continue on a full disk | [`spare`], [`remote_reserve`] |
 //! | how reads continue on a full disk | [`journaled_tail`] |
 //! | how damage is found | [`checks`] |
 
@@ -27,6 +27,7 @@ mod recovery_points;
 pub(crate) mod remote_reserve;
 pub(crate) mod removal;
 pub(crate) mod reservations;
+mod spare;
 pub(crate) mod stray;
 mod syncs;
 mod truncation;

@@ -7,52 +7,21 @@ use std::io;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-use crate::io::blocking;
-use crate::io::files::is_full;
 use crate::io::fs::WriteFile;
-use crate::io::spare_space::{self, SpareShare};
 use crate::io::volume::volume_of;
 use crate::limits::{REMOTE_RESERVE_BYTES, REMOTE_RESERVE_DISK_DIVISOR, REMOTE_RESERVE_STEP_BYTES};
 use crate::log::files::META_PROPERTIES;
-use crate::metadata::topic_name::REMOTE_LOG_METADATA;
-use crate::shard::hosted::Hosted;
 
 const RESERVE_FILE: &str = ".remote-storage-reserve";
 
 /// Two shards that shrink the file together could make it longer again.
 static SHRINKING: Mutex<()> = Mutex::new(());
 
-/// Repeats an operation that needs about `bytes` of disk space, for as long as the reserve has some to give to this partition.
-pub(super) async fn draw_on<T>(
-    hosted: &Hosted,
-    bytes: u64,
-    operation: impl AsyncFn() -> io::Result<T>,
-) -> io::Result<T> {
-    loop {
-        let result = operation().await;
-        // A larger reservation is repeated with a smaller step.
-        let is_needed = result.as_ref().is_err_and(is_full) && bytes <= REMOTE_RESERVE_STEP_BYTES;
-        if !(is_needed && may_draw(hosted) && draw(hosted).await) {
-            return result;
-        }
-    }
+/// Frees one step. Returns false if nothing is left. This blocks.
+pub(super) fn release(data_dir: &Path) -> bool {
+    shrink(&data_dir.join(RESERVE_FILE)).unwrap_or(false)
 }
 
-pub(super) fn may_draw(hosted: &Hosted) -> bool {
-    *hosted.topic.borrow().name == *REMOTE_LOG_METADATA
-}
-
-/// Frees some space. btrfs frees the reserve only as a whole, so the spare space follows it. Returns false if nothing is left.
-pub(super) async fn draw(hosted: &Hosted) -> bool {
-    let data_dir = hosted.log_dir().path.clone();
-    let free = move || {
-        let has_freed = shrink(&data_dir.join(RESERVE_FILE)).unwrap_or(false);
-        Ok(has_freed || spare_space::release(&data_dir, SpareShare::FirstHalf))
-    };
-    blocking::run(free).await.unwrap_or(false)
-}
-
-/// False if nothing is left.
 fn shrink(file: &Path) -> io::Result<bool> {
     let _alone = SHRINKING.lock().unwrap_or_else(PoisonError::into_inner);
     let len = file.metadata()?.len();

@@ -30,7 +30,7 @@ fn a_start_on_a_full_disk_knows_the_aborts() {
     let mut connection = broker.connect();
     assert_eq!(write_marker(&mut connection, marker("t", 7)), 0);
     broker.kill();
-    let ballast = mount::fill(&broker.data_dir());
+    let ballast = mount::fill_without_spare(&broker.data_dir());
     for has_space in [false, true] {
         if has_space {
             std::fs::remove_file(&ballast).expect("a file of ours");

@@ -292,7 +292,7 @@ fn records_that_wait_do_not_stop_a_start_on_a_full_disk() {
     fs::rename(&usual, &away).expect("a directory");
     // The first replay has to store the records, and the second one finds them stored.
     for round in 0..2 {
-        let ballast = mount::fill(&data);
+        let ballast = mount::fill_without_spare(&data);
         fs::rename(&ballast, data.join(format!("b{round}"))).expect("a file");
         broker.restart();
         check(&broker, 1, 0..200);
@@ -313,7 +313,7 @@ fn a_full_disk_is_no_damage_to_skip() {
     let data = broker.data_dir();
     // A copy has no reserved space.
     fs::write(&segments(&data.join("t-0"))[0], []).expect("a segment");
-    let ballast = mount::fill(&data);
+    let ballast = mount::fill_without_spare(&data);
     let said = replay(&data, &["--skip-damage"]);
     let notes = String::from_utf8_lossy(&said.stderr);
     assert!(

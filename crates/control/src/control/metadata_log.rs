@@ -213,7 +213,7 @@ impl MetadataLog {
     fn write_bytes(&mut self, bytes: &[u8], frees_space: bool) -> Result<(), MetadataLogError> {
         let share = match frees_space {
             true => SpareShare::All,
-            false => SpareShare::FirstHalf,
+            false => SpareShare::ThreeQuarters,
         };
         let write = || self.file.write_all_at(bytes, self.position);
         if let Err(why) = with_spare(&self.path, share, write) {
@@ -359,6 +359,9 @@ fn read_names(directory: &Path) -> Result<Names, MetadataLogError> {
 /// True if the change must work on a full disk: it frees space, or belongs to the start of a broker that can then
 /// free space.
 fn frees_space(record: &Record) -> bool {
+    if let Record::Config(it) = record {
+        return it.name.ends_with("retention.ms") || it.name.ends_with("retention.bytes");
+    }
     matches!(
         record,
         Record::RemoveTopic(_)

@@ -17,7 +17,7 @@
 //! | hold the tail of a segment in memory | [`chunk`], [`tail_buffer`] |
 //! | write and sync a segment | [`disk`] |
 //! | measure a file system | [`volume`] |
-//! | write on a full file system that copies on write | [`spare_space`] |
+//! | write on a full file system | [`spare_space`] |
 //! | read what the disk really has | [`direct_read`] |
 //! | open, read, warm and remove files | [`segment_file`], [`residency`], [`files`], [`fs`] |
 //! | run what blocks | [`blocking`], [`worker`], [`priority`] |

@@ -1,7 +1,6 @@
-//! Spare disk space for the writes that a broker needs to start and to delete topics on a full disk.
+//! Spare disk space for the writes that a broker needs to start, to serve consumer groups and to delete records on a full disk.
 //!
-//! Those writes go to blocks that are already allocated. But btrfs needs new blocks for them, and so does XFS after a reflink copy. On
-//! these file systems, a data directory has a file without data, which shrinks when such a write fails. All functions here block.
+//! A data directory has a file without data, which shrinks when such a write fails. The functions that take a path block.
 
 use std::fs::File;
 use std::io;
@@ -26,6 +25,10 @@ const SPARE_FILE: &str = ".ringlog-spare-space";
 
 /// The magic numbers of btrfs and XFS in statfs(2).
 const COPY_ON_WRITE_FILE_SYSTEMS: [u32; 2] = [0x9123_683e, 0x5846_5342];
+const EXT4: u32 = 0xef53;
+
+/// With more free space, ext4 gets no spare space. ext4 overwrites files in place, so a broker starts without spare space.
+const LOW_FREE_BYTES: u64 = 4 << 30;
 
 /// Two threads that shrink the file together could make it longer again.
 static SHRINKING: Mutex<()> = Mutex::new(());
@@ -35,7 +38,9 @@ static SHRINKING: Mutex<()> = Mutex::new(());
 pub enum SpareShare {
     /// For writes that free space, or that a start needs.
     All,
+    ThreeQuarters,
     FirstHalf,
+    FirstQuarter,
 }
 
 /// Repeats an operation on a file of a data directory while it finds the disk full and spare space is left. The operation must not
@@ -63,10 +68,13 @@ pub fn release(data_dir: &Path, share: SpareShare) -> bool {
 fn shrink(path: &Path, share: SpareShare) -> io::Result<bool> {
     let _alone = SHRINKING.lock().unwrap_or_else(PoisonError::into_inner);
     let len = path.metadata()?.len();
-    let kept = match share {
+    let kept_quarters = match share {
         SpareShare::All => 0,
-        SpareShare::FirstHalf => full_size(volume_of(path)?) / 2,
+        SpareShare::ThreeQuarters => 1,
+        SpareShare::FirstHalf => 2,
+        SpareShare::FirstQuarter => 3,
     };
+    let kept = full_size(volume_of(path)?) / 4 * kept_quarters;
     if len <= kept {
         return Ok(false);
     }
@@ -79,13 +87,19 @@ fn shrink(path: &Path, share: SpareShare) -> io::Result<bool> {
 /// Creates or refills the spare space of a data directory, unless its disk is nearly full.
 pub fn refill(data_dir: &Path) -> io::Result<()> {
     // The real disk below a simulation must not influence it.
-    if cfg!(feature = "sim")
-        || !COPY_ON_WRITE_FILE_SYSTEMS.contains(&file_system_type(&File::open(data_dir)?)?)
-    {
+    if cfg!(feature = "sim") {
         return Ok(());
     }
     let (path, volume) = (data_dir.join(SPARE_FILE), volume_of(data_dir)?);
     let size = full_size(volume);
+    let is_needed = match file_system_type(&File::open(data_dir)?)? {
+        // A new file must not take much of the last free space.
+        EXT4 => path.exists() || is_low(volume) && volume.usable_bytes >= 4 * size,
+        other => COPY_ON_WRITE_FILE_SYSTEMS.contains(&other),
+    };
+    if !is_needed {
+        return Ok(());
+    }
     // A copy of the file may be sparse.
     let allocated = path.metadata().map_or(0, |it| it.blocks() * 512);
     if allocated >= size || volume.usable_bytes < 2 * (size - allocated) {
@@ -95,6 +109,11 @@ pub fn refill(data_dir: &Path) -> io::Result<()> {
     let file = WriteFile::open(&path)?;
     (0..size / SPARE_STEP_BYTES)
         .try_for_each(|step| file.allocate(step * SPARE_STEP_BYTES, SPARE_STEP_BYTES))
+}
+
+/// True if producers can fill the disk within seconds.
+pub fn is_low(volume: Volume) -> bool {
+    volume.usable_bytes < LOW_FREE_BYTES
 }
 
 fn full_size(volume: Volume) -> u64 {

@@ -63,16 +63,37 @@ impl Log {
         let bounds = Bounds { written, present };
         self.due_end = Offset::ZERO;
         self.delete_below_start(now, bounds, &mut done);
-        let (keep_bytes, keep_ms) = match self.tier.filter(|it| it.copies) {
+        let (keep_bytes, keep_ms) = self.local_limits();
+        self.delete_by_size(now, bounds, keep_bytes, &mut done);
+        self.delete_by_time(now, bounds, keep_ms, &mut done);
+        done
+    }
+
+    /// The bytes and the milliseconds that retention keeps on the local disk.
+    fn local_limits(&self) -> (Option<u64>, Option<i64>) {
+        match self.tier.filter(|it| it.copies) {
             Some(tier) => (tier.local_retention_bytes, tier.local_retention_ms),
             None if self.config.cleanup_delete => {
                 (self.config.retention_bytes, self.config.retention_ms)
             }
             None => (None, None),
+        }
+    }
+
+    /// True if the oldest segment is beyond the local limits, whether or not it is written, committed or copied.
+    pub(crate) fn is_oldest_expired(&self, now: Now) -> bool {
+        let Some(oldest) = self.segments().next().filter(|it| it.size_bytes > 0) else {
+            return false;
         };
-        self.delete_by_size(now, bounds, keep_bytes, &mut done);
-        self.delete_by_time(now, bounds, keep_ms, &mut done);
-        done
+        let (keep_bytes, keep_ms) = self.local_limits();
+        let other_bytes = self.size_bytes() - u64::from(oldest.size_bytes);
+        keep_bytes.is_some_and(|keep| other_bytes >= keep)
+            || keep_ms.is_some_and(|keep| self.older_than(now, keep)(oldest, self.base_after(0)))
+    }
+
+    /// Closes the oldest segment if it is the active one.
+    pub(crate) fn roll_oldest(&mut self, now: Now) -> Option<RollPlan> {
+        self.closed.is_empty().then(|| self.roll_to_new(now.wall))
     }
 
     fn delete_below_start(&mut self, now: Now, bounds: Bounds, done: &mut Retention) {
@@ -108,20 +129,28 @@ impl Log {
         keep_ms: Option<i64>,
         done: &mut Retention,
     ) {
-        let Some(keep_ms) = keep_ms else {
-            return;
-        };
+        if let Some(keep_ms) = keep_ms {
+            let old = self.older_than(now, keep_ms);
+            self.delete_oldest(now, bounds, DeleteReason::Time, old, done);
+        }
+    }
+
+    /// Returns a predicate for a segment and the base offset of the next one.
+    fn older_than(
+        &self,
+        now: Now,
+        keep_ms: i64,
+    ) -> impl Fn(&Segment, Option<Offset>) -> bool + use<> {
         let (unchecked, end) = (self.unchecked, self.log_end_offset);
         let has_copies = self.has_copies();
-        let old = |segment: &Segment, next: Option<Offset>| {
+        move |segment, next| {
             let mut time = unchecked.time_of(segment, next.unwrap_or(end));
             // One record from the future must not keep all later ones on the disk.
             if has_copies && time > now.wall {
                 time = segment.last_modified;
             }
             now.wall.0.saturating_sub(time.0) > keep_ms
-        };
-        self.delete_oldest(now, bounds, DeleteReason::Time, old, done);
+        }
     }
 
     /// Deletes segments, oldest first, as long as `condemned(segment, next base)` is true.

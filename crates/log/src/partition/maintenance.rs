@@ -125,7 +125,31 @@ impl Partition {
         if self.log.epochs().entries().first().copied() != epochs {
             out.push(Effect::WriteEpochs);
         }
+        self.roll_expired_on_full_disk(now);
         self.progress(out);
+    }
+
+    /// An expired segment stays until its refused batches are written. Rolling it prevents new records from extending its retention.
+    fn roll_expired_on_full_disk(&mut self, now: Now) {
+        let oldest = self.log.first_base();
+        let is_stuck = (self.writes.is_out_of_space() || self.expired == Some(oldest))
+            && self.writes.is_unsealed(oldest)
+            && self.writes.written_offset() > oldest;
+        self.expired = (is_stuck && self.log.is_oldest_expired(now)).then_some(oldest);
+        if let Some(roll) = self.expired.and_then(|_| self.log.roll_oldest(now)) {
+            self.rolled(roll);
+        }
+    }
+
+    /// True if the partition's next I/O finishes a segment that retention is waiting to delete.
+    #[doc(hidden)]
+    pub fn has_unsealed_expired_segment(&self) -> bool {
+        // A truncation may have made the segment the active one again.
+        let is_expired = self
+            .to_seal
+            .front()
+            .is_some_and(|it| Some(it.segment.base_offset) == self.expired);
+        is_expired || !self.doomed.is_empty()
     }
 
     /// Advances the log start offset (DeleteRecords), at most to the high watermark. The next retention pass deletes

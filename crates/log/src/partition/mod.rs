@@ -86,6 +86,8 @@ pub struct Partition {
     to_seal: VecDeque<Arc<SealedSegment>>,
     /// Segments that retention has deleted before their seal completed.
     doomed: Vec<SegmentToDelete>,
+    /// The expired segment that the last retention pass had to keep, because it could not be finished on a full disk.
+    expired: Option<Offset>,
     truncating: Option<Truncating>,
     /// A compacted segment whose files do not have their names yet, and its index.
     replacing: Option<(Offset, SparseIndex)>,
@@ -133,6 +135,7 @@ impl Partition {
             is_awaited: false,
             to_seal: VecDeque::new(),
             doomed: Vec::new(),
+            expired: None,
             truncating: None,
             replacing: None,
             last_flush: now.mono,

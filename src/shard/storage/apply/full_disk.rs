@@ -7,18 +7,23 @@ use super::LOGGER;
 use crate::partition::Partition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
-use crate::shard::storage::{Storage, remote_reserve};
+use crate::shard::storage::{Storage, spare};
 
 impl Storage {
     #[cold]
     pub(super) fn write_found_no_space(self: &Rc<Self>, hosted: Rc<Hosted>, error: io::Error) {
-        let repeatable = hosted.state.borrow().writes().repeatable_write();
-        let Some(op) = repeatable.filter(|_| remote_reserve::may_draw(&hosted)) else {
+        if !spare::may_draw(&hosted) {
             return self.stall_write(&hosted, &error);
+        }
+        let repeatable = hosted.state.borrow().writes().repeatable_write();
+        let Some(op) = repeatable else {
+            // The next retry gets the space.
+            self.stall_write(&hosted, &error);
+            return spawn(async move { _ = spare::draw(&hosted).await });
         };
         let storage = self.clone();
         spawn(async move {
-            match remote_reserve::draw(&hosted).await {
+            match spare::draw(&hosted).await {
                 true => storage.write(&hosted, op),
                 false => storage.stall_write(&hosted, &error),
             }

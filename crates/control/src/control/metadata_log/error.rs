@@ -99,7 +99,7 @@ pub enum MetadataLogError {
     #[error("a metadata change cannot be written: {0}")]
     Change(#[from] ChangeError),
     /// The disk has no space for the change. The log is unchanged, and accepts changes again once space is free.
-    #[error("disk full: cannot write the metadata log {}: {why}: delete topics or free space", path.display())]
+    #[error("disk full: cannot write the metadata log {}: {why}: free disk space, or delete topics if the broker is running", path.display())]
     Full {
         path: PathBuf,
         /// The error of the disk.

@@ -233,7 +233,7 @@ impl ReplicatedLog {
         self.unsynced.get_or_insert(self.newest.position);
         let path = log_path(&self.directory, self.newest.base);
         let write = || self.file.write_all_at(&bytes, self.newest.position);
-        with_spare(&path, SpareShare::FirstHalf, write)?;
+        with_spare(&path, SpareShare::ThreeQuarters, write)?;
         (self.newest.position, self.newest.end) = (position, last.end);
         Ok(())
     }
