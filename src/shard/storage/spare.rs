@@ -3,15 +3,17 @@
 //! A segment must be written and sealed before retention can delete it, and that needs space. Partitions take turns to finish an expired
 //! segment. Otherwise thousands of them would share the spare space, and none might finish.
 
+use std::cell::RefCell;
 use std::io;
 use std::path::Path;
 
 use super::remote_reserve;
+use crate::base::LogLimit;
 use crate::io::files::is_full;
 use crate::io::spare_space::{self, SpareShare};
 use crate::io::volume::Volume;
 use crate::io::{blocking, clock};
-use crate::limits::{REMOTE_RESERVE_STEP_BYTES, SPARE_TURN_MS};
+use crate::limits::{LIMIT_WARNING_WINDOW_MS, REMOTE_RESERVE_STEP_BYTES, SPARE_TURN_MS};
 use crate::log::files::META_PROPERTIES;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::shard::hosted::Hosted;
@@ -78,10 +80,27 @@ pub(super) async fn draw(hosted: &Hosted) -> bool {
         })
     };
     let has_freed = blocking::run(free).await.unwrap_or(false);
-    if !has_freed {
+    if !has_freed && need == Need::ExpiredSegment {
         end_turn(hosted);
+        warn_of_stuck_retention(hosted);
     }
     has_freed
+}
+
+fn warn_of_stuck_retention(hosted: &Hosted) {
+    thread_local! {
+        static WARNINGS: RefCell<LogLimit<1, LIMIT_WARNING_WINDOW_MS>> = RefCell::default();
+    }
+    if WARNINGS
+        .with_borrow_mut(|it| it.admit(clock::now().mono))
+        .is_some()
+    {
+        tracing::warn!(
+            partition = %hosted.name(), unwritten_bytes = hosted.state.borrow().writes().unwritten_bytes(),
+            "retention needs disk space to finish an expired segment: if the disk stays full, add space, delete a topic, or restart \
+             the broker, which drops the refused batches"
+        );
+    }
 }
 
 /// Begins or extends a partition's turn. It ends by itself, because the partition may close or fail at any time.

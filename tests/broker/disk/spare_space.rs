@@ -6,10 +6,17 @@ use super::{DISK_MIB, LIMIT, large_batch, wait_until_accepted};
 use crate::common::codes::{KAFKA_STORAGE_ERROR, TOPIC_RESOURCE};
 use crate::common::groups::{await_commit, await_coordinator, commit_request};
 use crate::common::mount::{self, Kind};
-use crate::common::wire::{EARLIEST, LATEST, config_change};
+use crate::common::wire::{EARLIEST, LATEST, batch, config_change};
 use crate::common::{Broker, Options, wait_until};
 
 const FILE_SYSTEMS: [Kind; 3] = [Kind::Ext4(DISK_MIB), Kind::Xfs(300), Kind::Btrfs(256)];
+
+fn quick_retention() -> Options {
+    Options::default()
+        .set("log.segment.delete.delay.ms", 0)
+        .set("log.initial.task.delay.ms", 100)
+        .set("log.retention.check.interval.ms", 1000)
+}
 
 fn fill(broker: &Broker) {
     mount::leave_free(&broker.data_dir(), 4 << 20);
@@ -22,10 +29,7 @@ fn retention_deletes_active_segments_with_unwritten_batches() {
     let test = "retention_deletes_active_segments_with_unwritten_batches";
     const PARTITIONS: i32 = 10;
     for kind in FILE_SYSTEMS {
-        let options = Options::default()
-            .set("log.segment.delete.delay.ms", 0)
-            .set("log.initial.task.delay.ms", 100)
-            .set("log.retention.check.interval.ms", 1000);
+        let options = quick_retention();
         let Some((mut broker, _mount)) = mount::broker_on(test, kind, options) else {
             continue;
         };
@@ -53,6 +57,31 @@ fn retention_deletes_active_segments_with_unwritten_batches() {
         broker.kill_and_restart();
         assert_eq!(broker.connect().list_offset("t", 0, LATEST), end);
     }
+}
+
+#[test]
+fn a_refused_batch_that_exceeds_the_spare_space_needs_the_advised_restart() {
+    let test = "a_refused_batch_that_exceeds_the_spare_space_needs_the_advised_restart";
+    let Some((mut broker, _mount)) =
+        mount::broker_on(test, Kind::Ext4(DISK_MIB), quick_retention())
+    else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[("max.message.bytes", "9000000")]);
+    assert_eq!(connection.produce("t", 0, large_batch()), (0, 0));
+    fill(&broker);
+    let huge = batch(&[&vec![7; 5 << 20]]);
+    assert_eq!(connection.produce("t", 0, huge).0, KAFKA_STORAGE_ERROR);
+    connection.configure(TOPIC_RESOURCE, "t", "retention.ms", Some("1"));
+    broker.await_log(&["retention needs disk space", "t-0"]);
+    super::assert_stops_in_order(&mut broker);
+    broker.restart();
+    let mut connection = broker.connect();
+    wait_until("the deletion", LIMIT, || {
+        connection.list_offset("t", 0, EARLIEST) == 1
+    });
+    wait_until_accepted(&mut connection, "t");
 }
 
 /// After a clean shutdown, no partition has reserved space.
