@@ -117,7 +117,7 @@ pub(crate) fn keep(directory: &Path, op: &Truncation, now: TimestampMs) {
         tracing::warn!(
             target: "ringlog::shard::partitions::truncation",
             directory = %directory.display(), offset = %op.target, files,
-            "removing committed records: their segments stay as *{REMOVED_SUFFIX} for the topic's retention time, so copy them if you need them"
+            "removing possibly committed records: their segments stay as *{REMOVED_SUFFIX} for the topic's retention time, so copy them if you need them"
         );
     }
 }
