@@ -43,7 +43,7 @@ def compute_ms(repeats: int) -> float | None:
 
 
 def metadata_figures(client: Client) -> Figures:
-    """Alternates between the first node and the last one, which is never older than a minute, so that both meet the same noise."""
+    """Alternates between the first node and the last one, which restarts every minute, so that both meet the same noise."""
     request = {0: wire.metadata(["retained"])}
     nodes = {METADATA: min(client.nodes), METADATA + REFERENCE: max(client.nodes)}
     times: dict[str, list[float]] = {name: [] for name in nodes}
