@@ -40,12 +40,16 @@ impl Fixture {
         })
     }
 
-    /// Creates a topic, and writes until only the journal has the last record. Returns the segment.
+    /// Creates a topic with one record on that file system.
+    fn create(&self, topic: &str) {
+        self.cluster.create(topic, [2], "1");
+        self.cluster.write(2, topic, 1);
+        move_to(&self.cluster, topic, "disk");
+    }
+
+    /// Writes until only the journal has the last record. Returns the segment.
     fn write_to_journal(&mut self, topic: &str) -> PathBuf {
         let (cluster, disk) = (&self.cluster, self.cluster.path(2, "disk"));
-        cluster.create(topic, [2], "1");
-        cluster.write(2, topic, 1);
-        move_to(cluster, topic, "disk");
         let segment = segments(&disk.join(format!("{topic}-0"))).remove(0);
         let read = || fs::read(&segment).expect("a segment");
         wait_until("a record that only the journal has", LIMIT, || {
@@ -62,6 +66,7 @@ impl Fixture {
     /// The disk is too full to write the segment.
     fn start(test: &str) -> Option<Fixture> {
         let mut fixture = Fixture::empty(test, Kind::Xfs(300), "disk,data")?;
+        fixture.create("t");
         let segment = fixture.write_to_journal("t");
         let target = fixture.cluster.path(2, "disk/copy");
         copy("--reflink=always", &segment, &target);
@@ -72,6 +77,7 @@ impl Fixture {
     /// The partition is a stray one, and cannot create its files, because a file has the name of its directory.
     fn stray_without_files(test: &str) -> Option<(Fixture, PathBuf)> {
         let mut fixture = Fixture::empty(test, Kind::Ext4(1024), "disk")?;
+        fixture.create("warm-up");
         fixture.write_to_journal("warm-up");
         let obstacle = fixture.cluster.path(2, "disk/t-0");
         fs::write(&obstacle, "").expect("writable");
@@ -195,18 +201,27 @@ fn change_attribute(change: &str, file: &Path) {
 #[test]
 fn a_stray_partition_keeps_its_journaled_records_after_a_disk_error() {
     let test = "a_stray_partition_keeps_its_journaled_records_after_a_disk_error";
-    let Some(mut fixture) = Fixture::empty(test, Kind::Ext4(1024), "disk") else {
+    // A broker exits when its last data directory fails.
+    let Some(mut fixture) = Fixture::empty(test, Kind::Ext4(1024), "disk,data") else {
         return;
     };
+    fixture.create("t");
+    // A failed data directory gets no new checkpoints, but must keep those that it has.
+    let checkpoint = fixture
+        .cluster
+        .path(2, "disk/replication-offset-checkpoint");
+    let has_high_watermark = || {
+        let text = fs::read_to_string(&checkpoint).unwrap_or_default();
+        text.lines()
+            .any(|it| it.starts_with("t 0 ") && it != "t 0 0")
+    };
+    wait_until("a checkpoint", LIMIT, has_high_watermark);
     let segment = fixture.write_to_journal("t");
     change_attribute("+i", &segment);
     fixture.delete_unnoticed();
     fixture.resume();
     fixture.cluster.stop(2);
-    let checkpoint = fixture
-        .cluster
-        .path(2, "disk/replication-offset-checkpoint");
-    let high_watermarks = fs::read_to_string(checkpoint).expect("a checkpoint");
+    let is_kept = has_high_watermark();
     let stray = strays(&fixture.cluster.path(2, "disk")).pop();
     change_attribute(
         "-i",
@@ -215,7 +230,7 @@ fn a_stray_partition_keeps_its_journaled_records_after_a_disk_error() {
     fixture.cluster.start(&[2]);
     fixture.assert_stray_is_complete();
     // On a slow machine, the segment may have been synced before it became immutable.
-    assert!(stray.is_some() || high_watermarks.contains(&format!("\nt 0 {}\n", fixture.records)));
+    assert!(stray.is_some() || is_kept);
 }
 
 #[test]
