@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:84
-    OrphansCount:90
+    OrphansCount:114
     RepairKeepsPrefix:407
     AbsenceKeepsPrefix:5
     CutKeepsProducers:224
@@ -21,10 +21,10 @@ proofs=(
     JournalLeavesGap:2
     JournalNeedsNoSpace:5
     CheckpointIsNotSynced:10
-    FailedPartitionsFreeTheJournal:74
+    FailedPartitionsFreeTheJournal:89
     TornBlocksCount:44
     EarlierLapsCount:15
-    ReplayPassesHoles:25
+    ReplayPassesHoles:27
     ReplayIsNotSynced:38
     ReplayIntoSealed:41
     WaypointsLackAborts:1
@@ -41,7 +41,7 @@ proofs=(
     ReplayMissesFiles:15
     ReplayMissesFolder:11
     MissingIsDeleted:17
-    MissingIsSealed:27
+    MissingIsSealed:31
     ReplayOverwritesOthers:47
     ReplayLeavesGap:20
     EntriesProveNothing:66
