@@ -25,7 +25,7 @@ pub const CONSOLE_LOGIN_MS_MAX: u64 = 60_000;
 /// The groups whose offsets one request reads, to sort by lag or to find the readers of topics.
 pub const CONSOLE_GROUPS_MAX: usize = 2_000;
 
-/// The groups whose offsets such a request holds at a time. With 500 partitions each, they take about 5 MB.
+/// The groups whose offsets such a request holds at a time. All groups together can have millions.
 #[doc(hidden)]
 pub const CONSOLE_GROUPS_PER_STEP: usize = 50;
 

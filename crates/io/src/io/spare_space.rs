@@ -27,7 +27,7 @@ const SPARE_FILE: &str = ".ringlog-spare-space";
 const COPY_ON_WRITE_FILE_SYSTEMS: [u32; 2] = [0x9123_683e, 0x5846_5342];
 const EXT4: u32 = 0xef53;
 
-/// With more free space, ext4 gets no spare space. ext4 overwrites files in place, so a broker starts without spare space.
+/// With more free space, ext4 gets no spare space. ext4 overwrites files in place, so a start usually needs none.
 const LOW_FREE_BYTES: u64 = 4 << 30;
 
 /// Two threads that shrink the file together could make it longer again.
