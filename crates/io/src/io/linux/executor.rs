@@ -6,6 +6,7 @@
 //! The driver detects an idle shard when it runs twice with no other task in between. This works because tasks run in
 //! the order in which they were woken. So every task must be [spawned](spawn) here, where its runs are counted.
 
+mod glommio_task;
 mod task;
 
 use std::cell::{Cell, RefCell};
@@ -210,7 +211,7 @@ impl Running {
         let running = Running {
             ended: Rc::default(),
         };
-        Task::start(drive(reactor::current(), running.ended.clone())).detach();
+        Task::start(Box::pin(drive(reactor::current(), running.ended.clone()))).detach();
         blocking::start(employer, |task| {
             spawn(task).detach();
         })?;

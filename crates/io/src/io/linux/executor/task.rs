@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use super::glommio_task::GlommioTask;
 use crate::io::linux::epoll;
 
 /// A running task. Dropping it cancels the task.
@@ -13,15 +14,15 @@ pub struct Task<T>(Handle<T>);
 
 #[derive(Debug)]
 enum Handle<T> {
-    Glommio(glommio::Task<T>),
+    Glommio(GlommioTask<T>),
     Epoll(async_executor::Task<T>),
 }
 
 impl<T: 'static> Task<T> {
     /// Starts a task on the executor of this thread. glommio polls it at once, and the other one in its turn.
-    pub(super) fn start(future: impl Future<Output = T> + 'static) -> Task<T> {
+    pub(super) fn start(future: impl Future<Output = T> + Unpin + 'static) -> Task<T> {
         Task(match epoll::tasks::current() {
-            None => Handle::Glommio(glommio::spawn_local(future)),
+            None => Handle::Glommio(GlommioTask::start(future)),
             Some(executor) => Handle::Epoll(executor.spawn(future)),
         })
     }
@@ -77,7 +78,7 @@ impl<T> Future for Detached<T> {
 impl<T> Drop for Detached<T> {
     fn drop(&mut self) {
         match self.0.take() {
-            Some(Task(Handle::Glommio(task))) => drop(task.detach()),
+            Some(Task(Handle::Glommio(task))) => task.detach(),
             Some(Task(Handle::Epoll(task))) => task.detach(),
             None => {}
         }
