@@ -74,10 +74,10 @@ use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
 use crate::base::ShardId;
+use crate::io::condition::Condition;
 use crate::mesh::Sender;
 use crate::node::calls::Message;
 use crate::node::calls::shard::{Call, Reply};
-use calls::condition::Condition;
 use calls::links::Links;
 use coordinators::{Coordinators, markers};
 use hub::{Hub, Owner};

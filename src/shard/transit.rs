@@ -3,9 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::pin::Pin;
 
+use crate::io::condition::Condition;
 use crate::metadata::ImageUpdate;
 use crate::node::calls::shard::{Call, Reply};
-use crate::shard::calls::condition::Condition;
 use crate::shard::calls::oneshot::{Sender, oneshot};
 
 type Work = Pin<Box<dyn Future<Output = Reply>>>;

@@ -1,6 +1,5 @@
 //! The means by which the tasks of a shard wait for each other, and for other brokers.
 
-pub(crate) mod condition;
 pub(crate) mod duplex;
 pub(crate) mod link;
 pub(crate) mod links;

@@ -8,7 +8,7 @@ mod scrubs;
 use std::cell::Cell;
 use std::rc::Rc;
 
-use crate::shard::calls::condition::Condition;
+use crate::io::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hub::Hub;
 use crate::shard::storage::Storage;

@@ -15,6 +15,7 @@ use tokio::sync::Semaphore;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{PartitionIndex, TopicId, TopicPartition};
+use crate::io::condition::Condition;
 use crate::io::files::is_shortage;
 use crate::io::timer::in_time;
 use crate::io::timer::sleep;
@@ -24,7 +25,6 @@ use crate::log::files::{PARTITION_METADATA, deleted_directory, partition_directo
 use crate::metadata::Topic;
 use crate::node::checkpoints::Checkpoints;
 use crate::node::log_dirs::LogDir;
-use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::moving::{CopyState, Move};

@@ -8,7 +8,7 @@
 //! | read the clock, wait for a time | [`clock`], [`timer`], [`backoff`], [`alarm`] |
 //! | draw random numbers | [`random`] |
 //! | read how much processor time a process has used | [`cpu_clock`] |
-//! | wait for another thread | [`event`] |
+//! | wait for another task, or another thread | [`condition`], [`event`] |
 //! | open, accept and use connections | [`connect`], [`dial`], [`listener`], [`socket`], [`recv_buffer`], [`send_queue`] |
 //! | encrypt a connection | [`tls`], [`kernel_tls`] |
 //! | verify and get tickets of Kerberos | [`gssapi`] |
@@ -40,6 +40,8 @@ mod cgroup;
 #[doc(hidden)]
 pub mod checks;
 pub mod chunk;
+#[doc(hidden)]
+pub mod condition;
 pub mod cpu_clock;
 pub mod dial;
 pub mod direct_read;

@@ -28,13 +28,13 @@ use thiserror::Error;
 
 use crate::base::{MonoMs, ShardId, TopicPartition};
 use crate::io::blocking;
+use crate::io::condition::Condition;
 use crate::io::files::is_write_without_space;
 use crate::io::timer::TaskBell;
 use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES};
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
-use crate::shard::calls::condition::Condition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::start::ShardStart;

@@ -17,6 +17,7 @@ use std::task::{Poll, Waker};
 
 use super::event::{EventFd, EventWaiter};
 use super::threads::{Employer, Threads};
+use crate::io::condition::Condition;
 use crate::limits::{BLOCKING_JOBS_MAX, STRANGERS_MAX};
 
 thread_local! {
@@ -50,7 +51,7 @@ struct Pool {
     /// Jobs that have not ended, including those whose caller was dropped.
     open: Cell<usize>,
     waiting: RefCell<HashMap<u64, Waker>>,
-    turns: RefCell<Vec<Waker>>,
+    turns: Condition,
 }
 
 /// The finished jobs, which the threads share with the shard.
@@ -89,7 +90,7 @@ fn start_pool(threads: Threads, spawn: Spawn) -> io::Result<Rc<Pool>> {
         next: Cell::new(0),
         open: Cell::new(0),
         waiting: RefCell::default(),
-        turns: RefCell::default(),
+        turns: Condition::default(),
     });
     let waiter = EventWaiter::new(&pool.ended.doorbell)?;
     spawn(Box::pin(collect(pool.clone(), waiter)));
@@ -127,22 +128,16 @@ async fn collect(pool: Rc<Pool>, waiter: EventWaiter) {
             let waiting = pool.waiting.borrow_mut().remove(&id);
             waiting.into_iter().for_each(Waker::wake);
         }
-        pool.turns.borrow_mut().drain(..).for_each(Waker::wake);
+        pool.turns.notify();
     }
 }
 
 impl Pool {
     /// Waits until another job may start.
     async fn turn(&self) {
-        poll_fn(|cx| {
-            if self.open.get() < BLOCKING_JOBS_MAX {
-                self.open.set(self.open.get() + 1);
-                return Poll::Ready(());
-            }
-            self.turns.borrow_mut().push(cx.waker().clone());
-            Poll::Pending
-        })
-        .await;
+        let has_room = || self.open.get() < BLOCKING_JOBS_MAX;
+        self.turns.until(has_room).await;
+        self.open.set(self.open.get() + 1);
     }
 }
 
