@@ -3,7 +3,6 @@
 use std::rc::Rc;
 
 use crate::fetch_session::news::Waiter;
-use crate::io::executor;
 use crate::io::listener::RawConnection;
 use crate::mesh::Address;
 use crate::node::calls::Message;
@@ -52,7 +51,7 @@ impl Shard {
             return;
         }
         let shard = self.clone();
-        let task = executor::spawn(async move {
+        self.calls.serve(from, token, async move {
             let reply = work.await;
             // This may be the running task, which must not be dropped. So detach it.
             if let Some(task) = shard.calls.served(from, token) {
@@ -60,7 +59,6 @@ impl Shard {
             }
             shard.reply(from, token, reply);
         });
-        self.calls.serving(from, token, task);
     }
 
     fn reply(&self, to: crate::base::ShardId, token: u64, reply: super::Reply) {

@@ -25,8 +25,8 @@ pub struct Calls {
     next_token: Cell<u64>,
     to_shards: RefCell<FxHashMap<u64, Sender<Reply>>>,
     to_control: RefCell<FxHashMap<u64, Sender<ControlReply>>>,
-    /// Calls of other shards that are being served.
-    serving: RefCell<FxHashMap<(ShardId, u64), executor::Task<()>>>,
+    /// Calls of other shards that are being served. The task is `None` while it is being spawned.
+    serving: RefCell<FxHashMap<(ShardId, u64), Option<executor::Task<()>>>>,
 }
 
 impl Calls {
@@ -62,14 +62,19 @@ impl Calls {
         }
     }
 
-    /// Keeps the task that serves another shard's call, so that it can be cancelled.
-    pub fn serving(&self, from: ShardId, token: u64, task: executor::Task<()>) {
-        self.serving.borrow_mut().insert((from, token), task);
+    /// Runs the work for another shard's call as a task that can be cancelled. The work must call [`Self::served`] when it ends.
+    pub fn serve(&self, from: ShardId, token: u64, work: impl Future<Output = ()> + 'static) {
+        // glommio polls a new task at once, so the call may be served before `spawn` returns.
+        self.serving.borrow_mut().insert((from, token), None);
+        let task = executor::spawn(work);
+        if let Some(slot) = self.serving.borrow_mut().get_mut(&(from, token)) {
+            *slot = Some(task);
+        }
     }
 
     /// A call was served. Returns its task. If that is the running task, it must not be dropped.
     pub fn served(&self, from: ShardId, token: u64) -> Option<executor::Task<()>> {
-        self.serving.borrow_mut().remove(&(from, token))
+        self.serving.borrow_mut().remove(&(from, token)).flatten()
     }
 
     fn forget(&self, token: u64) -> bool {
@@ -152,5 +157,33 @@ impl Drop for Remote {
             };
             self.hub.send(self.owner, cancel);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::io::executor::testing::run_on_shard;
+    use crate::io::executor::yield_to_io;
+
+    #[test]
+    fn a_served_call_leaves_no_entry_however_soon_it_ends() {
+        run_on_shard(|| async {
+            let (calls, from) = (Rc::new(Calls::default()), ShardId(1));
+            for yields in 0..3 {
+                let (server, (done, ended)) = (calls.clone(), oneshot::oneshot());
+                calls.serve(from, yields, async move {
+                    for _ in 0..yields {
+                        yield_to_io().await;
+                    }
+                    if let Some(task) = server.served(from, yields) {
+                        task.detach();
+                    }
+                    done.send(());
+                });
+                assert_eq!(ended.await, Some(()));
+                assert!(calls.serving.borrow().is_empty(), "after {yields} yields");
+            }
+        });
     }
 }
