@@ -1,8 +1,9 @@
 //! Even a few connections use all cores, and every connection reaches every partition.
 
-use kafka_protocol::messages::ApiVersionsRequest;
+use kafka_protocol::messages::{ApiVersionsRequest, DescribeTransactionsRequest, TransactionalId};
 
-use crate::common::wire::batch;
+use crate::common::groups::await_coordinator;
+use crate::common::wire::{batch, text};
 use crate::common::{Broker, Options, PATIENCE, announce, is_ringlog, wait_for};
 
 const COUNTS: [usize; 4] = [2, 4, 6, 10];
@@ -24,6 +25,18 @@ fn connections_made_one_after_the_other_are_spread_evenly() {
         drop(connections);
         settled(&broker, 0);
     }
+}
+
+/// The other shard owns half of the ids, which is more than the 32,767 wakers that glommio allows a task.
+#[test]
+fn one_request_can_wait_for_tens_of_thousands_of_calls_to_other_shards() {
+    const IDS: usize = 80_000;
+    let broker = Broker::start(Options::default());
+    let mut connection = broker.connect();
+    await_coordinator(&mut connection, "any", 1);
+    let ids = (0..IDS).map(|it| TransactionalId(text(&it.to_string())));
+    let request = DescribeTransactionsRequest::default().with_transactional_ids(ids.collect());
+    assert_eq!(connection.call(0, &request).transaction_states.len(), IDS);
 }
 
 /// A client opens all its connections at once, before it sends anything.

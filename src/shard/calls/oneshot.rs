@@ -4,7 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
 use std::rc::Rc;
-use std::task::{Context, Poll, Waker};
+use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
 
 /// Creates a channel for one value.
 pub(crate) fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
@@ -76,6 +77,8 @@ pub(crate) async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) ->
         .map(|future| Started::Waiting(Box::pin(future)))
         .collect();
     poll_fn(|cx| {
+        let shared = Waker::from(Arc::new(SharedWaker(cx.waker().clone())));
+        let cx = &mut Context::from_waker(&shared);
         started.iter_mut().for_each(|future| future.poll(cx));
         Poll::Ready(())
     })
@@ -88,6 +91,15 @@ pub(crate) async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) ->
         });
     }
     outputs
+}
+
+/// Lets any number of futures hold one waker of their task. glommio aborts when a task has 32,767 wakers.
+struct SharedWaker(Waker);
+
+impl Wake for SharedWaker {
+    fn wake(self: Arc<Self>) {
+        self.0.wake_by_ref();
+    }
 }
 
 /// With its own type, the code of each future would be compiled into both places that poll it.
