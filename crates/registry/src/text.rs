@@ -16,16 +16,38 @@ impl Text {
         self.0.len()
     }
 
-    /// Moves it into the rest of a block, or into the next one.
-    pub(crate) fn pack(&mut self, block: &mut BytesMut) {
-        if self.0.len() > PACKED_BYTES_MAX {
+    #[cfg(test)]
+    pub(crate) fn shares_block(&self) -> bool {
+        !self.0.is_unique()
+    }
+}
+
+/// Moves stored texts into blocks.
+#[derive(Default, Debug)]
+pub(crate) struct Packer {
+    /// The unused part of the current block.
+    block: BytesMut,
+    stored_bytes: usize,
+    deleted_bytes: usize,
+}
+
+impl Packer {
+    pub(crate) fn pack(&mut self, text: &mut Text) {
+        let len = text.len_bytes();
+        self.stored_bytes += len;
+        // One remaining text keeps its whole block. So packing pauses while deletions waste more than it saves.
+        if len > PACKED_BYTES_MAX || self.deleted_bytes > self.stored_bytes / 10 {
             return;
         }
-        if block.capacity() < self.0.len() {
-            *block = BytesMut::with_capacity(BLOCK_BYTES);
+        if self.block.capacity() < len {
+            self.block = BytesMut::with_capacity(BLOCK_BYTES);
         }
-        block.extend_from_slice(&self.0);
-        self.0 = block.split().freeze();
+        self.block.extend_from_slice(&text.0);
+        text.0 = self.block.split().freeze();
+    }
+
+    pub(crate) fn count_deleted(&mut self, text: &Text) {
+        self.deleted_bytes += text.len_bytes();
     }
 }
 
@@ -45,11 +67,11 @@ impl Deref for Text {
 
 #[test]
 fn packed_texts_stay_as_they_were() {
-    let mut block = BytesMut::new();
+    let mut packer = Packer::default();
     let texts = (0..100).map(|it| "\u{e9}".repeat(it * it));
     let packed = Vec::from_iter(texts.clone().map(|it| {
         let mut text = Text::from(it);
-        text.pack(&mut block);
+        packer.pack(&mut text);
         text
     }));
     assert!(texts.zip(packed).all(|(text, packed)| *text == *packed));

@@ -366,3 +366,19 @@ fn a_record_has_the_schema_of_its_subjects_context() {
         }
     }
 }
+
+#[test]
+fn a_schema_among_deleted_ones_does_not_keep_their_texts_in_memory() {
+    let mut model = Model::default();
+    model.register("first", &avro("first:int")).unwrap();
+    for index in 0..10 {
+        model
+            .register("gone", &avro(&format!("f{index}:int")))
+            .unwrap();
+        assert_eq!(model.code("DELETE /subjects/gone"), 200);
+        assert_eq!(model.code("DELETE /subjects/gone?permanent=true"), 200);
+    }
+    model.register("last", &avro("last:int")).unwrap();
+    let is_packed = |subject| model.state.versions(subject)[0].content.text.shares_block();
+    assert_eq!(["first", "last"].map(is_packed), [true, false]);
+}

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
 
-use bytes::BytesMut;
 use serde_json::{Map, Value};
 
 pub use crate::content::Version;
 use crate::names::{self, ALL_CONTEXTS, DEFAULT_CONTEXT};
 use crate::record::{Entry, Key, Kind};
 use crate::schemas::wire::{Guid, SchemaName};
+use crate::text::Packer;
 pub use replay::Ignored;
 
 #[derive(Default, Debug)]
@@ -35,8 +35,7 @@ pub struct State {
     rival_records: BTreeMap<Place, Entry>,
     /// The highest offset that a key of Redpanda has named.
     last_claim: Option<i64>,
-    /// The room for the next texts.
-    block: BytesMut,
+    packer: Packer,
     /// Counts the changes of configs.
     pub(crate) config_changes: u64,
 }

@@ -209,7 +209,7 @@ impl State {
                 return Err(Ignored::Rival { place, id });
             }
             _ => {
-                content.text.pack(&mut self.block);
+                self.packer.pack(&mut content.text);
                 Arc::new(content)
             }
         };
@@ -271,6 +271,7 @@ impl State {
             self.context_mut(&place.0)
                 .guids
                 .remove(&(version.content.guid, version.id));
+            self.packer.count_deleted(&version.content.text);
         }
     }
 
