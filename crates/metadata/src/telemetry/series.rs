@@ -126,10 +126,11 @@ impl ClientMetrics {
         });
         debug_assert!(result.is_ok(), "the payload was checked before");
         // A client always pushes all its gauges. Those that are missing no longer exist.
-        let push = pusher.pushes;
+        // Missing counters keep their sums, unless they would crowd out new series.
+        let (push, has_room) = (pusher.pushes, pusher.series.len() < series_max);
         pusher
             .series
-            .retain(|_, value| value.is_counter || value.push == push);
+            .retain(|_, value| value.push == push || value.is_counter && has_room);
         let idle_ms = i64::from(pushed.interval_ms) * 3;
         pusher.ends = now.plus_ms(idle_ms.max(CLIENT_INSTANCE_IDLE_MS));
         if room > 0 {
@@ -379,6 +380,17 @@ mod tests {
         let len: usize = metrics.pushers.values().map(Pusher::len).sum();
         assert_eq!(len, metrics.len);
         assert!(telemetry.dropped() > 40 * 5);
+    }
+
+    #[test]
+    fn counters_that_a_client_no_longer_pushes_make_room_for_new_ones() {
+        let telemetry = Telemetry::default();
+        let counter = |n| metric(&format!("org.apache.kafka.{n}"), Kind::Total, 1.0, &[]);
+        let old = Vec::from_iter((1..=CLIENT_SERIES_MAX).map(counter));
+        for metrics in [old, vec![counter(0)], vec![counter(0)]] {
+            telemetry.keep(&pushed(1, &metrics), MonoMs(0));
+        }
+        assert_eq!(lines(&telemetry), ["org_apache_kafka_0 c1 1"]);
     }
 
     #[test]
