@@ -91,7 +91,7 @@ compile() {
         mv "$work/glommio" "$glommio"
     fi
     # The liburing inside glommio uses cpu_set_t, which musl declares only with _GNU_SOURCE.
-    env TARGET_CFLAGS=-D_GNU_SOURCE "${setting}_STRIP=none" "${setting}_DEBUG=line-tables-only" \
+    env "CFLAGS_$1_unknown_linux_musl=-D_GNU_SOURCE" "${setting}_STRIP=none" "${setting}_DEBUG=line-tables-only" \
         cargo zigbuild --locked --profile "$2" --target "$1-unknown-linux-musl" --target-dir "$target" \
         --config "paths=['$glommio']"
 }

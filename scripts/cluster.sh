@@ -38,7 +38,7 @@ start_brokers() {
 }
 
 ringlog() {
-    [[ -n ${RINGLOG:-} ]] || cargo build --quiet --release --manifest-path "$here/../Cargo.toml"
+    [[ -n ${RINGLOG:-} ]] || (cd "$here/.." && cargo build --quiet --release)
     echo "${RINGLOG:-$here/../target/release/ringlog}"
 }
 

@@ -13,7 +13,7 @@ pub(crate) const ELASTIC_MEMORY_DIVISOR: usize = 2;
 /// They never shrink below this, so that clients still make progress.
 pub(crate) const BUDGET_PERCENT_MIN: usize = 12;
 
-/// The interval at which the control group's limit is read again, and at which a shortage makes the allocator release free memory.
+/// The interval at which the control group's limit is read again, and at which the allocator releases free memory.
 pub(crate) const MEMORY_LIMIT_INTERVAL_MS: i64 = 5_000;
 
 /// The part of the limit for responses that wait for their clients. Copied records may use half of it, so readers of remote storage

@@ -30,9 +30,7 @@ impl MemoryWatch {
         let is_slow_check = now >= self.slow_check_due;
         if is_slow_check {
             self.slow_check_due = now.plus_ms(MEMORY_LIMIT_INTERVAL_MS);
-            if shared.percent() < 100 {
-                memory::give_back();
-            }
+            memory::give_back();
         }
         publish(shard);
         shard.partitions.storage.pool.begin_second();

@@ -318,3 +318,22 @@ fn the_console_ranks_groups_that_it_reads_in_steps() {
     );
     assert_eq!(lags("/api/topics", "/topics/0/groups"), [120, 119, 118]);
 }
+
+#[test]
+fn an_idle_broker_returns_the_memory_of_a_burst() {
+    const PARTITIONS: i32 = 200;
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    let mut connection = broker.connect();
+    connection.create_topic("t", PARTITIONS, &[]);
+    // The requests are small, because the end of a large one releases memory in any case.
+    let request = produce_to_all("t", PARTITIONS, -1, batch(&[&[7; 2000]]));
+    connection.call(7, &request);
+    let before = anonymous_kib(broker.pid()) << 10;
+    for _ in 0..150 {
+        connection.call(7, &request);
+    }
+    // The burst has filled the record cache of 32 MiB. Its pool keeps at most 11 MiB.
+    wait_until("the release of the record cache", LIMIT, || {
+        anonymous_kib(broker.pid()) << 10 < before + 24 * MIB
+    });
+}

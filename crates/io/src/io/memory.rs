@@ -34,8 +34,9 @@ enum HugePages {
 
 static HUGE_PAGES: Mutex<HugePages> = Mutex::new(HugePages::Unmanaged);
 
-/// Huge pages are forbidden again after this time without high throughput.
-const QUIET_SECONDS_MAX: u32 = 60;
+/// Huge pages are forbidden again after this time without high throughput. That must happen before idle partitions free their
+/// records: the kernel would fill the released ranges to make huge pages, and the allocator would not release them again.
+const QUIET_SECONDS_MAX: u32 = 3;
 
 impl HugePages {
     fn with_load(self) -> HugePages {
@@ -152,8 +153,65 @@ pub fn hide() -> std::io::Result<()> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
+    use std::alloc::{GlobalAlloc, Layout};
+    use std::time::{Duration, Instant};
+
+    use mimalloc::MiMalloc;
+
     use super::*;
+    use crate::io::chunk::PAGE;
+
+    /// Resident memory from mimalloc, which is not the global allocator of these tests.
+    pub(crate) struct Block(usize, Layout);
+
+    impl Block {
+        pub(crate) fn new(bytes: usize) -> Block {
+            // A huge page would make released memory resident again.
+            prctl(libc::PR_SET_THP_DISABLE, 1);
+            let layout = Layout::from_size_align(bytes, PAGE).unwrap();
+            // SAFETY: the size is not zero, and the write stays inside the allocation.
+            unsafe {
+                let start = MiMalloc.alloc(layout);
+                assert!(!start.is_null());
+                start.write_bytes(1, bytes);
+                Block(start as usize, layout)
+            }
+        }
+
+        /// Returns the address.
+        pub(crate) fn free(self) -> usize {
+            // SAFETY: the block came from this allocator with this layout.
+            unsafe { MiMalloc.dealloc(self.0 as *mut u8, self.1) };
+            self.0
+        }
+    }
+
+    pub(crate) fn assert_released(addresses: &[usize]) {
+        let is_resident = |address: &usize| {
+            let mut state = 0_u8;
+            // SAFETY: the kernel writes one byte for one page, and does not access the page.
+            unsafe { libc::mincore(*address as *mut _, PAGE, &raw mut state) };
+            state & 1 == 1
+        };
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while addresses.iter().any(is_resident) {
+            assert!(Instant::now() < deadline, "freed memory is still resident");
+            // Only a thread that has allocated can purge what others have released.
+            Block::new(PAGE).free();
+            give_back();
+            std::thread::sleep(Duration::from_millis(20));
+        }
+    }
+
+    /// This depends on `.cargo/config.toml`.
+    #[test]
+    fn a_large_block_does_not_keep_its_freed_neighbors_resident() {
+        let kept = Block::new(128 << 10);
+        let others = [128 << 10; 16].map(Block::new);
+        assert_released(&others.map(Block::free));
+        kept.free();
+    }
 
     #[test]
     fn the_process_uses_a_part_of_what_it_may() {

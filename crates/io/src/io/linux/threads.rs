@@ -12,10 +12,13 @@ use std::time::{Duration, Instant};
 
 use rlimit::Resource;
 
-use crate::io::cgroup;
+use crate::io::{cgroup, memory};
 
 /// A thread without work ends after this time, unless it is the last one.
 const IDLE_MAX: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
+
+/// A thread without work releases its free memory after this time, by which the results of its jobs have usually been freed.
+const RELEASE_AFTER: Duration = Duration::from_secs(1);
 
 /// The threads that the process may still start beside the first one of each kind. They only make work faster, so they get a
 /// quarter of its limit, and leave the rest for those that it cannot do without.
@@ -184,14 +187,23 @@ impl Shared {
             }
             queue.idle.push(me.clone());
             drop(queue);
-            if is_last {
-                thread::park();
-            } else {
-                thread::park_timeout(IDLE_MAX.saturating_sub(idle));
-            }
+            park(idle, is_last);
             queue = self.queue();
             queue.idle.retain(|it| it.id() != me.id());
         }
+    }
+}
+
+/// Sleeps until a job arrives, or until the next deadline of a thread that has been idle for this long.
+fn park(idle: Duration, is_last: bool) {
+    if idle < RELEASE_AFTER {
+        return thread::park_timeout(RELEASE_AFTER.saturating_sub(idle));
+    }
+    memory::give_back();
+    if is_last {
+        thread::park();
+    } else {
+        thread::park_timeout(IDLE_MAX.saturating_sub(idle));
     }
 }
 
@@ -201,6 +213,20 @@ mod tests {
     use std::sync::mpsc::channel;
 
     use super::*;
+    use crate::io::memory::tests::{Block, assert_released};
+
+    #[test]
+    fn an_idle_thread_releases_its_free_memory() {
+        let threads = Employer::new("test").unwrap().threads("x", 1, 0);
+        let (done, result) = channel();
+        let job = move || {
+            let block = Block::new(48 << 10);
+            let freed_elsewhere = thread::spawn(|| block.free()).join().unwrap();
+            done.send(freed_elsewhere).unwrap();
+        };
+        threads.run(Box::new(job));
+        assert_released(&[result.recv().unwrap()]);
+    }
 
     #[test]
     fn threads_start_with_the_work_up_to_their_limit_and_end_without_it() {
