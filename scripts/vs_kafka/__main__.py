@@ -39,6 +39,7 @@ def arguments():
                         help="add rows with 10 times the partitions, producers and consumer groups to the overview")
     parser.add_argument("--without", metavar="kafka,floor", type=words, default=[], help="leave these out of the overview")
     parser.add_argument("--epoll", action="store_true", help="add Ringlog with ringlog.io=epoll to the overview")
+    parser.add_argument("--baseline", metavar="FILE", type=program, help="add another ringlog binary to the overview")
     parser.add_argument("--rounds", metavar="N", type=positive, help="the number of rounds [3; 5]")
     parser.add_argument("--seconds", metavar="N", type=positive, help="the length of each measurement in seconds [2; 10]")
     parser.add_argument("--warm-up", metavar="N", type=positive, help="the length of the warm-up in seconds, for Kafka's JVM: "
@@ -64,6 +65,12 @@ def arguments():
 
 def words(text):
     return text.split(",")
+
+
+def program(text: str) -> Path:
+    if not Path(text).is_file():
+        raise argparse.ArgumentTypeError(f"{text} is not a file")
+    return Path(text).resolve()
 
 
 def positive(text):
@@ -132,8 +139,10 @@ def run(options, chosen, drivers, overview, chosen_rows):
 
 
 def run_overview(options, chosen, data, told):
-    programs = sites.Programs(Ringlog.binary, (options.floor or built_floor()).resolve(), Path(Kafka.classpath).parent)
+    floor = (options.floor or built_floor()).resolve()
+    programs = sites.Programs(Ringlog.binary, floor, Path(Kafka.classpath).parent, options.baseline)
     kinds = [kind for kind in contest.KINDS if kind not in options.without] + [sites.EPOLL] * options.epoll
+    kinds += [sites.BASELINE] if options.baseline else []
     plan = contest.Plan(kinds, options.rounds, options.seconds,
                         options.warm_up, options.warm_up_max, options.repeats, machine.Limits(fdatasync_ms=options.fdatasync_ms))
     session = contest.Contest(plan, programs, data, told.runs)

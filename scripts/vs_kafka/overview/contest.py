@@ -106,7 +106,7 @@ class Contest:
             return sites.floor(self.folder, self.programs, group)
         if (replicas := group[0].load.replicas) > 1:
             return sites.cluster(kind, self.folder, self.programs, replicas, len(os.sched_getaffinity(0)))
-        return sites.single(kind, self.folder)
+        return sites.single(kind, self.folder, self.programs)
 
     def stop(self, kind: str) -> None:
         self.endings.pop(kind, None)

@@ -19,6 +19,8 @@ CERTIFICATES = Path(__file__).resolve().parents[3] / "tests" / "certificates"
 SETTINGS = "log.segment.delete.delay.ms=0\n"
 # Ringlog without io_uring.
 EPOLL, ON_EPOLL = "epoll", "ringlog.io=epoll\n"
+# Another build of Ringlog.
+BASELINE = "baseline"
 CLUSTER_SETTINGS = f"{SETTINGS}auto.leader.rebalance.enable=false\nmin.insync.replicas=2\n"
 # On two cores a JVM has one optimizing compiler, which a full load starves for minutes. More of them only shorten the warm-up.
 # They must not end, because their CPU time is counted by thread.
@@ -31,6 +33,11 @@ class Programs:
     floor: Path
     # The directory with Kafka's jars.
     jars: Path
+    baseline: Path | None = None
+
+    def broker(self, kind: str) -> Path:
+        """The load always comes from `ringlog`, so that only the brokers differ."""
+        return self.baseline if kind == BASELINE and self.baseline else self.ringlog
 
 
 @dataclass(frozen=True)
@@ -94,6 +101,7 @@ class Kafka(brokers.Kafka):
 
 
 class Ringlog(brokers.Ringlog):
+    binary: Path  # type: ignore[assignment]
     more_settings = ""
 
     def prepare(self) -> None:
@@ -110,8 +118,11 @@ class RinglogOnEpoll(Ringlog):
 
 
 @contextmanager
-def single(kind: str, folder: Path) -> Iterator[Site]:
-    with {"kafka": Kafka, "ringlog": Ringlog, EPOLL: RinglogOnEpoll}[kind](folder) as broker:
+def single(kind: str, folder: Path, programs: Programs) -> Iterator[Site]:
+    broker: Kafka | Ringlog = Kafka(folder) if kind == "kafka" else (RinglogOnEpoll if kind == EPOLL else Ringlog)(folder)
+    if isinstance(broker, Ringlog):
+        broker.binary = programs.broker(kind)
+    with broker:
         yield Site(broker.address, broker.tls_address, [broker])
 
 
@@ -137,8 +148,8 @@ class PlainCluster(Cluster):
 @contextmanager
 def cluster(kind: str, folder: Path, programs: Programs, size: int, cores: int) -> Iterator[Site]:
     with home_in(folder, kind) as home:
-        program, settings = ("ringlog", CLUSTER_SETTINGS + ON_EPOLL) if kind == EPOLL else (kind, CLUSTER_SETTINGS)
-        nodes = PlainCluster(str(home), programs.ringlog, [programs.jars], [program] * size, 1, settings, cores,
+        program, settings = "kafka" if kind == "kafka" else "ringlog", CLUSTER_SETTINGS + ON_EPOLL * (kind == EPOLL)
+        nodes = PlainCluster(str(home), programs.broker(kind), [programs.jars], [program] * size, 1, settings, cores,
                              [*brokers.KAFKA_JVM, *COMPILERS])
         try:
             yield Site(nodes.address.split(",")[0], "", nodes.brokers, nodes.controllers)

@@ -9,11 +9,11 @@ from ..rounds import Run
 from ..summary import digits
 from .contest import COLD, KINDS
 from .rows import CPU, Row
-from .sites import EPOLL
+from .sites import BASELINE, EPOLL
 
 NOT_MEASURED, NOT_STEADY = "not measured", "Kafka not steady"
 COLUMNS = ("load", "figure", "Kafka", "Ringlog", "Ringlog / Kafka", "floor", "Ringlog / floor")
-EPOLL_COLUMNS = ("on epoll", "on epoll / Ringlog")
+OPTIONAL_COLUMNS = {EPOLL: ("on epoll", "on epoll / Ringlog"), BASELINE: ("baseline", "baseline / Ringlog")}
 
 
 @dataclass(frozen=True)
@@ -28,8 +28,8 @@ def document(facts: Sequence[str], rows: Sequence[Row], runs: Sequence[Run], not
     lines = ["# Ringlog beside Apache Kafka: overview", "", *(f"- {fact}" for fact in facts)]
     if any(run.busy and not run.discarded for run in runs):
         lines.append(f"- {markdown.BUSY} marks figures from a busy machine; results.json has the reasons")
-    has_epoll = any(run.contestant == EPOLL for run in runs)
-    kinds, columns = ([*KINDS, EPOLL], [*COLUMNS, *EPOLL_COLUMNS]) if has_epoll else ([*KINDS], [*COLUMNS])
+    others = [kind for kind in OPTIONAL_COLUMNS if any(run.contestant == kind for run in runs)]
+    kinds, columns = [*KINDS, *others], [*COLUMNS, *(column for kind in others for column in OPTIONAL_COLUMNS[kind])]
     lines += ["", markdown.line(columns), markdown.line(["---"] * 2 + ["--:"] * (len(columns) - 2))]
     for row in rows:
         title = f"`{row.name}`: {row.what}"
@@ -60,8 +60,8 @@ def divided(one: Cell | None, other: Cell | None) -> Cell | None:
 
 
 def line(title: str, figure: str, cells: Sequence[Cell | None]) -> str:
-    kafka, ringlog, floor, *epoll = cells
-    more = [text(it) for one in epoll for it in (one, divided(one, ringlog))]
+    kafka, ringlog, floor, *others = cells
+    more = [text(it) for one in others for it in (one, divided(one, ringlog))]
     ratio = divided(ringlog, kafka)
     return str(markdown.line([title, figure, text(kafka), text(ringlog), NOT_STEADY if ratio and ratio.is_cold else text(ratio),
                               text(floor), text(divided(ringlog, floor)), *more]))

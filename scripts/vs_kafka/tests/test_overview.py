@@ -18,6 +18,12 @@ def cells(runs: list[Run], name: str, figure: str) -> list[str]:
     return [line for line in lines if f"| {figure}" in line][-1].strip("| ").split(" | ")[-5:]
 
 
+class BaselineTest(unittest.TestCase):
+    def test_a_baseline_is_divided_by_ringlog(self) -> None:
+        runs = [Run("commits", BENCH, kind, 1, figures={rows.CPU: cpu}) for kind, cpu in (("ringlog", 20), ("baseline", 30))]
+        self.assertEqual([float(it) for it in cells(runs, "commits", rows.CPU)[-2:]], [30, 1.5])
+
+
 class RowsTest(unittest.TestCase):
     def test_names_are_unique(self) -> None:
         names = [it.name for it in (*rows.ALL, *scenarios(1))]
