@@ -2,7 +2,7 @@
 """Compresses months of use into an hour, and checks that the brokers' resource use does not grow with their age.
 
 Three nodes with TLS, the schema registry and tiered storage get new connections, groups, producer ids, transactions, topics and
-schemas at fixed rates. Everything expires within a minute. Each minute, node 3 restarts and leaders move. Nodes 1 and 2 never
+schemas at fixed rates. Everything expires within minutes. Each minute, node 3 restarts and leaders move. Nodes 1 and 2 never
 restart, and their resources are sampled.
 
 The trial compares the medians of the second and the last quarter of the run. It fails if a figure grows by more than 5% or is

@@ -92,6 +92,12 @@ def metric_figures(node: LoopbackNode) -> Figures:
             **{DETAIL + name: metric_sum(series, name) for name in names}}
 
 
+def kernel_figures(slab_kib: float | None, socket_kib: float | None) -> Figures:
+    """Only the sum is judged. Sockets hold a few pages of requests in transit, so 5% of that alone is less than one page."""
+    total = None if slab_kib is None or socket_kib is None else slab_kib + socket_kib
+    return {"slab and socket memory, KiB": total, f"{DETAIL}slab, KiB": slab_kib, f"{DETAIL}socket memory, KiB": socket_kib}
+
+
 def machine_figures() -> Figures:
-    return {"slab, KiB": read_number("/proc/meminfo", "SUnreclaim:"),
-            "socket memory, pages": read_number("/proc/net/sockstat", "TCP:.* mem")}
+    pages = read_number("/proc/net/sockstat", "TCP:.* mem")
+    return kernel_figures(read_number("/proc/meminfo", "SUnreclaim:"), pages and pages * os.sysconf("SC_PAGE_SIZE") / 1024)

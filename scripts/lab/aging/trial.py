@@ -15,7 +15,7 @@ from .latency import REFERENCE, compute_ms, latency_figures
 from .load import ROLL, TOPICS, WORKLOADS, Schemas
 from .pacing import PacedWorkload
 from .report import LOAD, Samples, show
-from .resources import DETAIL, cpu_seconds, disk_figures, disk_use, machine_figures, metric_figures, node_figures
+from .resources import cpu_seconds, disk_figures, disk_use, kernel_figures, machine_figures, metric_figures, node_figures
 
 # The caches have their smallest sizes, so that they fill during the warm-up. Core dumps make /proc/PID readable without root.
 SETTINGS = """\
@@ -24,6 +24,7 @@ ringlog.journal.bytes=16777216
 ringlog.remote.cache.bytes=16777216
 max.incremental.fetch.session.cache.slots=100
 ringlog.remote.orphan.retention.ms=30000
+rlmm.config.remote.log.metadata.topic.retention.ms=150000
 connections.max.idle.ms=10000
 offsets.retention.minutes=1
 offsets.retention.check.interval.ms=5000
@@ -39,6 +40,7 @@ log.cleaner.delete.retention.ms=10000
 log.cleaner.min.cleanable.ratio=0.1
 metadata.log.max.record.bytes.between.snapshots=65536
 """
+REMOTE_INDEX_TOPIC = "__remote_log_metadata"
 LONG_LIVED_TOPICS = (*TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC)
 COUNTERS = {"compactions": "ringlog_compactions_total", "bytes copied to remote storage": "ringlog_remote_copied_bytes_total",
             "bytes read from remote storage": "ringlog_remote_loaded_bytes_total"}
@@ -64,7 +66,8 @@ def create_topics(cluster: LoopbackCluster) -> None:
     schemas, lookups = Schemas(cluster, 1), [wire.find_coordinator(0), wire.find_coordinator(1)]
     schemas.step(0)
     cluster.nodes[0].wait_until(lambda: not any(it.error(schemas.client.call(it)) for it in lookups), pause=0.2)
-    for topic in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "_schemas"):
+    cluster.nodes[0].wait_until(lambda: wire.parse_metadata(schemas.client.call(wire.metadata([REMOTE_INDEX_TOPIC]))), pause=0.2)
+    for topic in (OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "_schemas", REMOTE_INDEX_TOPIC):
         cluster.command("topic", "set", topic, ROLL)
 
 
@@ -139,14 +142,12 @@ class Trial:
         self.samples.add("cluster", latency_figures(self.client, self.cluster.home))
         for node in self.aging_nodes:
             figures = node_figures(node) | (metric_figures(node) if is_full else {})
-            if cgroup := self.cgroups.get(node):
-                figures["socket memory, KiB"] = cgroup.socket_bytes() / 1024
-                if is_full:
-                    figures["slab, KiB"] = cgroup.slab_bytes() / 1024
+            if is_full and (cgroup := self.cgroups.get(node)):
+                figures |= kernel_figures(cgroup.slab_bytes() / 1024, cgroup.socket_bytes() / 1024)
             self.samples.add(node.name, figures)
         self.samples.add(self.restarted_node.name, disk_figures(self.restarted_node))
-        prefix = DETAIL if self.cgroups else ""
-        self.samples.add("machine", {prefix + name: value for name, value in machine_figures().items()})
+        if not self.cgroups:
+            self.samples.add("machine", machine_figures())
         kib, files = disk_use(self.cluster.bucket)
         self.samples.add("bucket", {"disk blocks, KiB": kib.total(), "files": files.total()})
 
