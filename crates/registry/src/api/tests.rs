@@ -370,6 +370,9 @@ fn a_record_has_the_schema_of_its_subjects_context() {
 #[test]
 fn a_schema_among_deleted_ones_does_not_keep_their_texts_in_memory() {
     let mut model = Model::default();
+    // A soft deletion frees no text, so it does not stop the packing.
+    model.register("hidden", &avro("hidden:int")).unwrap();
+    assert_eq!(model.code("DELETE /subjects/hidden"), 200);
     model.register("first", &avro("first:int")).unwrap();
     for index in 0..10 {
         model

@@ -159,7 +159,7 @@ impl State {
                     all.filter(|it| it.1.is_deleted)
                         .map(|(subject, it)| (subject.clone(), it.number)),
                 ) {
-                    self.remove_version(&place);
+                    self.delete_version(&place);
                     // Its record is still in the topic.
                     let key = Key {
                         subject: place.0,
@@ -182,7 +182,7 @@ impl State {
 
     fn remove(&mut self, key: &Key) {
         match key.kind {
-            Kind::Schema(number) => self.remove_version(&(key.subject.clone(), number)),
+            Kind::Schema(number) => self.delete_version(&(key.subject.clone(), number)),
             Kind::Context => self.context_mut(&key.subject).is_declared = false,
             _ => self.config_changes += u64::from(self.settings.remove(key).is_some()),
         }
@@ -245,16 +245,19 @@ impl State {
         Ok(())
     }
 
-    fn remove_version(&mut self, place: &Place) {
+    fn delete_version(&mut self, place: &Place) {
+        if let Some(version) = self.remove_version(place) {
+            self.packer.count_deleted(&version.content.text);
+        }
+    }
+
+    /// Returns the version if it was the last one with its schema.
+    fn remove_version(&mut self, place: &Place) -> Option<Version> {
         self.rivals.remove(place);
         self.rival_records.remove(place);
-        let Some(versions) = self.subjects.get_mut(&place.0) else {
-            return;
-        };
-        let Ok(at) = versions.binary_search_by_key(&place.1, |it| it.number) else {
-            return;
-        };
-        let version = versions.remove(at);
+        let versions = self.subjects.get_mut(&place.0)?;
+        let at = versions.binary_search_by_key(&place.1, |it| it.number);
+        let version = versions.remove(at.ok()?);
         if versions.is_empty() {
             self.subjects.remove(&place.0);
         }
@@ -271,8 +274,9 @@ impl State {
             self.context_mut(&place.0)
                 .guids
                 .remove(&(version.content.guid, version.id));
-            self.packer.count_deleted(&version.content.text);
+            return Some(version);
         }
+        None
     }
 
     fn context_mut(&mut self, subject: &str) -> &mut Context {
