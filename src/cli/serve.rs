@@ -40,6 +40,7 @@ pub(super) struct Settled {
 /// Runs the broker until it shuts down.
 pub(super) fn serve(args: ServeArgs, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
     memory::spare_huge_pages();
+    memory::delay_release();
     let log = start_logging(&args.log_level, args.log_format)?;
     end_at_panic();
     let Settled {

@@ -32,6 +32,9 @@ impl MemoryWatch {
             self.slow_check_due = now.plus_ms(MEMORY_LIMIT_INTERVAL_MS);
             memory::give_back();
         }
+        if shard.id.index() == 0 && shared.percent() < 100 {
+            memory::give_back_now();
+        }
         publish(shard);
         shard.partitions.storage.pool.begin_second();
         if shard.id.index() == 0 {

@@ -71,7 +71,7 @@ pub(super) async fn run_periodic(shard: Rc<Shard>) {
         let of_arrivals = shard.clients.arrivals.take_has_freed_much();
         let frees_much = shard.clients.pressure.take_has_freed_much() || of_arrivals;
         if std::mem::replace(&mut freed_much, frees_much) && !frees_much {
-            memory::give_back();
+            memory::give_back_now();
         }
         if shard.id.index() == 0 && quotas.is_due(now.mono) {
             shard.clients.quotas.forget_idle();

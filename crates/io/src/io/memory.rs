@@ -9,9 +9,21 @@ use mimalloc as _;
 
 use crate::io::cgroup;
 
-// SAFETY: this is the declaration in `mimalloc.h`.
+// SAFETY: these are the declarations in `mimalloc.h`.
 unsafe extern "C" {
     fn mi_collect(force: bool);
+    fn mi_option_set_default(option: libc::c_int, value: libc::c_long);
+}
+
+/// `mi_option_purge_delay`: how long free memory stays resident, in milliseconds.
+const PURGE_DELAY: libc::c_int = 15;
+
+/// Keeps free memory for five seconds instead of one, which saves a busy shard most of its page faults. Call this before other
+/// threads start.
+#[doc(hidden)]
+pub fn delay_release() {
+    // SAFETY: the function stores one number, which no other thread reads yet.
+    unsafe { mi_option_set_default(PURGE_DELAY, 5_000) }
 }
 
 /// Returns memory that the current thread has freed to the system. The allocator does this only while the thread is
@@ -19,6 +31,13 @@ unsafe extern "C" {
 pub fn give_back() {
     // SAFETY: the function may be called at any time, and does not change memory that is in use.
     unsafe { mi_collect(false) }
+}
+
+/// The same, including memory that was freed only a moment ago.
+#[doc(hidden)]
+pub fn give_back_now() {
+    // SAFETY: as in `give_back`.
+    unsafe { mi_collect(true) }
 }
 
 /// Whether the process may get transparent huge pages.
@@ -194,14 +213,24 @@ pub(super) mod tests {
             unsafe { libc::mincore(*address as *mut _, PAGE, &raw mut state) };
             state & 1 == 1
         };
+        // Only a thread that has allocated can purge what others have released.
+        Block::new(PAGE).free();
         let deadline = Instant::now() + Duration::from_secs(30);
         while addresses.iter().any(is_resident) {
             assert!(Instant::now() < deadline, "freed memory is still resident");
-            // Only a thread that has allocated can purge what others have released.
-            Block::new(PAGE).free();
-            give_back();
+            give_back_now();
             std::thread::sleep(Duration::from_millis(20));
         }
+    }
+
+    /// An upgrade of mimalloc could renumber its options. No other option has this default.
+    #[test]
+    fn the_purge_delay_has_its_number() {
+        // SAFETY: this is the declaration in `mimalloc.h`, and the function checks its argument.
+        unsafe extern "C" {
+            safe fn mi_option_get(option: libc::c_int) -> libc::c_long;
+        }
+        assert_eq!(mi_option_get(PURGE_DELAY), 1_000);
     }
 
     /// This depends on `.cargo/config.toml`.
