@@ -327,13 +327,13 @@ fn an_idle_broker_returns_the_memory_of_a_burst() {
     connection.create_topic("t", PARTITIONS, &[]);
     // The requests are small, because the end of a large one releases memory in any case.
     let request = produce_to_all("t", PARTITIONS, -1, batch(&[&[7; 2000]]));
-    connection.call(7, &request);
-    let before = anonymous_kib(broker.pid()) << 10;
+    let mut peak = 0;
     for _ in 0..150 {
         connection.call(7, &request);
+        peak = peak.max(anonymous_kib(broker.pid()) << 10);
     }
     // The burst has filled the record cache of 32 MiB. Its pool keeps at most 11 MiB.
     wait_until("the release of the record cache", LIMIT, || {
-        anonymous_kib(broker.pid()) << 10 < before + 24 * MIB
+        anonymous_kib(broker.pid()) << 10 < peak - 21 * MIB
     });
 }

@@ -179,7 +179,8 @@ pub(super) mod tests {
     use mimalloc::MiMalloc;
 
     use super::*;
-    use crate::io::chunk::PAGE;
+
+    const PAGE: usize = crate::limits::PAGE_BYTES as usize;
 
     /// Resident memory from mimalloc, which is not the global allocator of these tests.
     pub(crate) struct Block(usize, Layout);
