@@ -25,9 +25,12 @@ pub struct Calls {
     next_token: Cell<u64>,
     to_shards: RefCell<FxHashMap<u64, Sender<Reply>>>,
     to_control: RefCell<FxHashMap<u64, Sender<ControlReply>>>,
-    /// Calls of other shards that are being served. The task is `None` while it is being spawned.
-    serving: RefCell<FxHashMap<(ShardId, u64), Option<executor::Task<()>>>>,
+    /// Calls of other shards that are being served.
+    serving: RefCell<FxHashMap<(ShardId, u64), ServingTask>>,
 }
+
+/// `None` while the task is being spawned.
+type ServingTask = Option<executor::Task<()>>;
 
 impl Calls {
     /// Registers a call to another shard. Returns its token, and the receiver of the answer.
