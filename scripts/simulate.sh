@@ -14,11 +14,11 @@ proofs=(
     OrphansCount:114
     RepairKeepsPrefix:407
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:224
+    CutKeepsProducers:256
     TruncationKeepsEntries:22
     JournalIsNotSynced:1
-    JournalSyncsLastBlockOnly:5
-    JournalLeavesGap:2
+    JournalSyncsLastBlockOnly:6
+    JournalLeavesGap:5
     JournalNeedsNoSpace:5
     CheckpointIsNotSynced:10
     FailedPartitionsFreeTheJournal:89
@@ -26,7 +26,7 @@ proofs=(
     EarlierLapsCount:15
     ReplayPassesHoles:27
     ReplayIsNotSynced:38
-    ReplayIntoSealed:41
+    ReplayIntoSealed:44
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:183
     ReplayRestoresRemoved:311
@@ -39,11 +39,11 @@ proofs=(
     MoveKeepsEntries:33
     ReplayPassesDamage:13
     ReplayMissesFiles:15
-    ReplayMissesFolder:11
+    ReplayMissesFolder:14
     MissingIsDeleted:17
-    MissingIsSealed:31
-    ReplayOverwritesOthers:47
-    ReplayLeavesGap:20
+    MissingIsSealed:42
+    ReplayOverwritesOthers:54
+    ReplayLeavesGap:23
     EntriesProveNothing:66
 )
 # The same for the controllers, in a storm.
