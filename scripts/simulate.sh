@@ -30,7 +30,7 @@ proofs=(
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:183
     ReplayRestoresRemoved:311
-    DeletionKeepsFirstEntries:117
+    DeletionKeepsFirstEntries:191
     TakenNameLosesRecords:227
     TrimBeforeFiles:53
     HandoverKeepsEntries:4
@@ -44,7 +44,7 @@ proofs=(
     MissingIsSealed:42
     ReplayOverwritesOthers:54
     ReplayLeavesGap:23
-    EntriesProveNothing:66
+    EntriesProveNothing:76
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
