@@ -1,14 +1,15 @@
 //! A thread that runs transfers side by side.
 
 use std::future::pending;
+use std::io;
 use std::sync::Arc;
 use std::thread;
 
-use tokio::runtime::{Builder, Handle};
+use tokio::runtime::{Builder, Handle, Runtime};
 
 use crate::failure::Failure;
 use crate::io::priority::set_nice;
-use crate::limits::PARTS_MAX;
+use crate::limits::{PARTS_MAX, THREAD_IDLE_MAX};
 use crate::settings::RemoteSettings;
 use crate::transfers::Transfers;
 
@@ -25,12 +26,7 @@ impl Lane {
     ) -> Result<Lane, Failure> {
         let failed = |why| Failure::unavailable(&why);
         let transfers = Arc::new(Transfers::open(settings)?);
-        let mut runtime = Builder::new_current_thread();
-        let runtime = runtime.enable_all().thread_name(name);
-        let runtime = runtime
-            .max_blocking_threads(2 * PARTS_MAX)
-            .build()
-            .map_err(failed)?;
+        let runtime = runtime(name).map_err(failed)?;
         let lane = Lane {
             runtime: runtime.handle().clone(),
             transfers,
@@ -56,4 +52,28 @@ impl Lane {
         let job = job(self.transfers.clone());
         self.runtime.spawn(async move { reply(job.await) });
     }
+}
+
+fn runtime(name: &str) -> io::Result<Runtime> {
+    Builder::new_current_thread()
+        .enable_all()
+        .thread_name(name)
+        .max_blocking_threads(2 * PARTS_MAX)
+        .thread_keep_alive(THREAD_IDLE_MAX)
+        .build()
+}
+
+#[test]
+fn a_light_load_does_not_keep_the_threads_of_a_burst() {
+    let runtime = runtime("test").unwrap();
+    let worker = || {
+        runtime
+            .block_on(runtime.spawn_blocking(|| thread::current().id()))
+            .unwrap()
+    };
+    let first = worker();
+    assert!((0..20).any(|_| {
+        thread::sleep(std::time::Duration::from_millis(500));
+        worker() != first
+    }));
 }

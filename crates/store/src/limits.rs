@@ -20,6 +20,10 @@ pub const DESCRIPTORS: u64 = 2 * (LOADS_MAX + 2 * INDEX_LOADS_MAX + PARTS_MAX + 
 /// Copies yield to the shards, which have ten times their weight. They must not starve, or the disk fills.
 pub(crate) const COPY_NICE: i32 = 10;
 
+/// How long a thread for file operations stays without work. Tokio wakes its idle threads in turn, so with its default of 10 seconds a
+/// light load keeps all threads of the largest burst. Each holds about 1 MiB in the allocator.
+pub(crate) const THREAD_IDLE_MAX: Duration = Duration::from_millis(100);
+
 pub(crate) const CONNECT_MAX: Duration = Duration::from_secs(5);
 
 /// The time to ask the instance metadata service for the region. It answers within milliseconds, but outside EC2 nothing answers.
