@@ -141,10 +141,13 @@ impl ChunkPool {
         }
     }
 
-    /// Restarts the measurement of the throughput.
+    /// Restarts the measurement of the throughput, and frees the idle chunks that the last second would not have filled.
     #[doc(hidden)]
     pub fn begin_second(&self) {
-        self.appended_bytes.store(0, Ordering::Relaxed);
+        let appended = self.appended_bytes.swap(0, Ordering::Relaxed);
+        for (idle, (size, _)) in self.idle.iter().zip(CLASSES) {
+            while appended < size && idle.pop().is_some() {}
+        }
     }
 
     pub(crate) fn take(self: &Arc<Self>, class: ChunkClass) -> ChunkWriter {
@@ -401,5 +404,21 @@ impl WritePiece {
 impl fmt::Debug for WritePiece {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "WritePiece({} bytes)", self.len_bytes())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_chunks_follow_the_throughput() {
+        let pool = ChunkPool::new(1 << 30);
+        drop([0, 1, 2, 3, 3].map(|class| pool.take(ChunkClass(class))));
+        for (appended, kept) in [(1 << 20, [1, 1, 1, 2]), (20_000, [1, 1, 0, 0]), (0, [0; 4])] {
+            pool.count_append(appended);
+            pool.begin_second();
+            assert_eq!(pool.idle.each_ref().map(ArrayQueue::len), kept);
+        }
     }
 }
