@@ -16,6 +16,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::base::{Offset, PartitionIndex, ShardId, TopicId};
 use crate::io::files::{remove_directory, replace};
+use crate::io::spare_space::{SpareShare, with_spare};
 use crate::log::files::{
     CHECKPOINTED_TOPICS, CLEAN_SHUTDOWN, CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_START_OFFSETS,
     OffsetCheckpoint, RECOVERY_POINTS, TextError, format_clean_shutdown, format_offset_checkpoints,
@@ -163,7 +164,10 @@ impl Checkpoints {
             *known = start.offset.max(*known);
         }
         if advanced != kept.log_starts {
-            self.write(LOG_START_OFFSETS, &advanced)?;
+            // This frees space. Kafka Streams deletes records all the time, so it must not use up the share of retention.
+            let path = self.data_dir.join(LOG_START_OFFSETS);
+            let write = || self.write(LOG_START_OFFSETS, &advanced);
+            with_spare(&path, SpareShare::FirstQuarter, write)?;
             kept.log_starts = advanced;
         }
         Ok(())

@@ -7,7 +7,7 @@ use crate::common::codes::{KAFKA_STORAGE_ERROR, TOPIC_RESOURCE};
 use crate::common::groups::{await_commit, await_coordinator, commit_request};
 use crate::common::mount::{self, Kind};
 use crate::common::wire::{EARLIEST, LATEST, batch, config_change};
-use crate::common::{Broker, Options, wait_until};
+use crate::common::{Broker, Options, topics, wait_until};
 
 const FILE_SYSTEMS: [Kind; 3] = [Kind::Ext4(DISK_MIB), Kind::Xfs(300), Kind::Btrfs(256)];
 
@@ -129,4 +129,21 @@ fn retention_can_be_lowered_when_other_changes_are_refused() {
     assert!((1000..9999).any(|ms| set("flush.ms", ms) == KAFKA_STORAGE_ERROR));
     assert_eq!(set("retention.ms", 1000), 0);
     assert_eq!(set("retention.bytes", 1000), 0);
+}
+
+#[test]
+fn delete_records_frees_a_full_disk() {
+    let test = "delete_records_frees_a_full_disk";
+    let Some((broker, _mount)) = mount::broker_on(test, Kind::Ext4(DISK_MIB), quick_retention())
+    else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[("segment.bytes", "2000000")]);
+    for offset in 0..20 {
+        assert_eq!(connection.produce("t", 0, large_batch()), (0, offset));
+    }
+    fill(&broker);
+    assert_eq!(topics::delete_records(&mut connection, "t", 19), (0, 19));
+    (0..6).for_each(|_| wait_until_accepted(&mut connection, "t"));
 }

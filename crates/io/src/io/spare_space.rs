@@ -43,8 +43,8 @@ pub enum SpareShare {
     FirstQuarter,
 }
 
-/// Repeats an operation on a file of a data directory while it finds the disk full and spare space is left. The operation must not
-/// sync, because a repeated sync may succeed although the data is lost.
+/// Repeats an operation on a file of a data directory while it finds the disk full and spare space is left. The operation may sync
+/// only what it writes again, because a repeated sync may succeed although the data is lost.
 pub fn with_spare<T>(
     file: &Path,
     share: SpareShare,
