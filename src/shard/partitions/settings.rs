@@ -45,7 +45,8 @@ pub(crate) fn log_config(
         cleanup_delete: topic.cleanup_delete && list.is_none_or(|it| it.topic.retention_ms >= 0),
         cleanup_compact: topic.cleanup_compact,
         max_message_bytes: topic.max_message_bytes,
-        preallocate: topic.preallocate,
+        // In Kafka, the topic's setting takes no disk space. Whole segments would fill a disk that has worked with it.
+        preallocate: false,
         file_delete_delay_ms: topic.file_delete_delay_ms,
         timestamp_type: topic.message_timestamp_type,
         producer_id_expiration_ms: broker.producer_id_expiration_ms,

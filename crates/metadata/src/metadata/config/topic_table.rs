@@ -53,7 +53,7 @@ pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
     int "compression.zstd.level" = "3", between(-131_072, 22),
         in_effect("The zstd level for batches that the broker recompresses.");
     boolean "preallocate" = "false",
-        in_effect("Reserves disk space for a whole new segment at once. If off, segments grow in steps.");
+        not_yet("Kafka creates sparse segments of their full length. Ringlog always reserves space in steps.");
     string "message.timestamp.type" = "CreateTime", one_of(&["CreateTime", "LogAppendTime"]),
         in_effect("The clock for record timestamps: the producer's (CreateTime) or the broker's (LogAppendTime).");
     long "message.timestamp.before.max.ms" = "9223372036854775807", at_least(0),

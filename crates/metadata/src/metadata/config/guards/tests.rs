@@ -10,7 +10,7 @@ const HARMLESS: &[(&str, &str)] = &[
         "background.threads group.coordinator.background.threads group.coordinator.threads share.coordinator.threads \
          num.io.threads num.network.threads num.recovery.threads.per.data.dir num.replica.* queued.max.* \
          *.assignor.offload.enable *.buffer.max.bytes *.load.buffer.size *.purgatory.purge.interval.requests \
-         log.cleaner.io.buffer.* log.cleaner.threads",
+         log.cleaner.io.buffer.* log.cleaner.threads *preallocate",
     ),
     (
         "they only say when something happens",
