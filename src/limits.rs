@@ -219,7 +219,7 @@ pub const FOUNDED_TOGETHER_MAX: usize = 256;
 /// faster, and clients time out later (30 s).
 pub const RETIRE_WAIT_MS_MAX: i64 = 5_000;
 
-/// The directories of deleted partitions that a shard renames at a time: one for each of its threads for small files. Appends need
+/// The deleted partitions, or segments, that a shard renames at a time: one for each of its threads for small files. Appends need
 /// these threads, too, and must not wait behind a whole topic.
 pub(crate) const RENAMES_AT_ONCE: usize = 2;
 

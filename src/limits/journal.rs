@@ -30,6 +30,10 @@ pub(crate) const JOURNAL_DEMAND_MIN: u32 = if IS_SIMULATED { 2 } else { 64 };
 /// A file is created only if the disk has this much space left. Records need the rest more.
 pub(crate) const JOURNAL_FREE_BYTES_MIN: u64 = if IS_SIMULATED { 1 } else { 128 << 20 };
 
+/// With less free space than that, journals are removed if together they exceed this part of the disk, and four files.
+pub(crate) const JOURNALS_KEPT_DISK_DIVISOR: u64 = 100;
+pub(crate) const JOURNALS_KEPT_BYTES_MIN: u64 = 32 << 20;
+
 /// How long a measurement of the free space decides whether first records may precede their files.
 pub(crate) const FREE_SPACE_AGE_MS_MAX: i64 = 1_000;
 

@@ -86,6 +86,7 @@ pub(super) async fn run_periodic(shard: Rc<Shard>) {
             forget_sessions: sessions.is_due(now.mono),
         };
         shard.partitions.stop_abandoned();
+        shard.partitions.storage.reclaim_journals();
         look_after_partitions(&shard, tasks).await;
         if tasks.retention && !shard.image().is_alone() {
             let all = shard.partitions.all();

@@ -1,7 +1,6 @@
 //! The wall clock of a broker's process jumps both ways. Timeouts keep their length, and retention follows the clock.
 
 use std::fs;
-use std::process::Command;
 
 use kafka_protocol::messages::{DescribeGroupsRequest, FetchRequest, HeartbeatRequest};
 
@@ -24,18 +23,13 @@ struct Clock(tempfile::TempDir);
 impl Clock {
     fn new() -> Clock {
         let home = tempfile::tempdir().unwrap();
-        let mut compiler = Command::new("cc");
-        compiler
-            .args(["-shared", "-fPIC", "-o"])
-            .arg(home.path().join("clock.so"));
-        compiler.arg(deps::root().join("tests/broker/clock_jumps.c"));
-        assert!(compiler.status().expect("a C compiler").success());
+        deps::preload_library("tests/broker/clock_jumps.c", home.path());
         fs::write(home.path().join("days"), [0]).unwrap();
         Clock(home)
     }
 
     fn variables(&self) -> [(&'static str, String); 2] {
-        [("LD_PRELOAD", "clock.so"), ("CLOCK_SHIFT_FILE", "days")]
+        [("LD_PRELOAD", "preloaded.so"), ("CLOCK_SHIFT_FILE", "days")]
             .map(|(name, file)| (name, self.0.path().join(file).display().to_string()))
     }
 

@@ -109,3 +109,13 @@ pub fn skips_long(test: &str) -> bool {
     }
     !is_long()
 }
+
+/// Compiles a C file of the repository into `directory`. Returns the value for `LD_PRELOAD`.
+pub fn preload_library(source: &str, directory: &Path) -> String {
+    let library = directory.join("preloaded.so");
+    let mut compiler = Command::new("cc");
+    compiler.args(["-shared", "-fPIC", "-o"]).arg(&library);
+    compiler.arg(root().join(source));
+    assert!(compiler.status().expect("a C compiler").success());
+    library.display().to_string()
+}

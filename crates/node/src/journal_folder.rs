@@ -13,6 +13,7 @@ pub mod fuzz;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::base::{PartitionIndex, TopicPartition};
@@ -41,6 +42,12 @@ pub struct JournalFolder {
     data_dir: PathBuf,
     /// Held during each change of `meta.properties`.
     changing: Mutex<()>,
+    /// The size of the files that the running shards have created and not removed.
+    #[doc(hidden)]
+    pub bytes: AtomicU64,
+    /// The size that they had when records needed their space. Otherwise 0.
+    #[doc(hidden)]
+    pub reclaimed_bytes: AtomicU64,
 }
 
 impl JournalFolder {
@@ -48,6 +55,8 @@ impl JournalFolder {
         JournalFolder {
             data_dir: data_dir.to_owned(),
             changing: Mutex::default(),
+            bytes: AtomicU64::default(),
+            reclaimed_bytes: AtomicU64::default(),
         }
     }
 

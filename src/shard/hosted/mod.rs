@@ -67,6 +67,8 @@ pub struct Hosted {
     pub has_directory: Cell<bool>,
     /// The bytes that are only in memory, as last reported to the shard.
     pub unwritten_bytes: Cell<u64>,
+    /// The index of the data directory for which those bytes count.
+    pub(crate) unwritten_directory: Cell<usize>,
     /// The lap of the journal that has its last entry.
     pub(crate) lap: Cell<Lap>,
     pub(crate) name_hash: NameHash,
@@ -226,6 +228,7 @@ impl Hosted {
             dirty: Cell::new(false),
             has_directory: Cell::new(active.size_bytes > 0),
             unwritten_bytes: Cell::default(),
+            unwritten_directory: Cell::default(),
             lap: Cell::default(),
             last_append: Cell::default(),
             epoch_file: Cell::default(),

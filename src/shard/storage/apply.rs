@@ -27,7 +27,7 @@ use crate::shard::storage::Storage;
 use crate::shard::storage::files::{
     create_segment, cut, rename_deleted, write_indexes, write_snapshot,
 };
-use crate::shard::storage::journal::EntriesKept;
+use crate::shard::storage::journal::{self, EntriesKept};
 use crate::shard::storage::{reservations, spare};
 
 /// Operators set levels by this released name.
@@ -331,8 +331,11 @@ impl Storage {
                 file.set_len(op.from)?;
             }
             let volume = reservations::measure(file.path());
-            if let (Ok(()), Some(volume)) = (&allocated, volume) {
-                spare::refill_if_low(&log_dir.path, volume);
+            if let Some(volume) = volume {
+                journal::space::note_volume(&log_dir, volume);
+                if allocated.is_ok() {
+                    spare::refill_if_low(&log_dir.path, volume);
+                }
             }
             Ok((allocated, volume))
         })
@@ -509,18 +512,11 @@ impl Storage {
             // The oldest segments go first. Otherwise a crash would leave older records without the tombstones and the aborts
             // that belong to them.
             let _turn = hosted.deleting.lock().await;
-            let (directory, bases) = (hosted.directory().to_owned(), hosted.to_delete.take());
+            let bases = hosted.to_delete.take();
             if bases.is_empty() {
                 return;
             }
-            let rename = move || {
-                let mut paths = Vec::new();
-                for base in bases {
-                    paths.extend(rename_deleted(&directory, base)?);
-                }
-                Ok(paths)
-            };
-            let renamed = blocking::run(rename).await;
+            let renamed = storage.rename_segments(&hosted, bases).await;
             drop(job);
             match renamed {
                 Ok(paths) => storage.remove_later(&hosted, paths),
@@ -531,6 +527,21 @@ impl Storage {
                 ),
             }
         });
+    }
+
+    /// Each rename syncs the directory, and appends need the same threads. So only a few segments are queued there, however many expire.
+    async fn rename_segments(
+        &self,
+        hosted: &Hosted,
+        bases: Vec<Offset>,
+    ) -> io::Result<Vec<PathBuf>> {
+        let _turn = self.leaving.segment_renames.acquire().await;
+        let mut paths = Vec::new();
+        for base in bases {
+            let directory = hosted.directory().to_owned();
+            paths.extend(blocking::run(move || rename_deleted(&directory, base)).await?);
+        }
+        Ok(paths)
     }
 
     /// Removes renamed files after `file.delete.delay.ms`. Those that a crash leaves are removed by the next start.

@@ -46,7 +46,7 @@ use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::TaskBell;
 use crate::limits::{DISK_RING_ENTRIES, JOURNAL_FILE_BYTES};
-use crate::node::log_dirs::LogDirs;
+use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::shard::buffers::Buffers;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
@@ -91,6 +91,8 @@ impl Storage {
         let journal_files = journal::Journal::files_max(start) * journals.len();
         let journal_bytes = journal_files as u64 * u64::from(JOURNAL_FILE_BYTES);
         let buffers = Buffers::of_shard(start.shards);
+        let unwritten =
+            unwritten::Unwritten::new(buffers.abandoned_bytes, journal_bytes, journals.len());
         Rc::new(Storage {
             metrics,
             log_dirs: start.log_dirs.clone(),
@@ -111,7 +113,7 @@ impl Storage {
             epoch_files: Default::default(),
             recovery_points: Default::default(),
             reservations: reservations::Reservations::new(start.shards),
-            unwritten: unwritten::Unwritten::new(buffers.abandoned_bytes, journal_bytes),
+            unwritten,
             buffers,
             acks: Default::default(),
             watchers: Default::default(),
@@ -155,16 +157,31 @@ impl Storage {
     pub fn count_unwritten(&self, hosted: &Hosted) {
         let unwritten = || hosted.state.borrow().writes().unwritten_bytes();
         let now = if hosted.has_ended() { 0 } else { unwritten() };
+        let before = hosted.unwritten_bytes.replace(now);
+        if before == 0 && now > 0 && self.journals.len() > 1 {
+            hosted
+                .unwritten_directory
+                .set(self.directory_index(&hosted.log_dir()));
+        }
         self.unwritten
-            .count(hosted.unwritten_bytes.replace(now), now);
+            .count(hosted.unwritten_directory.get(), before, now);
+    }
+
+    fn directory_index(&self, log_dir: &Arc<LogDir>) -> usize {
+        let index = self
+            .journals
+            .iter()
+            .position(|it| Arc::ptr_eq(&it.log_dir, log_dir));
+        index.expect("each data directory has its journal")
     }
 
     /// True if too many bytes are only in memory. The partition's next batch then waits until more is written.
     pub fn is_behind(&self, hosted: &Hosted) -> bool {
         let shards = self.metrics.of_all_shards();
         let in_flight = || shards.iter().map(|it| it.in_flight_bytes.get()).sum();
+        let directory = || self.directory_index(&hosted.log_dir());
         self.unwritten
-            .is_behind(hosted.unwritten_bytes.get(), in_flight)
+            .is_behind(hosted.unwritten_bytes.get(), directory, in_flight)
     }
 
     /// Returns a segment's file. If it is not open, a blocking thread opens it.

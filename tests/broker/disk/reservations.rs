@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use ringlog::log::files::JOURNAL_FOLDER;
+
 use super::{DISK_MIB, LIMIT, fill_until_refused, small_disk};
 use crate::common::broker::Kind;
 use crate::common::files::log_bytes;
 use crate::common::groups::{await_commit, await_coordinator, commit_request};
-use crate::common::wire::{LATEST, batch};
+use crate::common::wire::{LATEST, batch, produce_to_all};
 use crate::common::{Broker, Options, mount, wait_until};
 
 /// Appends batches to a partition of `t`, and returns their size.
@@ -74,4 +76,63 @@ fn a_partition_of_committed_offsets_keeps_its_space_on_a_full_disk() {
     std::thread::sleep(Duration::from_secs(3));
     assert!(log_bytes(&offsets) >= reserved);
     await_commit(&mut connection, 7, &request);
+}
+
+#[test]
+fn large_journals_return_their_space_on_a_nearly_full_disk() {
+    const PARTITIONS: i32 = 200;
+    let test = "large_journals_return_their_space_on_a_nearly_full_disk";
+    let options = Options::default()
+        .one_shard()
+        .set("ringlog.journal.bytes", 128 << 20);
+    let Some((mut broker, _mount)) = mount::broker_on(test, mount::Kind::Ext4(1024), options)
+    else {
+        return;
+    };
+    let (mut connection, data_dir) = (broker.connect(), broker.data_dir());
+    connection.create_topic("t", 1, &[]);
+    connection.create_topic("small", PARTITIONS, &[]);
+    let files = || std::fs::read_dir(data_dir.join(JOURNAL_FOLDER)).map_or(0, Iterator::count);
+    let mut rounds = 0;
+    let mut produce = |bytes| {
+        connection.call(
+            7,
+            &produce_to_all("small", PARTITIONS, -1, batch(&[&vec![7; bytes]])),
+        );
+        rounds += 1;
+    };
+    // The sixth file may be incomplete.
+    wait_until("five journal files", Duration::from_secs(180), || {
+        produce(20_000);
+        files() > 5
+    });
+    mount::leave_free(&data_dir, 100 << 20);
+    append(&broker, 0, 1);
+    wait_until("their removal", LIMIT, || files() == 0);
+    wait_until("a refused new file", LIMIT, || {
+        produce(10);
+        broker
+            .log()
+            .contains("cannot create a file for the journal")
+    });
+    assert_eq!(files(), 0);
+    std::fs::remove_file(data_dir.join("ballast")).expect("a file of ours");
+    wait_until("a new journal", LIMIT, || {
+        produce(10);
+        files() > 0
+    });
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
+    assert!((0..PARTITIONS).all(|it| connection.list_offset("small", it, LATEST) == rounds));
+}
+
+#[test]
+fn preallocate_does_not_exceed_the_budget() {
+    let Some((broker, _mount)) = small_disk("preallocate_does_not_exceed_the_budget") else {
+        return;
+    };
+    broker
+        .connect()
+        .create_topic("t", 1, &[("preallocate", "true")]);
+    assert!(append(&broker, 0, 1) + (1 << 20) > file_bytes(&broker, 0));
 }

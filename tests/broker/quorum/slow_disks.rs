@@ -1,7 +1,6 @@
 //! The controllers elect a leader although their disks are slow.
 
 use std::fs;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use super::{await_active, bootstrap_servers, others, start_voters};
@@ -26,13 +25,9 @@ fn controllers(settings: &str) -> Cluster {
 #[test]
 fn controllers_whose_syncs_take_700_ms_elect_a_leader() {
     let mut cluster = controllers("");
-    let library = cluster.path(1, "slow_syncs.so");
-    let mut compiler = Command::new("cc");
-    compiler.args(["-shared", "-fPIC", "-o"]).arg(&library);
-    compiler.arg(deps::root().join("tests/broker/quorum/slow_syncs.c"));
-    assert!(compiler.status().expect("a C compiler").success());
+    let library = deps::preload_library("tests/broker/quorum/slow_syncs.c", &cluster.path(1, ""));
     for id in 1..=3 {
-        cluster.set_variable(id, "LD_PRELOAD", library.to_str().expect("a path"));
+        cluster.set_variable(id, "LD_PRELOAD", &library);
     }
     start_voters(&mut cluster, &[1, 2, 3]);
     let first = await_active(&cluster, &[1, 2, 3]);

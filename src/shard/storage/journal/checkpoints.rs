@@ -6,6 +6,7 @@
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use super::Journal;
@@ -241,8 +242,11 @@ impl Journal {
     async fn remove(&self, file: Arc<SegmentFile>) -> io::Result<()> {
         let log_dir = self.log_dir.clone();
         let removed = blocking::run(move || log_dir.journal_folder.remove(file.path())).await;
-        if removed.as_ref().is_err_and(|error| !is_shortage(error)) {
-            self.is_suspended.set(false);
+        let folder = &self.log_dir.journal_folder;
+        match &removed {
+            Ok(()) => _ = folder.bytes.fetch_sub(JOURNAL_FILE_BYTES.into(), Relaxed),
+            Err(error) if is_shortage(error) => {}
+            Err(_) => self.is_suspended.set(false),
         }
         removed
     }

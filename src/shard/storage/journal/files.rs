@@ -8,8 +8,9 @@ use std::io;
 use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
-use super::Journal;
+use super::{Journal, space};
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::chunk::ChunkPool;
 use crate::io::disk::DiskRing;
@@ -22,7 +23,6 @@ use crate::limits::{
 };
 use crate::log::files::{FRESH_SUFFIX, JOURNAL_SUFFIX};
 use crate::log::journal::{Lap, head};
-use crate::node::log_dirs::LogDir;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 
@@ -132,13 +132,18 @@ impl Journal {
         drop(files); // The task may run at once.
         let (journal, pool) = (self.clone(), pool.clone());
         spawn(async move {
-            let created = create(&journal.log_dir, name, &pool).await;
+            let created = create(&journal, name, &pool).await;
             let mut files = journal.files.borrow_mut();
             files.is_growing = false;
             match created {
                 Ok(free) => {
                     files.free.push(free);
                     files.created += 1;
+                    let folder = &journal.log_dir.journal_folder;
+                    folder.bytes.fetch_add(JOURNAL_FILE_BYTES.into(), Relaxed);
+                    if !journal.is_ending.get() {
+                        journal.free_bytes_min.set(JOURNAL_FREE_BYTES_MIN);
+                    }
                 }
                 Err(error) => journal.postpone_growth(&error),
             }
@@ -159,11 +164,14 @@ impl Journal {
 }
 
 /// Creates a file. It gets its name when it is complete, so a replay can trust its first page.
-async fn create(log_dir: &Arc<LogDir>, name: String, pool: &Arc<ChunkPool>) -> io::Result<Free> {
-    let (place, log_dir) = (log_dir.clone(), log_dir.clone());
+async fn create(journal: &Journal, name: String, pool: &Arc<ChunkPool>) -> io::Result<Free> {
+    let (place, log_dir) = (journal.log_dir.clone(), journal.log_dir.clone());
+    let free_bytes_min = journal.free_bytes_min.get();
     let (path, fresh) = blocking::run(move || {
-        if volume_of(&place.path)?.usable_bytes < JOURNAL_FREE_BYTES_MIN {
-            let why = format!("less than {} MiB are free", JOURNAL_FREE_BYTES_MIN >> 20);
+        let volume = volume_of(&place.path)?;
+        space::note_volume(&place, volume);
+        if volume.usable_bytes < free_bytes_min {
+            let why = format!("less than {} MiB are free", free_bytes_min >> 20);
             return Err(io::Error::new(io::ErrorKind::StorageFull, why));
         }
         let folder = place.journal_folder.create()?;

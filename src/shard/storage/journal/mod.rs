@@ -6,6 +6,7 @@
 //! | when they are written | [`pace`] |
 //! | how segments get the records, and files become free | [`checkpoints`] |
 //! | the states of its files, and how they are made | [`files`] |
+//! | when it returns its disk space | [`space`] |
 //! | which appends become entries | [`write_plan`](crate::log::write_plan) |
 //! | the format, and the next start | [`journal`](crate::log::journal), [`replay`](crate::boot::replay) |
 //!
@@ -16,6 +17,7 @@ mod checkpoints;
 mod files;
 mod pace;
 mod rounds;
+pub(super) mod space;
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -31,7 +33,7 @@ use crate::io::blocking;
 use crate::io::condition::Condition;
 use crate::io::files::is_write_without_space;
 use crate::io::timer::TaskBell;
-use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES};
+use crate::limits::{JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES, JOURNAL_FREE_BYTES_MIN};
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
@@ -78,6 +80,8 @@ pub(crate) struct Journal {
     misses: Cell<u32>,
     /// No file is created before this time.
     next_growth: Cell<MonoMs>,
+    /// No file is created with less free disk space.
+    free_bytes_min: Cell<u64>,
     /// The start of the write that is in flight.
     busy_since_us: Cell<Option<u64>>,
 }
@@ -111,6 +115,7 @@ impl Journal {
             is_suspended: Cell::default(),
             misses: Cell::default(),
             next_growth: Cell::default(),
+            free_bytes_min: JOURNAL_FREE_BYTES_MIN.into(),
             busy_since_us: Cell::default(),
         })
     }
@@ -282,9 +287,7 @@ impl Storage {
     }
 
     fn journal_in(&self, log_dir: &Arc<LogDir>) -> &Journal {
-        let mut all = self.journals.iter();
-        let journal = all.find(|journal| Arc::ptr_eq(&journal.log_dir, log_dir));
-        journal.expect("each data directory has its journal")
+        &self.journals[self.directory_index(log_dir)]
     }
 
     /// Gives a partition a place in the next block.
