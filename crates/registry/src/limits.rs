@@ -21,6 +21,9 @@ pub const PARSED_BYTES_MAX: usize = 128 << 20;
 /// The part of a small memory limit that these schemas may use.
 pub(crate) const PARSED_MEMORY_SHARE: u64 = 16;
 
+/// The part of the broker's memory limit from which no more schemas are stored. With 1 GiB, that is over 100,000 ordinary ones.
+pub(crate) const STORED_MEMORY_SHARE: u64 = 4;
+
 /// The records of one write. A change with more than twice as much, such as the removal of 10,000 versions, takes several.
 pub const BATCH_BYTES: usize = 256 << 10;
 
@@ -78,6 +81,9 @@ pub(crate) const CHILD_BYTES_MIN: u64 = 64 << 20;
 pub(crate) const CHILD_BYTES_MAX: u64 = 512 << 20;
 const _: () =
     assert!(2 * (LOOKUP_CHILDREN + CHECK_CHILDREN + RECORD_CHILDREN) as u64 <= CHILD_MEMORY_SHARE);
+
+/// The allocator of a child maps this much before the limit is set, instead of its default of 1 GiB. It counts toward the limit.
+pub(crate) const CHILD_ARENA_BYTES: u64 = 32 << 20;
 
 /// A child that has grown by more is replaced, which returns its memory. Starting a child costs less than a job of that size.
 pub(crate) const CHILD_GROWTH_BYTES_MAX: usize = 16 << 20;

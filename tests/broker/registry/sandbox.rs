@@ -490,3 +490,12 @@ fn an_idle_child_exits() {
     wait_until("no children", PATIENCE, || children(&broker).is_empty());
     assert_eq!(broker.registry().register("b", r#""long""#), 2);
 }
+
+#[test]
+fn the_memory_limit_of_a_child_includes_its_first_arena() {
+    let broker = capped();
+    let child = new_child(&broker, || broker.registry().register("a", INT));
+    let number = |name, label| -> u64 { proc_value(child, name, label).unwrap().parse().unwrap() };
+    let unmapped = number("limits", "Max address space") - (number("status", "VmSize:") << 10);
+    assert!(unmapped + (32 << 20) <= 200_000_000, "{unmapped}");
+}

@@ -16,7 +16,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::io::{memory, terminal};
 use crate::job::{Job, JobOutput};
-use crate::limits::{CHILD_CORE_BYTES, CHILD_GROWTH_BYTES_MAX, CHILD_OOM_SCORE, JOB_CPU_MAX};
+use crate::limits::{
+    CHILD_ARENA_BYTES, CHILD_CORE_BYTES, CHILD_GROWTH_BYTES_MAX, CHILD_OOM_SCORE, JOB_CPU_MAX,
+};
 use crate::schemas::limits::STACK_BYTES;
 
 /// The hidden subcommand. Its argument is the memory limit in bytes.
@@ -71,10 +73,8 @@ fn isolate() -> io::Result<()> {
 
 fn serve(memory_bytes: u64) -> io::Result<()> {
     let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
-    set_limit(
-        Resource::AS,
-        memory_bytes.saturating_add(status_bytes(["VmSize:"])?[0] as u64),
-    )?;
+    let mapped = (status_bytes(["VmSize:"])?[0] as u64).saturating_sub(CHILD_ARENA_BYTES);
+    set_limit(Resource::AS, memory_bytes.saturating_add(mapped))?;
     // Pages of the executable are shared with the broker.
     let peak_bytes =
         || status_bytes(["VmHWM:", "RssFile:"]).map(|[peak, shared]| peak.saturating_sub(shared));

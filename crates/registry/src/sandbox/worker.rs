@@ -16,7 +16,8 @@ use crate::fault::{self, Fault, Result};
 use crate::io::memory;
 use crate::job::Job;
 use crate::limits::{
-    CHILD_BYTES_MAX, CHILD_BYTES_MIN, CHILD_MEMORY_SHARE, JOB_CPU_MAX, JOB_WAIT_MAX,
+    CHILD_ARENA_BYTES, CHILD_BYTES_MAX, CHILD_BYTES_MIN, CHILD_MEMORY_SHARE, JOB_CPU_MAX,
+    JOB_WAIT_MAX,
 };
 use crate::schemas::Error;
 
@@ -111,8 +112,10 @@ impl ChildProcess {
             .args([COMMAND, &memory_limit().to_string()])
             .env_clear()
             .envs(std::env::vars_os().filter(|it| it.0 == "LD_LIBRARY_PATH"))
-            // By default, the allocator maps 1 GiB before the limit is set.
-            .env("MIMALLOC_ARENA_RESERVE", "32MiB")
+            .env(
+                "MIMALLOC_ARENA_RESERVE",
+                format!("{}MiB", CHILD_ARENA_BYTES >> 20),
+            )
             .stdin(OwnedFd::from(theirs))
             .stdout(Stdio::null())
             .stderr(Stdio::piped())

@@ -4,13 +4,15 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use ringlog_io::io::memory;
+
 use super::Registry;
 use super::turns::Turn;
 use crate::admin::gate::Caller;
 use crate::api::{Attempt, Nature, Outcome, Request};
 use crate::fault::{self, Fault, Result};
 use crate::job::{Job, JobKey};
-use crate::limits::{LIST_BYTES_MAX, REQUEST_JOBS_TIME_MAX};
+use crate::limits::{LIST_BYTES_MAX, REQUEST_JOBS_TIME_MAX, STORED_MEMORY_SHARE};
 use crate::log::Position;
 use crate::sandbox::{self, Client, Lane, Worker};
 use crate::state::State;
@@ -136,14 +138,18 @@ impl Registry {
         request.jobs().cache = (!request.is_check).then_some(&sandbox::CACHE);
         let started = Instant::now();
         loop {
-            let (attempt, position) = self.log.study(|mirror| {
-                (
-                    self.with_call(caller, request, mirror, |it| it.attempt()),
-                    mirror.position,
-                )
+            let (attempt, position, stored_bytes) = self.log.study(|mirror| {
+                let attempt = self.with_call(caller, request, mirror, |it| it.attempt());
+                (attempt, mirror.position, mirror.state.stored_bytes)
             });
             let jobs = match attempt {
-                Attempt::Decided(outcome) => return Ok(Step::Decided(outcome?, position)),
+                Attempt::Decided(outcome) => {
+                    let outcome = outcome?;
+                    if !outcome.records.is_empty() {
+                        demand_memory(request, stored_bytes)?;
+                    }
+                    return Ok(Step::Decided(outcome, position));
+                }
                 Attempt::Needs(jobs) => jobs,
             };
             let is_check = request.is_check || matches!(jobs[..], [(_, Job::Compare(_))]);
@@ -177,6 +183,23 @@ impl Registry {
             }
         }
     }
+}
+
+/// Every node holds all schemas, and loads them at each start. So running out of memory would last.
+fn demand_memory(request: &Request, stored_bytes: usize) -> Result<()> {
+    let max = memory::cache_bytes(STORED_MEMORY_SHARE, usize::MAX);
+    // A deletion may first need a writable mode, so modes get extra room.
+    let is_mode = request.nature == Nature::Change("AlterSchemaMode");
+    let extra = if is_mode { max / 4 } else { 0 };
+    if request.method == "DELETE" || stored_bytes.saturating_sub(extra) < max {
+        return Ok(());
+    }
+    let why = format!(
+        "The registry is full: its schemas use {} MiB, and the limit is {} MiB. Delete schemas with permanent=true, or give the brokers more memory",
+        stored_bytes >> 20,
+        max >> 20
+    );
+    Err(Fault::new(fault::TOO_LARGE, why))
 }
 
 /// Producers look their schema up by registering it. That can be recognized without a job if they send exactly the stored text.

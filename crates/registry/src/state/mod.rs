@@ -1,6 +1,7 @@
 //! What the records of the topic add up to, and the questions that requests ask of it. [`replay`] changes it.
 
 mod replay;
+mod size;
 #[cfg(test)]
 mod tests;
 
@@ -36,6 +37,8 @@ pub struct State {
     /// The highest offset that a key of Redpanda has named.
     last_claim: Option<i64>,
     packer: Packer,
+    /// The estimated memory of all versions and settings.
+    pub(crate) stored_bytes: usize,
     /// Counts the changes of configs.
     pub(crate) config_changes: u64,
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::{Context, Fields, Place, State, Version};
+use super::{Context, Fields, Place, State, Version, size};
 use crate::names;
 use crate::protocol::records::Record;
 use crate::record::{Entry, HIGHEST_ID, Key, Kind, SchemaValue, id_in};
@@ -173,6 +173,8 @@ impl State {
             Kind::Context => self.context_mut(&key.subject).is_declared = true,
             _ => {
                 fields.remove("subject");
+                self.remove_setting(key);
+                self.stored_bytes += size::of_setting(&key.subject, &fields);
                 self.settings.insert(key.clone(), fields);
                 self.config_changes += 1;
             }
@@ -184,8 +186,18 @@ impl State {
         match key.kind {
             Kind::Schema(number) => self.delete_version(&(key.subject.clone(), number)),
             Kind::Context => self.context_mut(&key.subject).is_declared = false,
-            _ => self.config_changes += u64::from(self.settings.remove(key).is_some()),
+            _ => self.config_changes += u64::from(self.remove_setting(key)),
         }
+    }
+
+    /// Returns true if it existed.
+    fn remove_setting(&mut self, key: &Key) -> bool {
+        let Some(fields) = self.settings.remove(key) else {
+            return false;
+        };
+        let bytes = size::of_setting(&key.subject, &fields);
+        self.stored_bytes = self.stored_bytes.saturating_sub(bytes);
+        true
     }
 
     fn put_version(
@@ -231,9 +243,13 @@ impl State {
         self.references
             .extend(targets(&subject, &version).map(|target| (target, place.clone())));
         let context = self.context_mut(&subject);
-        context.guids.insert((version.content.guid, id));
+        let is_new = context.guids.insert((version.content.guid, id));
         context.uses.insert((id, place));
         context.highest_id = context.highest_id.max(id);
+        self.stored_bytes += size::of_version(&subject, &version);
+        if is_new {
+            self.stored_bytes += size::of_content(&version.content);
+        }
         let versions = self
             .subjects
             .entry(subject)
@@ -261,6 +277,8 @@ impl State {
         if versions.is_empty() {
             self.subjects.remove(&place.0);
         }
+        let bytes = size::of_version(&place.0, &version);
+        self.stored_bytes = self.stored_bytes.saturating_sub(bytes);
         for target in targets(&place.0, &version) {
             self.references.remove(&(target, place.clone()));
         }
@@ -274,6 +292,9 @@ impl State {
             self.context_mut(&place.0)
                 .guids
                 .remove(&(version.content.guid, version.id));
+            // Contents with one GUID can differ slightly.
+            let bytes = size::of_content(&version.content);
+            self.stored_bytes = self.stored_bytes.saturating_sub(bytes);
             return Some(version);
         }
         None
