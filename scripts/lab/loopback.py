@@ -92,7 +92,7 @@ ringlog.registry.listeners=http://{HOST}:{self.registry_port}
         self.pid = self.launch([*self.wrapper, *serve_command(self.binary, "--config", self.config, "--cores", cores)]).pid
 
     def wait_until_ready(self) -> None:
-        self.wait_until(lambda: READY.search(self.output()))
+        self.wait_until(lambda: READY.search(self.output()), pause=0.002)
         self.admin = READY.findall(self.output())[0][1]
 
     def shut_down(self) -> None:

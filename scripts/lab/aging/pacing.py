@@ -1,9 +1,13 @@
 """Runs one step of a workload per second. Each workload has its own process, so none waits for the interpreter lock."""
 
+import contextlib
 import itertools
 import multiprocessing
+import os
+import signal
 import time
 from collections import Counter
+from collections.abc import Iterator, Sequence
 
 from ..process import Failed
 from .load import Workload
@@ -39,3 +43,15 @@ class PacedWorkload:
     def stop(self) -> None:
         self.process.kill()
         self.process.join()
+
+
+@contextlib.contextmanager
+def paused(workloads: Sequence[PacedWorkload], settle_seconds: float) -> Iterator[None]:
+    """Stops the load during a timed measurement, which would otherwise mostly measure the wait for a core."""
+    with contextlib.ExitStack() as cleanup:
+        for workload in workloads:
+            assert workload.process.pid
+            os.kill(workload.process.pid, signal.SIGSTOP)
+            cleanup.callback(os.kill, workload.process.pid, signal.SIGCONT)
+        time.sleep(settle_seconds)
+        yield

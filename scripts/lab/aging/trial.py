@@ -13,7 +13,7 @@ from .cgroups import Cgroup, memory_cgroups
 from .client import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Client, TopicPartition
 from .latency import REFERENCE, compute_ms, latency_figures
 from .load import ROLL, TOPICS, WORKLOADS, Schemas
-from .pacing import PacedWorkload
+from .pacing import PacedWorkload, paused
 from .report import LOAD, Samples, show
 from .resources import cpu_seconds, disk_figures, disk_use, kernel_figures, machine_figures, metric_figures, node_figures
 
@@ -123,12 +123,14 @@ class Trial:
         node = self.restarted_node
         node.shut_down()
         self.count_events()
-        begun = time.monotonic()
-        node.start()
-        node.wait_until_ready()
-        self.samples.add(node.name, {"restart time, ms": 1000 * (time.monotonic() - begun),
-                                     "detail: CPU seconds of the restart": cpu_seconds(node.pid),
-                                     f"restart time, ms{REFERENCE}": compute_ms(9)})
+        # The other nodes first load the coordinators that they have taken over.
+        with paused(self.workloads, 0.6):
+            begun = time.monotonic()
+            node.start()
+            node.wait_until_ready()
+            self.samples.add(node.name, {"restart time, ms": 1000 * (time.monotonic() - begun),
+                                         "detail: CPU seconds of the restart": cpu_seconds(node.pid),
+                                         f"restart time, ms{REFERENCE}": compute_ms(9)})
         self.events["restarts"] += 1
 
     def rotate_replicas(self) -> None:
@@ -139,7 +141,8 @@ class Trial:
 
     def sample(self, is_full: bool) -> None:
         """Only a full sample has the figures that cost the nodes much CPU time."""
-        self.samples.add("cluster", latency_figures(self.client, self.cluster.home))
+        with paused(self.workloads, 0.03):
+            self.samples.add("cluster", latency_figures(self.client, self.cluster.home))
         for node in self.aging_nodes:
             figures = node_figures(node) | (metric_figures(node) if is_full else {})
             if is_full and (cgroup := self.cgroups.get(node)):
