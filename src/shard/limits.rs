@@ -216,7 +216,9 @@ impl Log {
         let advice = || match cause.setting() {
             Some(setting) => format!("raise {setting}"),
             None if cause == Limit::Connections => "raise the limit of open files".to_owned(),
-            None if limit == Limit::Memory => "give the broker more memory".to_owned(),
+            None if limit == Limit::Memory => {
+                "check the metric ringlog_memory_bytes and give the broker more memory".to_owned()
+            }
             None => "check the clients at that address".to_owned(),
         };
         let percent = used.saturating_mul(100).checked_div(max).unwrap_or(0);

@@ -173,7 +173,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
-          description: The log of the broker names the largest user, and the setting to raise.
+          description: The log of the broker names the largest user, and the setting to raise. For memory, see ringlog_memory_bytes.
 
       - alert: RinglogLimitReached
         expr: increase(ringlog_limit_refusals_total[5m]) > 0
