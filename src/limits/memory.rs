@@ -48,3 +48,16 @@ pub(crate) const RESPONSE_FREE_BYTES: usize = 4 << 10;
 
 /// The interval at which a shard with waiting requests checks whether other shards have freed memory.
 pub(crate) const RESPONSE_MEMORY_POLL_MS: u64 = 20;
+
+/// A large request that lists partitions or ids counts with this multiple of its size. An item of about 12 bytes is decoded, copied
+/// into a call and answered.
+pub(crate) const LIST_MEMORY_FACTOR: usize = 16;
+
+/// The requests for which a shard collects results at a time, such as ListGroups. Each can hold megabytes.
+pub(crate) const GATHERS_MAX: usize = 16;
+
+/// Such a request gives up its turn after this time, so that a hanging disk or broker does not stop the others.
+pub(crate) const GATHER_TURN_MS: u64 = 1000;
+
+/// The calls that one request has in flight if it needs one for each id. Each takes about 1 KiB.
+pub(crate) const CALLS_PER_STEP: usize = 1024;

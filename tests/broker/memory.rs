@@ -3,15 +3,15 @@
 use std::fs;
 use std::time::Duration;
 
-use kafka_protocol::messages::{FetchRequest, MetadataRequest};
+use kafka_protocol::messages::{DescribeLogDirsRequest, FetchRequest, MetadataRequest};
 use kafka_protocol::records::Compression;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::common::broker::Kind;
+use crate::common::broker::{Kind, send_signal};
 use crate::common::groups::{await_commit, await_coordinator, commit_request};
 use crate::common::metrics::{get, value};
-use crate::common::mount::{in_control_group, may_mount};
-use crate::common::proc::anonymous_kib;
+use crate::common::mount::{self, in_control_group, may_mount};
+use crate::common::proc::{anonymous_kib, peak_kib};
 use crate::common::tiered::{EARLIEST_LOCAL, SETTINGS};
 use crate::common::wire::{
     Connection, Heard, batch, decode_records, encode_records, fetch_request, list_offsets_request,
@@ -332,8 +332,95 @@ fn an_idle_broker_returns_the_memory_of_a_burst() {
         connection.call(7, &request);
         peak = peak.max(anonymous_kib(broker.pid()) << 10);
     }
-    // The burst has filled the record cache of 32 MiB. Its pool keeps at most 11 MiB.
+    // The burst has filled the record cache of 32 MiB.
     wait_until("the release of the record cache", LIMIT, || {
         anonymous_kib(broker.pid()) << 10 < peak - 21 * MIB
+    });
+}
+
+#[test]
+fn stored_schemas_stay_within_a_quarter_of_the_memory() {
+    const BYTES: u64 = 900_000;
+    let test = "stored_schemas_stay_within_a_quarter_of_the_memory";
+    let Some(broker) = start(test, Options::default().with_registry()) else {
+        return;
+    };
+    let registry = broker.registry();
+    let route = |number: u64| format!("POST /subjects/s{number}/versions");
+    let schema = |number: u64| {
+        let text = json!({"title": number.to_string(), "description": "x".repeat(BYTES as usize)});
+        json!({"schemaType": "JSON", "schema": text.to_string()})
+    };
+    let fitting = (MEMORY / 4).div_ceil(BYTES);
+    for number in 0..fitting {
+        registry.ok(&route(number), schema(number));
+    }
+    let why = registry.refused(&route(fitting), schema(fitting), 42209);
+    assert!(why.contains("The registry is full"), "{why}");
+    assert_eq!(registry.ok(&route(0), schema(0))["id"], 1);
+    registry.ok("PUT /mode/s0", json!({"mode": "READWRITE"}));
+    registry.ok("DELETE /subjects/s0", Value::Null);
+    registry.ok("DELETE /subjects/s0?permanent=true", Value::Null);
+    registry.ok(&route(fitting), schema(fitting));
+}
+
+#[test]
+fn many_small_requests_do_not_build_their_large_responses_at_once() {
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    let (mut connection, request) = (
+        broker.connect(),
+        DescribeLogDirsRequest::default().with_topics(None),
+    );
+    connection.create_topic("t", 2000, &[]);
+    connection.call(1, &request);
+    let mut crowd = Vec::from_iter((0..600).map(|_| broker.connect()));
+    wait_until("all connections", LIMIT, || {
+        broker.metric("ringlog_connections") > 600
+    });
+    let before = peak_kib(broker.pid());
+    send_signal(broker.pid(), "STOP");
+    for connection in &mut crowd {
+        connection.send(1, &request);
+    }
+    send_signal(broker.pid(), "CONT");
+    for connection in &mut crowd {
+        assert!(matches!(connection.hear(LIMIT), Heard::Frame(it) if it.len() > 40_000));
+    }
+    // This is less than the encoded responses together.
+    let grown = peak_kib(broker.pid()).saturating_sub(before) >> 10;
+    assert!(grown < 24, "{grown} MiB");
+}
+
+#[test]
+fn a_waiting_commit_of_many_partitions_counts_its_decoded_size() {
+    let test = "a_waiting_commit_of_many_partitions_counts_its_decoded_size";
+    let options = Options::default().set("offsets.topic.num.partitions", 1);
+    let Some((broker, mount)) = mount::broker_on(test, mount::Kind::Ext4(64), options) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 500, &[]);
+    await_coordinator(&mut connection, "g", 0);
+    let mut request = commit_request("g", "t", 0, "");
+    await_commit(&mut connection, 7, &request);
+    let partitions = &mut request.topics[0].partitions;
+    *partitions = Vec::from_iter((0..500).map(|it| partitions[0].clone().with_partition_index(it)));
+    let _frozen = mount.freeze();
+    connection.send(7, &request);
+    wait_until("200 bytes for each partition", LIMIT, || {
+        used(&broker, "requests") > 500 * 200
+    });
+}
+
+#[test]
+fn a_client_that_leaves_after_an_invalid_frame_ends_its_waiting_fetch() {
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default());
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    let fetch = connection.frame(11, &fetch_all(1, 0).with_max_wait_ms(600_000));
+    connection.send_raw(&[&fetch[..], &[0xff; 4]].concat());
+    drop(connection);
+    wait_until("no connections", LIMIT, || {
+        broker.metric("ringlog_connections") == 0
     });
 }

@@ -12,6 +12,11 @@ pub fn anonymous_kib(pid: u32) -> u64 {
     status_kib(pid, "RssAnon:")
 }
 
+/// The highest resident memory so far, in KiB.
+pub fn peak_kib(pid: u32) -> u64 {
+    status_kib(pid, "VmHWM:")
+}
+
 fn status_kib(pid: u32, name: &str) -> u64 {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("the process is alive");
     let line = status

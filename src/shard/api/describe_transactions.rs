@@ -14,7 +14,7 @@ use crate::protocol::messages::describe_transactions::{
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Handled, Response};
-use crate::shard::calls::oneshot::join_all;
+use crate::shard::calls::oneshot::join_in_steps;
 use crate::shard::coordinators::route::ask_transaction;
 use crate::shard::coordinators::spread::once_each;
 use crate::transaction::{DescribeTransaction, Described};
@@ -22,7 +22,7 @@ use crate::transaction::{DescribeTransaction, Described};
 pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let asked: DescribeTransactionsRequest<'_> = request.decode()?;
     let ids = once_each(&asked.transactional_ids);
-    let described = join_all(ids.iter().map(|id| describe(&shard, &request.access, id))).await;
+    let described = join_in_steps(ids.iter().map(|id| describe(&shard, &request.access, id))).await;
     let states = ids.iter().zip(&described);
     let response = DescribeTransactionsResponse {
         transaction_states: states

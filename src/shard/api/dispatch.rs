@@ -10,7 +10,7 @@ use crate::protocol::{ApiKey, LossyStrings, Reader, RequestHeader};
 use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
-use crate::shard::api::{Answer, api_versions, audited, sasl_authenticate};
+use crate::shard::api::{Answer, api_versions, sasl_authenticate, working_memory};
 use crate::shard::peers::peer::Peer;
 use crate::shard::peers::pressure::Held;
 
@@ -37,7 +37,7 @@ pub(crate) fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held
             if shard.clients.quotas.limits_clients() && !peer.session.is_stranger() {
                 shard.find_buckets(peer, &request.header);
             }
-            audited::answer(shard.clone(), request)
+            working_memory::answer(shard, request)
         }
         Err(response) => Box::pin(ready(response)),
     }

@@ -87,6 +87,7 @@ pub(crate) mod txn_offset_commit;
 pub mod unregister_broker;
 mod unregister_controller;
 pub(crate) mod validating;
+mod working_memory;
 mod write_share_group_state;
 pub(crate) mod write_txn_markers;
 

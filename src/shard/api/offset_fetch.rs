@@ -26,7 +26,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::room::Room;
 use crate::shard::api::sizes::ASK_FOR_FEWER;
-use crate::shard::calls::oneshot::join_all;
+use crate::shard::calls::oneshot::join_in_steps;
 use crate::shard::coordinators::route::{ask, owned};
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
@@ -40,7 +40,7 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Ok(asked) => wanted(&shard.image(), &request, &asked),
         Err(error) => return Response::malformed(error),
     };
-    let mut groups = join_all(wanted.into_iter().map(|wanted| fetch(&shard, wanted))).await;
+    let mut groups = join_in_steps(wanted.into_iter().map(|wanted| fetch(&shard, wanted))).await;
     let image = shard.image();
     let mut room = Room::of(&shard, &request);
     for group in &mut groups {

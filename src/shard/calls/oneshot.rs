@@ -7,6 +7,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
+use crate::limits::CALLS_PER_STEP;
+
 /// Creates a channel for one value.
 pub(crate) fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
     let slot = Rc::new(Slot {
@@ -93,6 +95,17 @@ pub(crate) async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) ->
     outputs
 }
 
+/// The same for a list whose length a client chooses. Only a limited number of the futures exist at a time.
+pub(crate) async fn join_in_steps<F: Future>(
+    mut futures: impl ExactSizeIterator<Item = F>,
+) -> Vec<F::Output> {
+    let mut outputs = Vec::with_capacity(futures.len());
+    while futures.len() > 0 {
+        outputs.extend(join_all(futures.by_ref().take(CALLS_PER_STEP)).await);
+    }
+    outputs
+}
+
 /// Lets any number of futures hold one waker of their task. glommio aborts when a task has 32,767 wakers.
 struct SharedWaker(Waker);
 
@@ -141,5 +154,32 @@ mod tests {
         let (sender, mut receiver) = oneshot::<u8>();
         drop(sender);
         assert_eq!(poll_once(&mut receiver), Poll::Ready(None));
+    }
+
+    #[test]
+    fn a_long_list_starts_in_steps() {
+        let started = Cell::new(0);
+        let futures = (0..3 * CALLS_PER_STEP).map(|_| {
+            started.update(|it| it + 1);
+            std::future::pending::<()>()
+        });
+        let mut cx = Context::from_waker(Waker::noop());
+        assert!(pin!(join_in_steps(futures)).poll(&mut cx).is_pending());
+        assert_eq!(started.get(), CALLS_PER_STEP);
+    }
+
+    #[test]
+    fn joined_futures_share_one_waker_of_their_task() {
+        let task = Arc::new(SharedWaker(Waker::noop().clone()));
+        let (_senders, receivers): (Vec<_>, Vec<_>) = (0..100).map(|_| oneshot::<()>()).unzip();
+        let mut joined = pin!(join_all(receivers));
+        assert!(
+            joined
+                .as_mut()
+                .poll(&mut Context::from_waker(&task.clone().into()))
+                .is_pending()
+        );
+        // This test and the first future hold the other two.
+        assert_eq!(Arc::strong_count(&task), 3);
     }
 }

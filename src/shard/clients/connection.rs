@@ -334,6 +334,11 @@ impl Connection {
     }
 
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
+        if self.ending.is_some() && !self.in_flight.is_empty() {
+            return self
+                .poll_left(cx)
+                .map_err(|left| self.ending.take().unwrap_or(left));
+        }
         if !self.may_receive()
             || self.poll_room(cx).is_pending()
             || self.poll_muted(cx).is_pending()

@@ -124,6 +124,7 @@ impl Arrivals {
             let held = arrival.held_bytes;
             self.finish(arrival, 0);
             arrival.is_large = is_large;
+            arrival.wait = RoomWait::default(); // It has not waited in its new crowd.
             self.hold(arrival, held);
         }
     }
@@ -192,6 +193,8 @@ impl Crowd {
 mod tests {
     use super::*;
     use crate::limits::SHARD_ARRIVING_BYTES_MAX;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
     use std::task::Waker;
 
     const NOW: MonoMs = MonoMs(50_000);
@@ -282,5 +285,32 @@ mod tests {
         let just_moved = MonoMs(end.0 - 1);
         assert!(!arrivals.is_overdue(&slow, just_moved, just_moved));
         assert!(arrivals.is_overdue(&slow, just_moved, end));
+    }
+
+    #[test]
+    fn a_request_that_changes_its_crowd_registers_a_waker_there() {
+        #[derive(Default)]
+        struct Task(AtomicBool);
+        impl std::task::Wake for Task {
+            fn wake(self: Arc<Self>) {
+                self.0.store(true, Relaxed);
+            }
+        }
+        let (arrivals, task) = (Arrivals::new(1), Arc::<Task>::default());
+        let [mut ordinary, mut large, mut changing] = <[Arrival; 3]>::default();
+        arrivals.expect(&mut large, Some(LARGE));
+        for arrival in [&mut ordinary, &mut large, &mut changing] {
+            arrivals.hold(arrival, 1 << 20);
+            may_go_on(&arrivals, arrival);
+        }
+        arrivals.expect(&mut changing, Some(LARGE));
+        let waker = Waker::from(task.clone());
+        assert!(
+            arrivals
+                .poll_room(&mut Context::from_waker(&waker), &mut changing, || NOW)
+                .is_pending()
+        );
+        arrivals.finish(&mut large, 0);
+        assert!(task.0.load(Relaxed));
     }
 }

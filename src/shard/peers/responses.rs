@@ -10,13 +10,15 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use tokio::sync::Semaphore;
+
 use crate::base::MonoMs;
 use crate::io::send_queue::SendQueue;
 use crate::io::timer::sleep;
 use crate::io::tls::records::CHUNK_BYTES;
 use crate::limits::{
-    FETCH_MEMORY_DIVISOR, RESPONSE_FREE_BYTES, RESPONSE_MEMORY_POLL_MS, RESPONSE_MS_MAX,
-    RESPONSE_STALL_MS, SHARD_MEMORY_BYTES_MIN,
+    FETCH_MEMORY_DIVISOR, GATHERS_MAX, RESPONSE_FREE_BYTES, RESPONSE_MEMORY_POLL_MS,
+    RESPONSE_MS_MAX, RESPONSE_STALL_MS, SHARD_MEMORY_BYTES_MIN,
 };
 use crate::protocol::ApiKey;
 use crate::shard::calls::spawn;
@@ -29,6 +31,10 @@ pub(crate) struct Responses {
     /// The memory for the partition lists of fetches in progress, and the full size of its budget.
     fetch_bytes: Cell<usize>,
     fetch_bytes_full: usize,
+    /// The turns of requests that collect results from the shards.
+    pub gathers: Semaphore,
+    /// These have their own turns, so that consumers do not wait behind monitoring.
+    pub offset_fetches: Semaphore,
     waiting: Waiters,
     /// True while a task is going to wake the waiting connections.
     has_waker: Cell<bool>,
@@ -70,6 +76,8 @@ impl Responses {
                 / FETCH_MEMORY_DIVISOR,
             memory,
             fetch_bytes: Cell::new(0),
+            gathers: Semaphore::new(GATHERS_MAX),
+            offset_fetches: Semaphore::new(GATHERS_MAX),
             waiting: Waiters::default(),
             has_waker: Cell::new(false),
         }
