@@ -413,8 +413,8 @@ fn appends_do_not_wait_for_all_expired_segments() {
     });
     fs::write(format!("/proc/{}/cwd/slow", broker.pid()), "").expect("writable");
     connection.configure(TOPIC_RESOURCE, "old", "retention.bytes", Some("1"));
-    wait_until("the first renames", LIMIT, || {
-        counts().iter().all(|it| *it <= SEGMENTS)
+    wait_until("the first renames", 2 * LIMIT, || {
+        counts().iter().all(|it| *it < SEGMENTS - 1)
     });
     connection.send(
         7,
