@@ -334,7 +334,7 @@ impl Connection {
     }
 
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
-        if self.ending.is_some() && !self.in_flight.is_empty() {
+        if matches!(self.ending, Some(End::Fault(..))) && !self.in_flight.is_empty() {
             return self
                 .poll_left(cx)
                 .map_err(|left| self.ending.take().unwrap_or(left));

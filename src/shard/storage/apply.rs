@@ -17,6 +17,7 @@ use crate::io::files::{is_shortage, is_write_without_space};
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, fs};
+use crate::limits::SEGMENT_RENAMES_PER_TURN;
 use crate::log::SegmentToDelete;
 use crate::log::write_plan::{IoFailed, ReserveError, ReserveOp, WriteOp};
 use crate::partition::Partition;
@@ -535,11 +536,13 @@ impl Storage {
         hosted: &Hosted,
         bases: Vec<Offset>,
     ) -> io::Result<Vec<PathBuf>> {
-        let _turn = self.leaving.segment_renames.acquire().await;
         let mut paths = Vec::new();
-        for base in bases {
-            let directory = hosted.directory().to_owned();
-            paths.extend(blocking::run(move || rename_deleted(&directory, base)).await?);
+        for step in bases.chunks(SEGMENT_RENAMES_PER_TURN) {
+            let _turn = self.leaving.segment_renames.acquire().await;
+            for &base in step {
+                let directory = hosted.directory().to_owned();
+                paths.extend(blocking::run(move || rename_deleted(&directory, base)).await?);
+            }
         }
         Ok(paths)
     }

@@ -232,8 +232,6 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("How far behind the broker's clock a record's timestamp may be.");
     string "log.message.timestamp.type" = "CreateTime", one_of(&["CreateTime", "LogAppendTime"]), dynamic,
         in_effect("The clock for record timestamps: the producer's (CreateTime) or the broker's (LogAppendTime).");
-    boolean "log.preallocate" = "false", dynamic,
-        not_yet("Kafka creates sparse segments of their full length. Ringlog always reserves space in steps.");
     long "log.retention.bytes" = "-1", dynamic,
         in_effect("The most bytes of a partition; older segments are deleted. Negative: no limit.");
     long "log.retention.check.interval.ms" = "300000", at_least(1),

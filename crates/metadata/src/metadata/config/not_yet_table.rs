@@ -54,6 +54,7 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "log.flush.offset.checkpoint.interval.ms" = "60000", at_least(0);
     long "log.flush.scheduler.interval.ms" = "9223372036854775807";
     int "log.flush.start.offset.checkpoint.interval.ms" = "60000", at_least(0);
+    boolean "log.preallocate" = "false", dynamic;
     long "metadata.log.max.snapshot.interval.ms" = "3600000", at_least(0);
     int "metadata.log.segment.bytes" = "1073741824", at_least(8_388_608);
     long "metadata.log.segment.ms" = "604800000";
