@@ -18,13 +18,12 @@ class Cgroup:
             (path / "memory.kmem.tcp.limit_in_bytes").write_text(str(1 << 40))
 
     def slab_bytes(self) -> int:
-        """Excludes cached inodes and directory entries, which grow until the machine needs the memory.
+        """Excludes cached inodes and directory entries, which grow until the machine needs the memory. Needs version 2."""
+        return self.statistic("slab_unreclaimable")
 
-        Version 1 has only the sum of all kernel memory, so this first reclaims the caches of the cgroup."""
-        if not self.is_v1:
-            return self.statistic("slab_unreclaimable")
+    def reclaim_caches(self) -> None:
+        """Needs version 1. Some cached objects stay charged, so its sum of all kernel memory cannot show a small leak."""
         (self.path / "memory.force_empty").write_text("1")
-        return int((self.path / "memory.kmem.usage_in_bytes").read_text())
 
     def socket_bytes(self) -> int:
         """The minimum of several readings. Requests in transit come and go, but a leak raises the minimum."""

@@ -146,10 +146,14 @@ class Trial:
         for node in self.aging_nodes:
             figures = node_figures(node) | (metric_figures(node) if is_full else {})
             if is_full and (cgroup := self.cgroups.get(node)):
-                figures |= kernel_figures(cgroup.slab_bytes() / 1024, cgroup.socket_bytes() / 1024)
+                if cgroup.is_v1:
+                    # The kernel accounts for cached objects in unreclaimable memory, which would raise the machine's figure.
+                    cgroup.reclaim_caches()
+                else:
+                    figures |= kernel_figures(cgroup.slab_bytes() / 1024, cgroup.socket_bytes() / 1024)
             self.samples.add(node.name, figures)
         self.samples.add(self.restarted_node.name, disk_figures(self.restarted_node))
-        if not self.cgroups:
+        if all(it.is_v1 for it in self.cgroups.values()):
             self.samples.add("machine", machine_figures())
         kib, files = disk_use(self.cluster.bucket)
         self.samples.add("bucket", {"disk blocks, KiB": kib.total(), "files": files.total()})
