@@ -29,16 +29,21 @@ def produce(ringlog: Path, address: str, *flags: object) -> subprocess.Completed
     return subprocess.run(list(map(str, command)), check=False, capture_output=True, text=True)
 
 
-def create_first_partition(node: Node, partitions: int, segment_bytes: int) -> None:
+def grow_topic(address: str, partitions: int) -> None:
+    """As in Kafka, a new topic can have at most 9,999 partitions."""
     from confluent_kafka.admin import AdminClient, NewPartitions  # type: ignore[attr-defined, unused-ignore]
 
+    admin = AdminClient({"bootstrap.servers": address, "log_level": 0})
+    admin.create_partitions([NewPartitions(TOPIC, partitions)])[TOPIC].result()
+
+
+def create_first_partition(node: Node, partitions: int, segment_bytes: int) -> None:
     node.start("ringlog")
     done = produce(node.ringlog, node.address, "--partitions", 1, "--record-size", RECORD_BYTES, "--batch-size", RECORD_BYTES,
                    "--acks", 1, "--records", segment_bytes // RECORD_BYTES)
     if done.returncode:
         raise Failed(done.stderr)
-    admin = AdminClient({"bootstrap.servers": node.address, "log_level": 0})
-    admin.create_partitions([NewPartitions(TOPIC, partitions)])[TOPIC].result()
+    grow_topic(node.address, partitions)
     node.stop()
 
 
@@ -111,6 +116,9 @@ def measure_fill(options: argparse.Namespace, home: str) -> None:
         # The blocks that ext4 keeps for root count, because the broker runs as root.
         usage = shutil.disk_usage(disk.at)
         broker.start()
+        if options.partitions > 1:
+            subprocess.run([options.ringlog, "topic", "create", TOPIC, "--bootstrap-server", broker.address], check=True)
+            grow_topic(broker.address, options.partitions)
         while "out of disk space" not in broker.output():
             done = produce(options.ringlog, broker.address, "--partitions", options.partitions, "--batch-size", 65536,
                            "--batches-per-request", 8, "--acks", 1, "--warm-up", 0, "--duration", 5, "--timeout", 60)
