@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
+use kafka_protocol::messages::ProduceRequest;
 use ringlog::base::TimestampMs;
 use ringlog::protocol::records::{BatchBuilder, BatchHeader, Batches, Codec, HEADER_BYTES};
 
@@ -13,8 +14,8 @@ use crate::common::codes::{OFFSET_OUT_OF_RANGE, TOPIC_RESOURCE};
 use crate::common::files::{log_bytes, segments, with_extension};
 use crate::common::history::now_ms;
 use crate::common::topics::delete_records;
-use crate::common::wire::{Connection, EARLIEST, LATEST};
-use crate::common::{Broker, Options, is_ringlog, wait_for, wait_until};
+use crate::common::wire::{Connection, EARLIEST, LATEST, produce_to_all};
+use crate::common::{Broker, Options, deps, is_ringlog, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(30);
 const HOUR_MS: i64 = 3_600_000;
@@ -387,4 +388,39 @@ fn with_maximum(max: i64, batch: Bytes) -> Bytes {
     header.crc = header.checksum(&batch[HEADER_BYTES..]);
     batch[..HEADER_BYTES].copy_from_slice(&header.encode());
     batch.into()
+}
+
+/// With slow syncs, the renames of these segments take minutes. The append needs the same threads to reserve space.
+#[test]
+fn appends_do_not_wait_for_all_expired_segments() {
+    const SEGMENTS: usize = 80;
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let mut options = eager().one_shard();
+    let library = deps::preload_library("tests/broker/quorum/slow_syncs.c", home.path());
+    options.starter = vec!["env".to_owned(), format!("LD_PRELOAD={library}")];
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    connection.create_topic("old", 2, &[("segment.ms", "1")]);
+    connection.create_topic("busy", 1, &[]);
+    assert_eq!(
+        connection.produce("busy", 0, batch(&[now_ms()], 40_000)).0,
+        0
+    );
+    let counts = || ["old-0", "old-1"].map(|it| segments(&broker.data_dir().join(it)).len());
+    wait_until("many segments", 4 * LIMIT, || {
+        connection.call(7, &produce_to_all("old", 2, -1, batch(&[now_ms()], 40_000)));
+        counts().iter().all(|it| *it > SEGMENTS)
+    });
+    fs::write(format!("/proc/{}/cwd/slow", broker.pid()), "").expect("writable");
+    connection.configure(TOPIC_RESOURCE, "old", "retention.bytes", Some("1"));
+    wait_until("the first renames", 2 * LIMIT, || {
+        counts().iter().all(|it| *it < SEGMENTS - 1)
+    });
+    connection.send(
+        7,
+        &produce_to_all("busy", 1, 1, batch(&[now_ms()], 500_000)),
+    );
+    let answer = connection.answer::<ProduceRequest>(7, 3 * LIMIT);
+    assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
+    assert!(counts().iter().all(|it| *it > 1));
 }

@@ -17,6 +17,7 @@ use crate::io::files::{is_shortage, is_write_without_space};
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::io::{blocking, files, fs};
+use crate::limits::SEGMENT_RENAMES_PER_TURN;
 use crate::log::SegmentToDelete;
 use crate::log::write_plan::{IoFailed, ReserveError, ReserveOp, WriteOp};
 use crate::partition::Partition;
@@ -512,18 +513,11 @@ impl Storage {
             // The oldest segments go first. Otherwise a crash would leave older records without the tombstones and the aborts
             // that belong to them.
             let _turn = hosted.deleting.lock().await;
-            let (directory, bases) = (hosted.directory().to_owned(), hosted.to_delete.take());
+            let bases = hosted.to_delete.take();
             if bases.is_empty() {
                 return;
             }
-            let rename = move || {
-                let mut paths = Vec::new();
-                for base in bases {
-                    paths.extend(rename_deleted(&directory, base)?);
-                }
-                Ok(paths)
-            };
-            let renamed = blocking::run(rename).await;
+            let renamed = storage.rename_segments(&hosted, bases).await;
             drop(job);
             match renamed {
                 Ok(paths) => storage.remove_later(&hosted, paths),
@@ -534,6 +528,23 @@ impl Storage {
                 ),
             }
         });
+    }
+
+    /// Each rename syncs the directory, and appends need the same threads. So only a few segments are queued there, however many expire.
+    async fn rename_segments(
+        &self,
+        hosted: &Hosted,
+        bases: Vec<Offset>,
+    ) -> io::Result<Vec<PathBuf>> {
+        let mut paths = Vec::new();
+        for step in bases.chunks(SEGMENT_RENAMES_PER_TURN) {
+            let _turn = self.leaving.segment_renames.acquire().await;
+            for &base in step {
+                let directory = hosted.directory().to_owned();
+                paths.extend(blocking::run(move || rename_deleted(&directory, base)).await?);
+            }
+        }
+        Ok(paths)
     }
 
     /// Removes renamed files after `file.delete.delay.ms`. Those that a crash leaves are removed by the next start.

@@ -43,6 +43,8 @@ pub struct Leaving {
     /// Stray partitions that only a replay can complete. The journal keeps the entries of a partition only while it exists.
     incomplete: RefCell<Vec<Rc<Hosted>>>,
     renames: Semaphore,
+    /// The same for partitions with deleted segments, which can take much longer.
+    pub(super) segment_renames: Semaphore,
     /// Setting a directory aside scans its segments. That may take only one of the threads that appends need.
     stray_scans: Semaphore,
 }
@@ -54,6 +56,7 @@ impl Default for Leaving {
             renamed: RefCell::default(),
             incomplete: RefCell::default(),
             renames: Semaphore::new(RENAMES_AT_ONCE),
+            segment_renames: Semaphore::new(RENAMES_AT_ONCE),
             stray_scans: Semaphore::new(1),
         }
     }
