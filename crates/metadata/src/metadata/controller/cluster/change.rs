@@ -5,7 +5,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, TopicId};
 use crate::kraft::Record;
 use crate::log::Durability;
-use crate::metadata::directories::{LOST, UNASSIGNED, is_named};
+use crate::metadata::directories::{INCOMPLETE, LOST, UNASSIGNED, is_named};
 use crate::metadata::image::ClusterImage;
 use crate::metadata::membership::is_own_incarnation;
 use crate::metadata::partition_record::{NO_LEADER, SAME_LEADER, ids};
@@ -147,9 +147,8 @@ impl Change<'_> {
             unproven.retain(|_| was_eligible);
             self.is_recovering |= is_unclean;
         }
-        if self.isr.is_empty() && !has_eligible {
-            // Nothing else remembers who has all records.
-            self.isr.clone_from(&old_isr);
+        if !has_eligible {
+            self.isr = self.isr_without_eligible(leader, &old_isr);
         }
         let old_replicas = ids(&self.info.replicas);
         let shrinks_in_epoch = self.image.metadata_version() >= SHRINKS_IN_EPOCH_SINCE;
@@ -180,6 +179,39 @@ impl Change<'_> {
         (record != same).then_some(record)
     }
 
+    /// The new ISR in a cluster without eligible leaders, where nothing else remembers who has all committed records.
+    fn isr_without_eligible(&self, leader: i32, old_isr: &[i32]) -> Vec<i32> {
+        let mut isr = self.isr.clone();
+        let was_leaderless = self.info.leader.get() == NO_LEADER;
+        let has_marked = old_isr.iter().any(|it| self.is_incomplete(*it));
+        if leader == NO_LEADER && (was_leaderless || has_marked) {
+            // A replica that restarts before it has cleared its mark needs a leader to clear it. So the others stay candidates.
+            let may_lack_records = |it: i32| {
+                self.moved == Some((it, INCOMPLETE))
+                    || self.unproven.contains(&it) && (self.is_incomplete(it) || !self.syncs(it))
+            };
+            let stays =
+                |it: &i32| isr.contains(it) || self.keeps_copy(*it) && !may_lack_records(*it);
+            let kept = old_isr.iter().copied().filter(stays);
+            isr = kept.chain(without(&isr, old_isr)).collect();
+        } else if was_leaderless {
+            // The new leader must not wait for the candidates that are still away.
+            isr.retain(|it| *it == leader || self.may_lead(*it));
+        }
+        if isr.is_empty() {
+            return old_isr.to_vec();
+        }
+        isr
+    }
+
+    /// True if a replica is marked as incomplete after this change. It clears the mark shortly after it has joined the ISR.
+    fn is_incomplete(&self, broker: i32) -> bool {
+        match self.moved {
+            Some((moved, directory)) if moved == broker => directory == INCOMPLETE,
+            _ => self.info.reported_directory(NodeId(broker)) == Some(INCOMPLETE),
+        }
+    }
+
     /// A reassignment ends once its new replicas are in sync. One that leaves fewer replicas waits for all that stay.
     fn finish_reassignment(&mut self) {
         if self.adding.is_empty() && self.removing.is_empty() {
@@ -191,7 +223,7 @@ impl Change<'_> {
             true => &replicas,
             false => &self.adding,
         };
-        if has_all(&isr, awaited) && !isr.is_empty() {
+        if has_all(&isr, awaited) && isr.iter().any(|it| !self.is_incomplete(*it)) {
             (self.isr, self.replicas) = (isr, replicas);
             self.adding.clear();
             self.removing.clear();

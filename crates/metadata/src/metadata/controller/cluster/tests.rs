@@ -169,6 +169,22 @@ impl Cluster {
         self.unfence(broker);
     }
 
+    fn report_directory(&mut self, broker: i32, id: TopicId) {
+        let topic = AssignedTopic {
+            topic_id: TOPIC,
+            partitions: vec![AssignedPartition::default()],
+        };
+        let asked = AssignReplicasToDirsRequest {
+            broker_id: broker,
+            broker_epoch: self.broker(broker).broker_epoch,
+            directories: vec![AssignedDirectory {
+                id,
+                topics: vec![topic],
+            }],
+        };
+        self.decide(|it| it.assign_directories(&asked).unwrap().records);
+    }
+
     fn info(&self) -> &PartitionInfo {
         self.image.partition(TOPIC, PartitionIndex(0)).unwrap()
     }
@@ -433,19 +449,7 @@ fn a_replica_in_an_offline_directory_does_not_lead() {
     let first = cluster.broker(1);
     cluster.decide(|it| it.lose_directories(&first, &[directory(1)]));
     assert_eq!(cluster.state(), (2, vec![2, 3], vec![]));
-    let topic = AssignedTopic {
-        topic_id: TOPIC,
-        partitions: vec![AssignedPartition::default()],
-    };
-    let asked = AssignReplicasToDirsRequest {
-        broker_id: 2,
-        broker_epoch: cluster.broker(2).broker_epoch,
-        directories: vec![AssignedDirectory {
-            id: INCOMPLETE,
-            topics: vec![topic],
-        }],
-    };
-    cluster.decide(|it| it.assign_directories(&asked).unwrap().records);
+    cluster.report_directory(2, INCOMPLETE);
     assert_eq!(cluster.state(), (3, vec![3], vec![]));
     cluster.alter(&[3, 2], |_| {});
     cluster.fence(&[3]);

@@ -202,3 +202,80 @@ fn an_unclean_election_waits_for_the_reports_but_not_for_ever() {
     scene.now = scene.now.plus_ms(LOG_END_WAIT_MS);
     assert_eq!(scene.force(), Some(1));
 }
+
+/// Broker 2 has joined the ISR of broker 1, and has not cleared its mark yet.
+fn with_marked_follower(eligible_leaders: i16, configs: &[(&str, &str)]) -> Scene {
+    let mut scene = Scene::new(configs);
+    let cluster = &mut scene.cluster;
+    cluster.decide(|_| vec![feature(ELIGIBLE_LEADERS, eligible_leaders)]);
+    cluster.fence(&[3]);
+    cluster.report_directory(2, INCOMPLETE);
+    cluster.alter(&[1, 2], |_| {});
+    scene
+}
+
+#[test]
+fn the_last_leader_returns_if_a_follower_has_crashed_before_it_cleared_its_mark() {
+    for eligible_leaders in [0, 1] {
+        for order in [[1, 2], [2, 1]] {
+            let mut scene = with_marked_follower(eligible_leaders, &[]);
+            scene.cluster.fence(&[1, 2]);
+            for broker in order {
+                scene.restart(broker, 10);
+            }
+            assert_eq!(scene.leader_after(LOG_END_WAIT_MS), 1);
+            assert_eq!(scene.cluster.state(), (1, vec![1], vec![]));
+            assert!(!scene.cluster.is_recovering());
+        }
+    }
+}
+
+#[test]
+fn a_follower_that_clears_its_mark_leads_without_the_failed_leader() {
+    let mut cluster = with_marked_follower(0, &[]).cluster;
+    cluster.fence(&[1, 2]);
+    cluster.unfence(2);
+    // As with Kafka's controller, only the second report causes the election.
+    cluster.report_directory(2, directory(2));
+    cluster.report_directory(2, directory(2));
+    assert_eq!(cluster.state(), (2, vec![2], vec![]));
+}
+
+#[test]
+fn a_crashed_follower_stays_in_a_leaderless_isr_only_if_it_has_cleared_its_mark() {
+    for (has_cleared, leader, isr) in [(true, 2, vec![2]), (false, -1, vec![1])] {
+        let mut scene = with_marked_follower(0, &[]);
+        scene.cluster.fence(&[1]);
+        if has_cleared {
+            scene.cluster.report_directory(2, directory(2));
+        }
+        scene.cluster.fence(&[2]);
+        scene.restart(2, 10);
+        assert_eq!(scene.cluster.state(), (leader, isr, vec![]));
+    }
+}
+
+#[test]
+fn a_last_leader_that_may_have_lost_records_does_not_stay_beside_a_marked_follower() {
+    let mut unsynced = with_marked_follower(0, &[("ringlog.durability", "write")]);
+    unsynced.cluster.fence(&[1]);
+    unsynced.restart(1, 5);
+    assert_eq!(unsynced.cluster.state(), (-1, vec![2], vec![]));
+
+    let mut rolled_back = with_marked_follower(0, &[]);
+    rolled_back.register(1, directory(1));
+    rolled_back.cluster.report_directory(1, INCOMPLETE);
+    rolled_back.cluster.unfence(1);
+    assert_eq!(rolled_back.cluster.state(), (-1, vec![2], vec![]));
+}
+
+#[test]
+fn a_reassignment_does_not_end_with_only_a_marked_replica() {
+    let mut cluster = with_marked_follower(1, &[]).cluster;
+    cluster.reassign(Some(&[2])).unwrap();
+    assert_eq!(cluster.state(), (1, vec![1, 2], vec![]));
+    cluster.report_directory(2, directory(2));
+    cluster.report_directory(2, directory(2));
+    assert_eq!(cluster.state(), (2, vec![2], vec![]));
+    assert_eq!(cluster.info().replicas, [NodeId(2)]);
+}
