@@ -6,8 +6,8 @@ schemas at fixed rates. Everything expires within minutes. Each minute, node 3 r
 restart, and their resources are sampled.
 
 The trial compares the medians of the second and the last quarter of the run. It fails if a figure grows by more than 5% or is
-unknown, or if the load was not steady. Latency and restart time are measured during short pauses of the load, beside a noise
-reference that cannot age. If the reference has changed too, repeat the trial on a quiet machine.
+unknown, or if the load was not steady. Latency and restart time are measured during short pauses of the load. They are
+judged as ratios to a control cluster without load, because the speed of a shared host drifts by more than 5% in an hour.
 
 --short checks in a few seconds, on one node, that closed connections leave nothing behind. It also works with a debug build.
 """

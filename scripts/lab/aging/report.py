@@ -6,8 +6,8 @@ import time
 from collections import defaultdict
 from typing import TextIO
 
-from .latency import REFERENCE
 from .resources import DETAIL, Figures
+from .timings import MILLISECONDS
 
 GROWTH_MAX = 0.05
 # Offsets expire after one minute. Then their tombstones must be compacted, and expire in turn.
@@ -42,7 +42,7 @@ class Samples:
         print(f"\n{'median of minutes':<56}" + "".join(f"{f'{it.start} to {it.stop}':>13}" for it in periods) + "   change")
         for source, name in sorted(key for key in self.series if not key[1].startswith(DETAIL)):
             early, late = (self.median(source, name, period) for period in periods)
-            problem = "" if name.endswith(REFERENCE) else judge(early, late, source == LOAD)
+            problem = "" if name.endswith(MILLISECONDS) else judge(early, late, source == LOAD)
             change = f"{late / early - 1:+.1%}" if early and late is not None else ""
             print(f"{f'{source}: {name}':<56}{show(early):>13}{show(late):>13}{change:>9}  {problem.upper()}".rstrip())
             if problem:

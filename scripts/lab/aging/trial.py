@@ -11,11 +11,11 @@ from ..loopback import PARTITIONS, LoopbackCluster, metric_sum
 from . import wire
 from .cgroups import Cgroup, memory_cgroups
 from .client import OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Client, TopicPartition
-from .latency import REFERENCE, compute_ms, latency_figures
 from .load import ROLL, TOPICS, WORKLOADS, Schemas
 from .pacing import PacedWorkload, paused
 from .report import LOAD, Samples, show
 from .resources import cpu_seconds, disk_figures, disk_use, kernel_figures, machine_figures, metric_figures, node_figures
+from .timings import compare, latency_figures, start_ms
 
 # The caches have their smallest sizes, so that they fill during the warm-up. Core dumps make /proc/PID readable without root.
 SETTINGS = """\
@@ -40,6 +40,8 @@ log.cleaner.delete.retention.ms=10000
 log.cleaner.min.cleanable.ratio=0.1
 metadata.log.max.record.bytes.between.snapshots=65536
 """
+# Single restarts vary by much more than the tolerance, so each minute has several.
+RESTART_SECONDS = (0, 2, 4, 6, 8)
 REMOTE_INDEX_TOPIC = "__remote_log_metadata"
 LONG_LIVED_TOPICS = (*TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC)
 COUNTERS = {"compactions": "ringlog_compactions_total", "bytes copied to remote storage": "ringlog_remote_copied_bytes_total",
@@ -48,13 +50,15 @@ COUNTERS = {"compactions": "ringlog_compactions_total", "bytes copied to remote 
 
 def run(home: Path, binary: Path, minutes: int, scale: float, output: Path) -> list[str]:
     """Returns the failures."""
-    cluster = LoopbackCluster(home, binary, SETTINGS)
+    (home / "control").mkdir()
+    cluster, control = (LoopbackCluster(it, binary, SETTINGS) for it in (home, home / "control"))
     with memory_cgroups(len(cluster.nodes)) as cgroups, output.open("w") as file:
         for node, cgroup in zip(cluster.nodes, cgroups, strict=False):
             node.wrapper = cgroup.wrapper
-        with cluster.running():
+        with cluster.running(), control.running():
             create_topics(cluster)
-            trial = Trial(cluster, cgroups, Samples(file), scale)
+            create_topics(control)
+            trial = Trial(cluster, control, cgroups, Samples(file), scale)
             trial.run(minutes)
             return trial.report_work() + trial.samples.report(minutes)
 
@@ -72,12 +76,13 @@ def create_topics(cluster: LoopbackCluster) -> None:
 
 
 class Trial:
-    def __init__(self, cluster: LoopbackCluster, cgroups: Sequence[Cgroup], samples: Samples, scale: float) -> None:
-        self.cluster, self.samples = cluster, samples
+    def __init__(self, cluster: LoopbackCluster, control: LoopbackCluster, cgroups: Sequence[Cgroup], samples: Samples,
+                 scale: float) -> None:
+        self.cluster, self.control, self.samples = cluster, control, samples
         *self.aging_nodes, self.restarted_node = cluster.nodes
         self.cgroups = dict(zip(self.aging_nodes, cgroups, strict=False))
         self.workloads = [PacedWorkload(it(cluster, scale), index / len(WORKLOADS)) for index, it in enumerate(WORKLOADS)]
-        self.client = Client(cluster.nodes)
+        self.client, self.control_client = Client(cluster.nodes), Client(control.nodes)
         self.events = Counter({"restarts": 0, "leader changes": 0})
         self.partitions: dict[TopicPartition, wire.Partition] = {}
         self.files: dict[str, set[Path]] = {}
@@ -92,8 +97,8 @@ class Trial:
 
     def run_minute(self, minute: int) -> None:
         begun, before = self.samples.seconds(), self.counts()
-        self.sleep_until(60 * minute)
-        if minute:
+        for second in RESTART_SECONDS if minute else ():
+            self.sleep_until(60 * minute + second)
             self.restart()
         self.sleep_until(60 * minute + 10)
         self.rotate_replicas()
@@ -116,21 +121,21 @@ class Trial:
     def sleep_until(self, seconds: float) -> None:
         time.sleep(max(0, seconds - self.samples.seconds()))
         self.cluster.check_alive()
+        self.control.check_alive()
         for workload in self.workloads:
             workload.refresh()
 
     def restart(self) -> None:
-        node = self.restarted_node
+        node, control = self.restarted_node, self.control.nodes[-1]
+        control.shut_down()
         node.shut_down()
         self.count_events()
-        # The other nodes first load the coordinators that they have taken over.
-        with paused(self.workloads, 0.6):
-            begun = time.monotonic()
-            node.start()
-            node.wait_until_ready()
-            self.samples.add(node.name, {"restart time, ms": 1000 * (time.monotonic() - begun),
-                                         "detail: CPU seconds of the restart": cpu_seconds(node.pid),
-                                         f"restart time, ms{REFERENCE}": compute_ms(9)})
+        # Before each start, the other nodes finish the work that the previous step has caused.
+        with paused(self.workloads, 0.4):
+            control_ms = start_ms(control)
+            time.sleep(0.1)
+            figures = compare("restart time", start_ms(node), control_ms)
+            self.samples.add(node.name, {**figures, "detail: CPU seconds of the restart": cpu_seconds(node.pid)})
         self.events["restarts"] += 1
 
     def rotate_replicas(self) -> None:
@@ -141,8 +146,8 @@ class Trial:
 
     def sample(self, is_full: bool) -> None:
         """Only a full sample has the figures that cost the nodes much CPU time."""
-        with paused(self.workloads, 0.03):
-            self.samples.add("cluster", latency_figures(self.client, self.cluster.home))
+        with paused(self.workloads, 0.1):
+            self.samples.add("cluster", latency_figures(self.client, self.control_client))
         for node in self.aging_nodes:
             figures = node_figures(node) | (metric_figures(node) if is_full else {})
             if is_full and (cgroup := self.cgroups.get(node)):
