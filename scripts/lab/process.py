@@ -34,8 +34,10 @@ class Process:
         return self.process
 
     def output(self) -> str:
-        """The log since the last start."""
-        return self.log.read_bytes()[self.log_start:].decode(errors="replace")
+        """The log since the last start. Timed starts poll it, so its cost must not depend on the earlier part."""
+        with open(self.log, "rb") as log:
+            log.seek(self.log_start)
+            return log.read().decode(errors="replace")
 
     def wait_until(self, is_ready: Callable[[], object], pause: float = 0.01, seconds: float = LIMIT) -> None:
         deadline = time.monotonic() + seconds

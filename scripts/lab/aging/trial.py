@@ -51,11 +51,12 @@ COUNTERS = {"compactions": "ringlog_compactions_total", "bytes copied to remote 
 def run(home: Path, binary: Path, minutes: int, scale: float, output: Path) -> list[str]:
     """Returns the failures."""
     (home / "control").mkdir()
-    cluster, control = (LoopbackCluster(it, binary, SETTINGS) for it in (home, home / "control"))
+    cluster = LoopbackCluster(home, binary, SETTINGS)
     with memory_cgroups(len(cluster.nodes)) as cgroups, output.open("w") as file:
         for node, cgroup in zip(cluster.nodes, cgroups, strict=False):
             node.wrapper = cgroup.wrapper
-        with cluster.running(), control.running():
+        # The control chooses its ports once the first cluster has bound its own.
+        with cluster.running(), (control := LoopbackCluster(home / "control", binary, SETTINGS)).running():
             create_topics(cluster)
             create_topics(control)
             trial = Trial(cluster, control, cgroups, Samples(file), scale)
