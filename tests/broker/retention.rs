@@ -13,7 +13,7 @@ use crate::common::broker::Kind;
 use crate::common::codes::{OFFSET_OUT_OF_RANGE, TOPIC_RESOURCE};
 use crate::common::files::{log_bytes, segments, with_extension};
 use crate::common::history::now_ms;
-use crate::common::topics::delete_records;
+use crate::common::topics::{delete_records, delete_request};
 use crate::common::wire::{Connection, EARLIEST, LATEST, produce_to_all};
 use crate::common::{Broker, Options, deps, is_ringlog, wait_for, wait_until};
 
@@ -392,7 +392,7 @@ fn with_maximum(max: i64, batch: Bytes) -> Bytes {
 
 /// With slow syncs, the renames of these segments take minutes. The append needs the same threads to reserve space.
 #[test]
-fn appends_do_not_wait_for_all_expired_segments() {
+fn appends_and_topic_deletions_do_not_wait_for_all_expired_segments() {
     const SEGMENTS: usize = 80;
     let home = tempfile::tempdir().expect("a temporary directory");
     let mut options = eager().one_shard();
@@ -423,4 +423,8 @@ fn appends_do_not_wait_for_all_expired_segments() {
     let answer = connection.answer::<ProduceRequest>(7, 3 * LIMIT);
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
     assert!(counts().iter().all(|it| *it > 1));
+    connection.send(4, &delete_request("old"));
+    wait_until("the deletion of the directory", 2 * LIMIT, || {
+        !broker.data_dir().join("old-0").exists()
+    });
 }

@@ -540,6 +540,11 @@ impl Storage {
         for step in bases.chunks(SEGMENT_RENAMES_PER_TURN) {
             let _turn = self.leaving.segment_renames.acquire().await;
             for &base in step {
+                // The whole directory is about to be deleted, and a new topic may be waiting for its name.
+                let is_leaving = hosted.is_closed() && self.leaving.contains(hosted.id);
+                if is_leaving && !hosted.is_stray.get() {
+                    return Ok(paths);
+                }
                 let directory = hosted.directory().to_owned();
                 paths.extend(blocking::run(move || rename_deleted(&directory, base)).await?);
             }
