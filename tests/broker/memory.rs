@@ -8,7 +8,7 @@ use kafka_protocol::records::Compression;
 use serde_json::{Value, json};
 
 use crate::common::broker::{Kind, send_signal};
-use crate::common::groups::{await_commit, await_coordinator, commit_request};
+use crate::common::groups::{await_commit, await_coordinator, commit_request, offsets_request};
 use crate::common::metrics::{get, value};
 use crate::common::mount::{self, in_control_group, may_mount};
 use crate::common::proc::{anonymous_kib, peak_kib};
@@ -364,6 +364,26 @@ fn stored_schemas_stay_within_a_quarter_of_the_memory() {
     registry.ok(&route(fitting), schema(fitting));
 }
 
+/// Lets 600 copies of a small request with a large response arrive at once.
+fn assert_answered_in_turns(broker: &Broker, frame: &[u8]) {
+    let mut crowd = Vec::from_iter((0..600).map(|_| broker.connect()));
+    wait_until("all connections", LIMIT, || {
+        broker.metric("ringlog_connections") > 600
+    });
+    let before = peak_kib(broker.pid());
+    send_signal(broker.pid(), "STOP");
+    for connection in &mut crowd {
+        connection.send_raw(frame);
+    }
+    send_signal(broker.pid(), "CONT");
+    for connection in &mut crowd {
+        assert!(matches!(connection.hear(LIMIT), Heard::Frame(it) if it.len() > 40_000));
+    }
+    // This is less than the encoded responses together.
+    let grown = peak_kib(broker.pid()).saturating_sub(before) >> 10;
+    assert!(grown < 24, "{grown} MiB");
+}
+
 #[test]
 fn many_small_requests_do_not_build_their_large_responses_at_once() {
     let broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
@@ -373,22 +393,23 @@ fn many_small_requests_do_not_build_their_large_responses_at_once() {
     );
     connection.create_topic("t", 2000, &[]);
     connection.call(1, &request);
-    let mut crowd = Vec::from_iter((0..600).map(|_| broker.connect()));
-    wait_until("all connections", LIMIT, || {
-        broker.metric("ringlog_connections") > 600
-    });
-    let before = peak_kib(broker.pid());
-    send_signal(broker.pid(), "STOP");
-    for connection in &mut crowd {
-        connection.send(1, &request);
-    }
-    send_signal(broker.pid(), "CONT");
-    for connection in &mut crowd {
-        assert!(matches!(connection.hear(LIMIT), Heard::Frame(it) if it.len() > 40_000));
-    }
-    // This is less than the encoded responses together.
-    let grown = peak_kib(broker.pid()).saturating_sub(before) >> 10;
-    assert!(grown < 24, "{grown} MiB");
+    assert_answered_in_turns(&broker, &connection.frame(1, &request));
+}
+
+#[test]
+fn many_fetches_of_all_offsets_do_not_build_their_responses_at_once() {
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    let mut connection = broker.connect();
+    connection.create_topic("t", 2000, &[]);
+    await_coordinator(&mut connection, "g", 0);
+    let mut commit = commit_request("g", "t", 0, "");
+    let partitions = &mut commit.topics[0].partitions;
+    *partitions =
+        Vec::from_iter((0..2000).map(|it| partitions[0].clone().with_partition_index(it)));
+    await_commit(&mut connection, 7, &commit);
+    let request = offsets_request("g", "t", Vec::new()).with_topics(None);
+    connection.call(5, &request);
+    assert_answered_in_turns(&broker, &connection.frame(5, &request));
 }
 
 #[test]

@@ -269,3 +269,16 @@ fn an_unreadable_record_keeps_its_id() {
         .unwrap_err();
     assert_eq!(model.state.highest_id("."), 7);
 }
+
+#[test]
+fn a_config_counts_as_stored_memory_until_it_is_deleted() {
+    let mut model = Model::default();
+    for len in [50_000, 10_000] {
+        let config = json!({"defaultMetadata": {"properties": {"owner": "x".repeat(len)}}});
+        model.ask(&format!("PUT /config/a {config}")).unwrap();
+        let bytes = model.state.stored_bytes;
+        assert!((len..len + 4096).contains(&bytes), "{bytes} for {len}");
+    }
+    model.ask("DELETE /config/a").unwrap();
+    assert_eq!(model.state.stored_bytes, 0);
+}
