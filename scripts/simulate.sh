@@ -10,11 +10,11 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:84
-    OrphansCount:114
-    RepairKeepsPrefix:407
+    StaleAbortsCount:95
+    OrphansCount:137
+    RepairKeepsPrefix:443
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:256
+    CutKeepsProducers:259
     TruncationKeepsEntries:22
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:6
@@ -40,7 +40,7 @@ proofs=(
     ReplayPassesDamage:13
     ReplayMissesFiles:15
     ReplayMissesFolder:14
-    MissingIsDeleted:17
+    MissingIsDeleted:27
     MissingIsSealed:42
     ReplayOverwritesOthers:54
     ReplayLeavesGap:23
