@@ -205,7 +205,7 @@ impl Change<'_> {
     }
 
     /// True if a replica is marked as incomplete after this change. It clears the mark shortly after it has joined the ISR.
-    fn is_incomplete(&self, broker: i32) -> bool {
+    pub(super) fn is_incomplete(&self, broker: i32) -> bool {
         match self.moved {
             Some((moved, directory)) if moved == broker => directory == INCOMPLETE,
             _ => self.info.reported_directory(NodeId(broker)) == Some(INCOMPLETE),

@@ -140,7 +140,13 @@ fn cancel(
         return Err(ApiError::new(ErrorCode::NoReassignmentInProgress, why));
     }
     change.replicas = without(&change.replicas, &change.adding);
+    let shrinks = change.adding.iter().any(|it| change.isr.contains(it));
     change.isr = without(&change.isr, &change.adding);
+    // A marked replica that restarts needs a leader to clear its mark, so it must not be the last one in the ISR.
+    let is_marked = |it: &i32| change.is_incomplete(*it);
+    if shrinks && change.choice != Choice::Unclean && change.isr.iter().all(is_marked) {
+        change.isr.clear();
+    }
     // An election that compares the logs follows.
     let elects_later = has_eligible && change.choice == Choice::Unclean && change.awaits_reports();
     if change.isr.is_empty() && !elects_later {

@@ -279,3 +279,18 @@ fn a_reassignment_does_not_end_with_only_a_marked_replica() {
     assert_eq!(cluster.state(), (2, vec![2], vec![]));
     assert_eq!(cluster.info().replicas, [NodeId(2)]);
 }
+
+#[test]
+fn a_reassignment_is_not_cancelled_with_only_a_marked_replica() {
+    let mut cluster = Scene::new(&[]).cluster;
+    cluster.reassign(Some(&[2])).unwrap();
+    cluster.reassign(Some(&[1, 2, 3])).unwrap();
+    cluster.alter(&[2, 1], |_| {});
+    cluster.report_directory(2, INCOMPLETE);
+    cluster.alter(&[1, 2], |_| {});
+    assert_eq!(cluster.state(), (1, vec![1, 2], vec![]));
+    assert!(cluster.reassign(None).is_err());
+    cluster.report_directory(2, directory(2));
+    cluster.reassign(None).unwrap();
+    assert_eq!(cluster.state(), (2, vec![2], vec![]));
+}
