@@ -108,7 +108,7 @@ class Transactions(Workload):
 class Topics(Workload):
     """Each topic gets records, and is deleted a few seconds later. Some are tiered, and roll a segment before that."""
 
-    LIFETIME, UNKNOWN_TOPIC = 5, 3
+    LAST_WRITE, LIFETIME, UNKNOWN_TOPIC = 2, 5, 3
 
     def __init__(self, cluster: LoopbackCluster, scale: float) -> None:
         super().__init__(cluster, scale)
@@ -118,9 +118,12 @@ class Topics(Workload):
         tiered = {"remote.storage.enable": "true", "segment.ms": "100"}
         new = {name: {} if number % 20 else tiered for number, name in self.names("topic", second, 6).items()}
         self.created.update(dict.fromkeys(new, second))
-        self.client.call(wire.create_topics(new))
+        for name, error in wire.parse_created_topics(self.client.call(wire.create_topics(new))).items():
+            self.client.errors[f"CreateTopics, {error}"] += 1
+            # It gets no records, but is deleted: after a timeout, it may exist.
+            self.created[name] = second - self.LAST_WRITE - 1
         self.client.route({name: ((name, 0), wire.produce(name, 0, wire.batch(b"k", b"v")))
-                           for name, created in self.created.items() if second - created in (1, 2)})
+                           for name, created in self.created.items() if 0 < second - created <= self.LAST_WRITE})
         if old := [name for name, created in self.created.items() if second - created >= self.LIFETIME]:
             for name, error in wire.parse_deleted_topics(self.client.call(wire.delete_topics(old))).items():
                 self.counts["topics created and deleted"] += not error

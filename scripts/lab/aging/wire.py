@@ -46,7 +46,7 @@ class Reader:
         return [self.integer() for _ in range(self.integer())]
 
     def string(self) -> str:
-        return self.take(self.integer(2)).decode()
+        return self.take(max(0, self.integer(2))).decode()
 
 
 def string(text: str | None) -> bytes:
@@ -161,6 +161,16 @@ def create_topics(topics: Mapping[str, Mapping[str, str]]) -> Request:
     entries = (string(name) + pack(">ihi", 1, 3, 0) + array(string(key) + string(value) for key, value in settings.items())
                for name, settings in topics.items())
     return Request(19, 2, array(entries) + pack(">ib", TIMEOUT_MS, 0), None)
+
+
+def parse_created_topics(response: bytes) -> dict[str, str]:
+    """The error of each topic that was refused."""
+    reader, errors = Reader(response[4:]), {}
+    for _ in range(reader.integer()):
+        name, code, message = reader.string(), reader.integer(2), reader.string()
+        if code:
+            errors[name] = f"error code {code}: {message}"
+    return errors
 
 
 def delete_topics(topics: Iterable[str]) -> Request:
