@@ -223,7 +223,7 @@ pub const RETIRE_WAIT_MS_MAX: i64 = 5_000;
 /// these threads, too, and must not wait behind a whole topic.
 pub(crate) const RENAMES_AT_ONCE: usize = 2;
 
-/// A partition with more expired segments lets others go first. Most finish in one turn, and then free their space.
+/// A partition with more expired segments lets others go first. The files of each turn are removed together.
 pub(crate) const SEGMENT_RENAMES_PER_TURN: usize = 64;
 
 /// How long a fetch waits before it checks again, if its partition has too many watchers, or if memory is short for

@@ -272,6 +272,9 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     if tasks.retention && !hosted.is_compacting() {
         hosted.state.borrow_mut().retention(now, &mut effects);
     }
+    if tasks.retention && hosted.has_failed_deletions() {
+        partitions.storage.delete_files(hosted);
+    }
     let reservations = &partitions.storage.reservations;
     reservations.adjust(hosted, now.mono, &mut effects);
     partitions.storage.apply(hosted, &mut effects);

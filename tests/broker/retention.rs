@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -401,6 +402,7 @@ fn appends_and_topic_deletions_do_not_wait_for_all_expired_segments() {
     let broker = Broker::start_kind(Kind::Ringlog, options);
     let mut connection = broker.connect();
     connection.create_topic("old", 2, &[("segment.ms", "1")]);
+    create_segments(&broker, "queued", 3);
     connection.create_topic("busy", 1, &[]);
     assert_eq!(
         connection.produce("busy", 0, batch(&[now_ms()], 40_000)).0,
@@ -423,8 +425,91 @@ fn appends_and_topic_deletions_do_not_wait_for_all_expired_segments() {
     let answer = connection.answer::<ProduceRequest>(7, 3 * LIMIT);
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0);
     assert!(counts().iter().all(|it| *it > 1));
-    connection.send(4, &delete_request("old"));
-    wait_until("the deletion of the directory", 2 * LIMIT, || {
-        !broker.data_dir().join("old-0").exists()
+    connection.configure(TOPIC_RESOURCE, "queued", "retention.bytes", Some("1"));
+    broker.await_log(&["deleted a segment", "queued-0"]);
+    for topic in ["queued", "old"] {
+        connection.send(4, &delete_request(topic));
+        wait_until("the deletion of the directory", 2 * LIMIT, || {
+            !broker.data_dir().join(format!("{topic}-0")).exists()
+        });
+    }
+}
+
+/// A broker that has deleted `count` segments of the topic `old`. The rename of the last one waits while the returned file exists.
+fn with_held_deletion(home: &Path, count: usize) -> (Broker, PathBuf) {
+    let library = deps::preload_library("tests/broker/held_renames.c", home);
+    let options = eager().one_shard().set("log.cleaner.backoff.ms", 50);
+    let options = options.started_by(&["env", &format!("LD_PRELOAD={library}")]);
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let all = create_segments(&broker, "old", count + 3);
+    let hold = all[count - 1].with_extension("log.hold");
+    fs::write(&hold, "").expect("writable");
+    delete_before(&broker, &all[count]);
+    wait_until("the other renames", 2 * LIMIT, || !all[count - 2].exists());
+    (broker, hold)
+}
+
+fn create_segments(broker: &Broker, topic: &str, count: usize) -> Vec<PathBuf> {
+    let mut connection = broker.connect();
+    connection.create_topic(topic, 1, &[("segment.ms", "1")]);
+    let directory = broker.data_dir().join(format!("{topic}-0"));
+    wait_for("enough segments", 4 * LIMIT, || {
+        connection.produce(topic, 0, batch(&[now_ms()], 40_000));
+        Some(segments(&directory)).filter(|it| it.len() >= count)
+    })
+}
+
+#[test]
+fn a_long_backlog_of_deleted_segments_frees_space_before_its_end() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let (_broker, hold) = with_held_deletion(home.path(), 66);
+    let first = hold.with_file_name(format!("{:020}.log.deleted", 0));
+    wait_until("the first segment to go", LIMIT, || !first.exists());
+    fs::remove_file(hold).expect("removable");
+}
+
+/// After a crash, the deleted segment would return without the tombstones that the compaction has removed.
+#[test]
+fn compaction_waits_until_deleted_segments_cannot_return() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let (broker, hold) = with_held_deletion(home.path(), 2);
+    let compact = |topic| {
+        let mut connection = broker.connect();
+        connection.configure(TOPIC_RESOURCE, topic, "cleanup.policy", Some("compact"));
+    };
+    compact("old");
+    for other in ["first", "second"] {
+        create_segments(&broker, other, 3);
+        compact(other);
+        broker.await_log(&["compacted a log", other]);
+    }
+    let is_compacted = |line: &str| line.contains("compacted a log") && line.contains("old-0");
+    assert!(!broker.log().lines().any(is_compacted));
+    fs::remove_file(hold).expect("removable");
+    wait_until("its compaction", LIMIT, || {
+        broker.log().lines().any(is_compacted)
     });
+}
+
+fn delete_before(broker: &Broker, segment: &Path) {
+    let start = segment.file_stem().and_then(|it| it.to_str()?.parse().ok());
+    let deleted = delete_records(&mut broker.connect(), "old", start.expect("an offset"));
+    assert_eq!(deleted.0, 0);
+}
+
+#[test]
+fn a_failed_rename_is_repeated_before_newer_segments_go() {
+    let broker = Broker::start_kind(Kind::Ringlog, eager());
+    let all = create_segments(&broker, "old", 4);
+    let obstacle = all[0].with_extension("log.deleted");
+    fs::create_dir(&obstacle).expect("writable");
+    let failures = || broker.log().matches("cannot rename a deleted").count();
+    for segment in &all[1..3] {
+        delete_before(&broker, segment);
+        let before = failures();
+        wait_until("two more attempts", LIMIT, || failures() >= before + 2);
+    }
+    assert!(all[1].exists());
+    fs::remove_dir(obstacle).expect("removable");
+    wait_until("both to go", LIMIT, || !all[0].exists() && !all[1].exists());
 }

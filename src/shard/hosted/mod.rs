@@ -432,6 +432,16 @@ impl Hosted {
         self.fresh.borrow().is_some()
     }
 
+    /// True while segments that have left the log would return after a crash.
+    pub(crate) fn is_deleting(&self) -> bool {
+        !self.to_delete.borrow().is_empty() || self.deleting.try_lock().is_err()
+    }
+
+    /// True if there are such segments, but no task is renaming them.
+    pub(crate) fn has_failed_deletions(&self) -> bool {
+        !self.to_delete.borrow().is_empty() && self.deleting.try_lock().is_ok() && !self.is_closed()
+    }
+
     /// Local segments are gone, while their records stay in the log. Reads that have begun must look for them again.
     pub(crate) fn note_moved_to_remote(&self) {
         self.remote.moved.update(|it| it + 1);

@@ -149,7 +149,8 @@ impl Maintenance {
             ratio_max = ratio_max.max(dirt.ratio());
             let is_dirtier = |(_, other): &(_, Dirt)| dirt.ratio() > other.ratio();
             let is_due = dirt.is_due(&rules) && !except.contains(&hosted.id);
-            if is_due && dirtiest.as_ref().is_none_or(is_dirtier) {
+            // A crash could bring deleted segments back after this compaction has removed their tombstones.
+            if is_due && !hosted.is_deleting() && dirtiest.as_ref().is_none_or(is_dirtier) {
                 dirtiest = Some((hosted, dirt));
             }
         }

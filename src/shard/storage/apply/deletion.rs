@@ -1,9 +1,12 @@
 //! Deletes the files of segments that have left the log: they are renamed first, and removed later.
 
+use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
+
+use futures_lite::future::or;
 
 use super::LOGGER;
 use crate::base::Offset;
@@ -34,49 +37,59 @@ impl Storage {
     pub(crate) fn delete_files(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         let (storage, hosted, job) = (self.clone(), hosted.clone(), hosted.job());
         spawn(async move {
-            let Some(job) = job.await else {
+            let Some(_job) = job.await else {
                 return; // The files are deleted with their directory, or by the next owner.
             };
             // The oldest segments go first. Otherwise a crash would leave older records without the tombstones and the aborts
             // that belong to them.
             let _turn = hosted.deleting.lock().await;
-            let bases = hosted.to_delete.take();
-            if bases.is_empty() {
-                return;
-            }
-            let renamed = storage.rename_segments(&hosted, bases).await;
-            drop(job);
-            match renamed {
-                Ok(paths) => storage.remove_later(&hosted, paths),
-                // A restart takes the segment for part of the log again.
-                Err(error) => tracing::warn!(
-                    target: LOGGER, %error,
-                    "cannot rename a deleted segment: its records return at the next start"
-                ),
+            let mut bases = take_deleted(&hosted);
+            while !bases.is_empty() && !storage.is_deleted_whole(&hosted) {
+                let mut paths = Vec::new();
+                let renamed = storage.rename_some(&hosted, &mut bases, &mut paths).await;
+                storage.remove_later(&hosted, paths);
+                if let Err(error) = renamed {
+                    hosted.to_delete.borrow_mut().splice(..0, bases);
+                    return tracing::warn!(
+                        target: LOGGER, partition = %hosted.name(), %error,
+                        "cannot rename a deleted segment: the log frees no space until a later retention check succeeds"
+                    );
+                }
             }
         });
     }
 
-    /// Each rename syncs the directory, and appends need the same threads. So only a few segments are queued there, however many expire.
-    async fn rename_segments(
+    /// True if the whole directory is about to be deleted. A new topic may be waiting for its name.
+    fn is_deleted_whole(&self, hosted: &Hosted) -> bool {
+        hosted.is_closed() && self.leaving.contains(hosted.id) && !hosted.is_stray.get()
+    }
+
+    /// Renames the first of `bases`, and adds the new names to `paths`. Each rename syncs the directory, and appends need the same
+    /// threads. So only a few segments are queued there, however many expire.
+    async fn rename_some(
         &self,
         hosted: &Hosted,
-        bases: Vec<Offset>,
-    ) -> io::Result<Vec<PathBuf>> {
-        let mut paths = Vec::new();
-        for step in bases.chunks(SEGMENT_RENAMES_PER_TURN) {
-            let _turn = self.leaving.segment_renames.acquire().await;
-            for &base in step {
-                // The whole directory is about to be deleted, and a new topic may be waiting for its name.
-                let is_leaving = hosted.is_closed() && self.leaving.contains(hosted.id);
-                if is_leaving && !hosted.is_stray.get() {
-                    return Ok(paths);
-                }
-                let directory = hosted.directory().to_owned();
-                paths.extend(blocking::run(move || rename_deleted(&directory, base)).await?);
-            }
+        bases: &mut VecDeque<Offset>,
+        paths: &mut Vec<PathBuf>,
+    ) -> io::Result<()> {
+        let turn = async { self.leaving.segment_renames.acquire().await.ok() };
+        let deletion = async {
+            hosted
+                .progress
+                .until(|| self.is_deleted_whole(hosted))
+                .await;
+            None
+        };
+        let _turn = or(turn, deletion).await;
+        for _ in 0..SEGMENT_RENAMES_PER_TURN {
+            let Some(&base) = bases.front().filter(|_| !self.is_deleted_whole(hosted)) else {
+                break;
+            };
+            let directory = hosted.directory().to_owned();
+            paths.extend(blocking::run(move || rename_deleted(&directory, base)).await?);
+            bases.pop_front();
         }
-        Ok(paths)
+        Ok(())
     }
 
     /// Removes renamed files after `file.delete.delay.ms`. Those that a crash leaves are removed by the next start.
@@ -105,4 +118,15 @@ impl Storage {
             }
         });
     }
+}
+
+/// The segments to rename. After a failed attempt, a truncation may have given one of their names to a new segment.
+fn take_deleted(hosted: &Hosted) -> VecDeque<Offset> {
+    let state = hosted.state.borrow();
+    let is_in_log = |base: &Offset| {
+        let mut bases = state.log().segments().map(|it| it.base_offset);
+        bases.find(|it| it >= base) == Some(*base)
+    };
+    let bases = hosted.to_delete.take().into_iter();
+    bases.filter(|it| !is_in_log(it)).collect()
 }
