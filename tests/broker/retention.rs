@@ -511,5 +511,7 @@ fn a_failed_rename_is_repeated_before_newer_segments_go() {
     }
     assert!(all[1].exists());
     fs::remove_dir(obstacle).expect("removable");
-    wait_until("both to go", LIMIT, || !all[0].exists() && !all[1].exists());
+    wait_until("both to go", LIMIT, || {
+        !all[0].exists() && !all[1].exists() && !all[0].with_extension("index.deleted").exists()
+    });
 }

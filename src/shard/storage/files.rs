@@ -349,7 +349,13 @@ pub(crate) fn rename_deleted(directory: &Path, base: Offset) -> io::Result<Vec<P
         );
         match files::rename(&from, &to) {
             Ok(()) => renamed.push(to),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                // An earlier attempt may have failed after this rename, or in its sync.
+                if to.exists() {
+                    files::sync_parent(&to)?;
+                    renamed.push(to);
+                }
+            }
             // The longer name may need another block. If the disk is full, the file is removed at once.
             Err(error) if files::is_full(&error) => files::remove_file(&from)?,
             Err(error) => return Err(error),

@@ -112,6 +112,7 @@ impl Storage {
         hosted.progress.until(|| !hosted.has_jobs()).await;
         let _job = hosted.begin_job();
         hosted.check_directory()?;
+        self.complete_deletions(hosted).await?;
         let op = &truncate.op;
         let now = clock::now().wall;
         if !hosted.has_directory.get() {

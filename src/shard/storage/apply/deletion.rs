@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use futures_lite::future::or;
 
-use super::LOGGER;
+use super::{LOGGER, SPACE_RETRY};
 use crate::base::Offset;
 use crate::io::timer::sleep;
-use crate::io::{blocking, fs};
+use crate::io::{blocking, files, fs};
 use crate::limits::SEGMENT_RENAMES_PER_TURN;
 use crate::log::SegmentToDelete;
 use crate::shard::calls::spawn;
@@ -43,7 +43,7 @@ impl Storage {
             // The oldest segments go first. Otherwise a crash would leave older records without the tombstones and the aborts
             // that belong to them.
             let _turn = hosted.deleting.lock().await;
-            let mut bases = take_deleted(&hosted);
+            let mut bases = VecDeque::from(hosted.to_delete.take());
             while !bases.is_empty() && !storage.is_deleted_whole(&hosted) {
                 let mut paths = Vec::new();
                 let renamed = storage.rename_some(&hosted, &mut bases, &mut paths).await;
@@ -57,6 +57,28 @@ impl Storage {
                 }
             }
         });
+    }
+
+    /// Removes the segments whose rename has failed, before a truncation. That may reuse their names, or leave a gap after them.
+    pub(crate) async fn complete_deletions(&self, hosted: &Hosted) -> io::Result<()> {
+        let _turn = hosted.deleting.lock().await;
+        for base in hosted.to_delete.take() {
+            loop {
+                let directory = hosted.directory().to_owned();
+                let remove = move || {
+                    rename_deleted(&directory, base)?
+                        .iter()
+                        .try_for_each(|it| files::remove_file(it))
+                };
+                match blocking::run(remove).await {
+                    Err(error) if files::is_shortage(&error) && !hosted.is_closed() => {
+                        sleep(SPACE_RETRY).await
+                    }
+                    done => break done?,
+                }
+            }
+        }
+        Ok(())
     }
 
     /// True if the whole directory is about to be deleted. A new topic may be waiting for its name.
@@ -107,8 +129,8 @@ impl Storage {
             let remove = move || {
                 let removed = paths.iter().map(fs::remove_file);
                 let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
-                let mut failures = removed.filter_map(Result::err).filter(|it| !is_gone(it));
-                failures.next().map_or(Ok(()), Err)
+                let failures = removed.filter_map(Result::err).filter(|it| !is_gone(it));
+                failures.reduce(|first, _| first).map_or(Ok(()), Err)
             };
             if let Err(error) = blocking::background(remove).await {
                 tracing::warn!(
@@ -118,15 +140,4 @@ impl Storage {
             }
         });
     }
-}
-
-/// The segments to rename. After a failed attempt, a truncation may have given one of their names to a new segment.
-fn take_deleted(hosted: &Hosted) -> VecDeque<Offset> {
-    let state = hosted.state.borrow();
-    let is_in_log = |base: &Offset| {
-        let mut bases = state.log().segments().map(|it| it.base_offset);
-        bases.find(|it| it >= base) == Some(*base)
-    };
-    let bases = hosted.to_delete.take().into_iter();
-    bases.filter(|it| !is_in_log(it)).collect()
 }

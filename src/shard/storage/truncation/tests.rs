@@ -1,3 +1,5 @@
+mod deletions;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 
