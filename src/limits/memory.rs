@@ -53,11 +53,18 @@ pub(crate) const RESPONSE_MEMORY_POLL_MS: u64 = 20;
 /// into a call and answered.
 pub(crate) const LIST_MEMORY_FACTOR: usize = 16;
 
-/// The requests for which a shard collects results at a time, such as ListGroups. Each can hold megabytes.
+/// The requests for which a shard collects results at a time, such as DescribeGroups. Each can hold megabytes.
 pub(crate) const GATHERS_MAX: usize = 16;
 
 /// Such a request gives up its turn after this time, so that a hanging disk or broker does not stop the others.
 pub(crate) const GATHER_TURN_MS: u64 = 1000;
+
+/// A request about more groups or transactions can copy all their state. The whole broker works on one of these at a time.
+pub(crate) const GATHER_BREADTH_MAX: usize = 4;
+
+/// Their turn is longer, because they can take a second without any fault. The next shard looks at this interval whether it has ended.
+pub(crate) const BULK_GATHER_TURN_MS: u64 = 5000;
+pub(crate) const BULK_GATHER_POLL_MS: u64 = 2;
 
 /// The calls that one request has in flight if it needs one for each id. Each takes about 1 KiB.
 pub(crate) const CALLS_PER_STEP: usize = 1024;

@@ -3,12 +3,13 @@
 //! Memory that can grow within milliseconds has budgets, which slow clients down. Everything else is measured once a second, and the
 //! budgets shrink to what it leaves of the limit. So partitions, connections and the registry count without any bookkeeping.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 
+use crate::base::ShardId;
 use crate::io::memory;
 use crate::limits::{
     BUDGET_PERCENT_MIN, COPY_SHARE_DIVISOR, ELASTIC_MEMORY_DIVISOR, FULL_SOCKETS_DIVISOR,
@@ -34,6 +35,8 @@ pub(crate) struct Memory {
     copied: AtomicUsize,
     /// True if readers keep too many chunks that some shard's tails have released.
     pub has_pinned_chunks: AtomicBool,
+    /// The shards with a request about many groups. The first one has the turn.
+    bulk_queue: Mutex<Vec<ShardId>>,
 }
 
 /// The memory of the process at one time.
@@ -65,7 +68,14 @@ impl Memory {
             full_sockets: 0.into(),
             copied: 0.into(),
             has_pinned_chunks: false.into(),
+            bulk_queue: Mutex::default(),
         }
+    }
+
+    pub(crate) fn bulk_queue(&self) -> MutexGuard<'_, Vec<ShardId>> {
+        self.bulk_queue
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn limit(&self) -> usize {

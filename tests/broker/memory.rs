@@ -3,6 +3,8 @@
 use std::fs;
 use std::time::Duration;
 
+use kafka_protocol::messages::OffsetFetchRequest;
+use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{DescribeLogDirsRequest, FetchRequest, MetadataRequest};
 use kafka_protocol::records::Compression;
 use serde_json::{Value, json};
@@ -358,17 +360,20 @@ fn stored_schemas_stay_within_a_quarter_of_the_memory() {
     let why = registry.refused(&route(fitting), schema(fitting), 42209);
     assert!(why.contains("The registry is full"), "{why}");
     assert_eq!(registry.ok(&route(0), schema(0))["id"], 1);
+    let why = registry.refused("GET /schemas?limit=20", Value::Null, 42209);
+    assert!(why.contains("offset and limit"), "{why}");
+    registry.ok("GET /schemas?limit=5", Value::Null);
     registry.ok("PUT /mode/s0", json!({"mode": "READWRITE"}));
     registry.ok("DELETE /subjects/s0", Value::Null);
     registry.ok("DELETE /subjects/s0?permanent=true", Value::Null);
     registry.ok(&route(fitting), schema(fitting));
 }
 
-/// Lets 600 copies of a small request with a large response arrive at once.
-fn assert_answered_in_turns(broker: &Broker, frame: &[u8]) {
-    let mut crowd = Vec::from_iter((0..600).map(|_| broker.connect()));
+/// Lets many copies of a small request with a large response arrive at once.
+fn assert_answered_in_turns(broker: &Broker, frame: &[u8], count: u64) {
+    let mut crowd = Vec::from_iter((0..count).map(|_| broker.connect()));
     wait_until("all connections", LIMIT, || {
-        broker.metric("ringlog_connections") > 600
+        broker.metric("ringlog_connections") > count
     });
     let before = peak_kib(broker.pid());
     send_signal(broker.pid(), "STOP");
@@ -393,7 +398,7 @@ fn many_small_requests_do_not_build_their_large_responses_at_once() {
     );
     connection.create_topic("t", 2000, &[]);
     connection.call(1, &request);
-    assert_answered_in_turns(&broker, &connection.frame(1, &request));
+    assert_answered_in_turns(&broker, &connection.frame(1, &request), 600);
 }
 
 #[test]
@@ -409,7 +414,35 @@ fn many_fetches_of_all_offsets_do_not_build_their_responses_at_once() {
     await_commit(&mut connection, 7, &commit);
     let request = offsets_request("g", "t", Vec::new()).with_topics(None);
     connection.call(5, &request);
-    assert_answered_in_turns(&broker, &connection.frame(5, &request));
+    assert_answered_in_turns(&broker, &connection.frame(5, &request), 600);
+}
+
+#[test]
+fn requests_for_many_groups_take_turns_across_cores() {
+    let options = Options::default().set("offsets.topic.num.partitions", 2);
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    connection.create_topic("t", 500, &[]);
+    await_coordinator(&mut connection, "g", 0);
+    let mut request = OffsetFetchRequest::default();
+    for group in 0..60 {
+        let mut commit = commit_request(&format!("g{group}"), "t", 0, "");
+        let partitions = &mut commit.topics[0].partitions;
+        *partitions =
+            Vec::from_iter((0..500).map(|it| partitions[0].clone().with_partition_index(it)));
+        await_commit(&mut connection, 7, &commit);
+        let all = OffsetFetchRequestGroup::default().with_topics(None);
+        request.groups.push(all.with_group_id(commit.group_id));
+    }
+    for mut connection in [broker.connect(), broker.connect()] {
+        assert_eq!(
+            connection.call(8, &request).groups[59].topics[0]
+                .partitions
+                .len(),
+            500
+        );
+    }
+    assert_answered_in_turns(&broker, &connection.frame(8, &request), 32);
 }
 
 #[test]

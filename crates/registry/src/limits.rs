@@ -15,6 +15,11 @@ pub const BODY_BYTES_MAX: usize = 2 * ringlog_schemas::limits::SCHEMA_BYTES_MAX;
 pub const SCHEMAS_LISTED: usize = 1000;
 pub const LIST_BYTES_MAX: usize = 64 << 20;
 
+/// The same within the memory limit. Each worker may be building a list, which takes twice its size. The largest schema always fits.
+pub(crate) fn list_bytes_max() -> usize {
+    ringlog_io::io::memory::cache_bytes(64, LIST_BYTES_MAX).max(6 << 20)
+}
+
 /// The memory of the schemas that are kept parsed for records. That is some thousands of ordinary ones.
 pub const PARSED_BYTES_MAX: usize = 128 << 20;
 

@@ -3,10 +3,13 @@
 use std::rc::Rc;
 
 use crate::io::timer::in_time;
-use crate::limits::{CROWDED_FREE_BYTES, GATHER_TURN_MS, LIST_MEMORY_FACTOR};
-use crate::protocol::ApiKey;
+use crate::limits::{
+    BULK_GATHER_TURN_MS, CROWDED_FREE_BYTES, GATHER_BREADTH_MAX, GATHER_TURN_MS, LIST_MEMORY_FACTOR,
+};
+use crate::protocol::{ApiKey, messages};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
+use crate::shard::api::response::Response;
 use crate::shard::api::{Answer, audited};
 
 /// Calls the handler of a request within these limits.
@@ -16,26 +19,68 @@ pub(super) fn answer(shard: &Rc<Shard>, mut request: Request) -> Answer {
     if len > CROWDED_FREE_BYTES && (gathers(api) || lists_partitions(api)) {
         request.held.change(len * LIST_MEMORY_FACTOR);
     }
-    let answer = audited::answer(shard.clone(), request);
-    if gathers(api) {
-        in_turn(shard.clone(), api, answer)
-    } else {
-        answer
+    if !gathers(api) {
+        return audited::answer(shard.clone(), request);
     }
+    Box::pin(in_turn(shard.clone(), request))
 }
 
-fn in_turn(shard: Rc<Shard>, api: ApiKey, mut answer: Answer) -> Answer {
-    Box::pin(async move {
-        let turns = match api {
-            ApiKey::OffsetFetch => &shard.clients.responses.offset_fetches,
-            _ => &shard.clients.responses.gathers,
+async fn in_turn(shard: Rc<Shard>, request: Request) -> Response {
+    let (api, responses) = (request.header.api, &shard.clients.responses);
+    // The handler refuses a malformed request.
+    let breadth = breadth(&request).unwrap_or(1).max(1);
+    let answer = audited::answer(shard.clone(), request);
+    if breadth > GATHER_BREADTH_MAX {
+        let turn = responses.bulk_turn(shard.id).await;
+        return with_turn(turn, BULK_GATHER_TURN_MS, answer).await;
+    }
+    let turns = match api {
+        ApiKey::OffsetFetch => &responses.offset_fetches,
+        _ => &responses.gathers,
+    };
+    let turn = turns.acquire_many(breadth as u32).await;
+    with_turn(turn, GATHER_TURN_MS, answer).await
+}
+
+async fn with_turn(turn: impl Sized, ms_max: u64, mut answer: Answer) -> Response {
+    if let Some(response) = in_time(ms_max, &mut answer).await {
+        return response;
+    }
+    drop(turn);
+    answer.await
+}
+
+/// The number of groups or transactions that a request is about.
+fn breadth(request: &Request) -> Option<usize> {
+    macro_rules! len {
+        ($module:ident::$message:ident.$list:ident) => {
+            request
+                .decode::<messages::$module::$message<'_>>()
+                .ok()?
+                .$list
+                .len()
         };
-        let turn = turns.acquire().await;
-        if let Some(response) = in_time(GATHER_TURN_MS, &mut answer).await {
-            return response;
+    }
+    Some(match request.header.api {
+        ApiKey::ListGroups | ApiKey::ListTransactions => usize::MAX,
+        ApiKey::OffsetFetch => len!(offset_fetch::OffsetFetchRequest.groups),
+        ApiKey::DescribeGroups => len!(describe_groups::DescribeGroupsRequest.groups),
+        ApiKey::ConsumerGroupDescribe => {
+            len!(consumer_group_describe::ConsumerGroupDescribeRequest.group_ids)
         }
-        drop(turn);
-        answer.await
+        ApiKey::ShareGroupDescribe => {
+            len!(share_group_describe::ShareGroupDescribeRequest.group_ids)
+        }
+        ApiKey::StreamsGroupDescribe => {
+            len!(streams_group_describe::StreamsGroupDescribeRequest.group_ids)
+        }
+        ApiKey::DescribeShareGroupOffsets => {
+            len!(describe_share_group_offsets::DescribeShareGroupOffsetsRequest.groups)
+        }
+        ApiKey::DescribeTransactions => {
+            len!(describe_transactions::DescribeTransactionsRequest.transactional_ids)
+        }
+        _ => 1,
     })
 }
 

@@ -10,15 +10,15 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
-use crate::base::MonoMs;
+use crate::base::{MonoMs, ShardId};
 use crate::io::send_queue::SendQueue;
 use crate::io::timer::sleep;
 use crate::io::tls::records::CHUNK_BYTES;
 use crate::limits::{
-    FETCH_MEMORY_DIVISOR, GATHERS_MAX, RESPONSE_FREE_BYTES, RESPONSE_MEMORY_POLL_MS,
-    RESPONSE_MS_MAX, RESPONSE_STALL_MS, SHARD_MEMORY_BYTES_MIN,
+    BULK_GATHER_POLL_MS, FETCH_MEMORY_DIVISOR, GATHERS_MAX, RESPONSE_FREE_BYTES,
+    RESPONSE_MEMORY_POLL_MS, RESPONSE_MS_MAX, RESPONSE_STALL_MS, SHARD_MEMORY_BYTES_MIN,
 };
 use crate::protocol::ApiKey;
 use crate::shard::calls::spawn;
@@ -35,6 +35,8 @@ pub(crate) struct Responses {
     pub gathers: Semaphore,
     /// These have their own turns, so that consumers do not wait behind monitoring.
     pub offset_fetches: Semaphore,
+    /// Held by the request for which this shard is in the broker's queue of bulk requests.
+    bulk: Mutex<()>,
     waiting: Waiters,
     /// True while a task is going to wake the waiting connections.
     has_waker: Cell<bool>,
@@ -78,6 +80,7 @@ impl Responses {
             fetch_bytes: Cell::new(0),
             gathers: Semaphore::new(GATHERS_MAX),
             offset_fetches: Semaphore::new(GATHERS_MAX),
+            bulk: Mutex::default(),
             waiting: Waiters::default(),
             has_waker: Cell::new(false),
         }
@@ -112,6 +115,22 @@ impl Responses {
         }
     }
 
+    /// Waits until no other request about many groups runs on any shard, and until its response would have room.
+    pub(crate) async fn bulk_turn(&self, shard: ShardId) -> BulkTurn<'_> {
+        let (memory, _local) = (&*self.memory, self.bulk.lock().await);
+        memory.bulk_queue().push(shard);
+        let turn = BulkTurn {
+            memory,
+            shard,
+            _local,
+        };
+        let is_first = || memory.bulk_queue().first() == Some(&shard);
+        while !(is_first() && memory.has_room_for_responses()) {
+            sleep(Duration::from_millis(BULK_GATHER_POLL_MS)).await;
+        }
+        turn
+    }
+
     pub(crate) fn fetch_bytes(&self) -> usize {
         self.fetch_bytes.get()
     }
@@ -125,6 +144,19 @@ impl Responses {
         self.fetch_bytes.update(|it| it + bytes);
         let total = &self.fetch_bytes;
         FetchCharge { total, bytes }
+    }
+}
+
+/// A shard's place in the queue of bulk requests.
+pub(crate) struct BulkTurn<'a> {
+    memory: &'a Memory,
+    shard: ShardId,
+    _local: MutexGuard<'a, ()>,
+}
+
+impl Drop for BulkTurn<'_> {
+    fn drop(&mut self) {
+        self.memory.bulk_queue().retain(|it| *it != self.shard);
     }
 }
 

@@ -12,7 +12,7 @@ use super::{Call, Outcome, denial_of_hidden};
 use crate::access::Operation::Describe;
 use crate::fault::{self, Fault, Result};
 use crate::job::Job;
-use crate::limits::{LIST_BYTES_MAX, SCHEMAS_LISTED};
+use crate::limits::{SCHEMAS_LISTED, list_bytes_max};
 use crate::names::{self, ANY_CONTEXT};
 use crate::schemas::json::write_string;
 use crate::schemas::wire::Guid;
@@ -200,7 +200,7 @@ impl<'a> Call<'a> {
             );
             all[first..].reverse();
         });
-        let mut body = String::from("[");
+        let (mut body, bytes_max) = (String::from("["), list_bytes_max());
         for (subject, number) in self.request.page(all.into_iter(), SCHEMAS_LISTED)? {
             body.push_str(if body.len() > 1 { "," } else { "" });
             body.push_str(&self.describe(
@@ -208,9 +208,9 @@ impl<'a> Call<'a> {
                 self.find(&subject, Wanted::Number(number), true)?,
                 true,
             )?);
-            if body.len() > LIST_BYTES_MAX {
+            if body.len() > bytes_max {
                 let why = format_args!(
-                    "The list has more than {LIST_BYTES_MAX} bytes: ask for a part with offset and limit"
+                    "The list has more than {bytes_max} bytes: ask for a part with offset and limit"
                 );
                 return Err(Fault::new(fault::TOO_LARGE, why));
             }

@@ -12,7 +12,7 @@ use crate::admin::gate::Caller;
 use crate::api::{Attempt, Nature, Outcome, Request};
 use crate::fault::{self, Fault, Result};
 use crate::job::{Job, JobKey};
-use crate::limits::{LIST_BYTES_MAX, REQUEST_JOBS_TIME_MAX, STORED_MEMORY_SHARE};
+use crate::limits::{REQUEST_JOBS_TIME_MAX, STORED_MEMORY_SHARE, list_bytes_max};
 use crate::log::Position;
 use crate::sandbox::{self, Client, Lane, Worker};
 use crate::state::State;
@@ -177,7 +177,7 @@ impl Registry {
                 let output = worker.run(&job)?.output;
                 bytes += output.as_ref().map_or(0, |it| it.get().len());
                 request.jobs().insert(key, &job, output);
-                if bytes > LIST_BYTES_MAX || started.elapsed() > REQUEST_JOBS_TIME_MAX {
+                if bytes > list_bytes_max() || started.elapsed() > REQUEST_JOBS_TIME_MAX {
                     break;
                 }
             }
@@ -195,7 +195,7 @@ fn demand_memory(request: &Request, stored_bytes: usize) -> Result<()> {
         return Ok(());
     }
     let why = format!(
-        "The registry is full: its schemas use {} MiB, and the limit is {} MiB. Delete schemas with permanent=true, or give the brokers more memory",
+        "The registry is full: its schemas use {} MiB, and the limit is {} MiB. Delete schemas, first softly and then with permanent=true, or restart the brokers with more memory. DELETE /mode ends a read-only mode",
         stored_bytes >> 20,
         max >> 20
     );
