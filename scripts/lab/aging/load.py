@@ -118,8 +118,8 @@ class Topics(Workload):
         tiered = {"remote.storage.enable": "true", "segment.ms": "100"}
         new = {name: {} if number % 20 else tiered for number, name in self.names("topic", second, 6).items()}
         self.created.update(dict.fromkeys(new, second))
-        for name, error in wire.parse_created_topics(self.client.call(wire.create_topics(new))).items():
-            self.client.errors[f"CreateTopics, {error}"] += 1
+        for name, reason in wire.parse_created_topics(self.client.call(wire.create_topics(new))).items():
+            self.client.errors[f"CreateTopics, {reason}"] += 1
             # It gets no records, but is deleted: after a timeout, it may exist.
             self.created[name] = second - self.LAST_WRITE - 1
         self.client.route({name: ((name, 0), wire.produce(name, 0, wire.batch(b"k", b"v")))
