@@ -462,9 +462,15 @@ fn create_segments(broker: &Broker, topic: &str, count: usize) -> Vec<PathBuf> {
 #[test]
 fn a_long_backlog_of_deleted_segments_frees_space_before_its_end() {
     let home = tempfile::tempdir().expect("a temporary directory");
-    let (_broker, hold) = with_held_deletion(home.path(), 66);
-    let first = hold.with_file_name(format!("{:020}.log.deleted", 0));
-    wait_until("the first segment to go", LIMIT, || !first.exists());
+    let (broker, hold) = with_held_deletion(home.path(), 66);
+    wait_until("most segments to go", LIMIT, || {
+        let files = fs::read_dir(broker.data_dir().join("old-0")).expect("readable");
+        let names = files.flatten().map(|it| it.file_name());
+        names
+            .filter(|it| it.to_string_lossy().ends_with(".log.deleted"))
+            .count()
+            < 10
+    });
     fs::remove_file(hold).expect("removable");
 }
 

@@ -59,22 +59,17 @@ impl Storage {
         });
     }
 
-    /// Removes the segments whose rename has failed, before a truncation. That may reuse their names, or leave a gap after them.
-    pub(crate) async fn complete_deletions(&self, hosted: &Hosted) -> io::Result<()> {
+    /// Repeats failed renames before a truncation. That may reuse the names of these segments, or leave a gap after them.
+    pub(crate) async fn complete_deletions(&self, hosted: &Rc<Hosted>) -> io::Result<()> {
         let _turn = hosted.deleting.lock().await;
         for base in hosted.to_delete.take() {
             loop {
                 let directory = hosted.directory().to_owned();
-                let remove = move || {
-                    rename_deleted(&directory, base)?
-                        .iter()
-                        .try_for_each(|it| files::remove_file(it))
-                };
-                match blocking::run(remove).await {
+                match blocking::run(move || rename_deleted(&directory, base)).await {
                     Err(error) if files::is_shortage(&error) && !hosted.is_closed() => {
                         sleep(SPACE_RETRY).await
                     }
-                    done => break done?,
+                    renamed => break self.remove_later(hosted, renamed?),
                 }
             }
         }
