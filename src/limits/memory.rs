@@ -59,7 +59,7 @@ pub(crate) const GATHERS_MAX: usize = 16;
 /// Such a request gives up its turn after this time, so that a hanging disk or broker does not stop the others.
 pub(crate) const GATHER_TURN_MS: u64 = 1000;
 
-/// A request about more groups or transactions can copy all their state. The whole broker works on one of these at a time.
+/// A request about more groups or transactions can copy all their state. These take turns in the whole broker.
 pub(crate) const GATHER_BREADTH_MAX: usize = 4;
 
 /// Their turn is longer, because they can take a second without any fault. The next shard looks at this interval whether it has ended.

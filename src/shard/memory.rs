@@ -35,8 +35,15 @@ pub(crate) struct Memory {
     copied: AtomicUsize,
     /// True if readers keep too many chunks that some shard's tails have released.
     pub has_pinned_chunks: AtomicBool,
-    /// The shards with a request about many groups. The first one has the turn.
-    bulk_queue: Mutex<Vec<ShardId>>,
+    /// The shards with a request about many groups, for each [`Bulk`]. The first one has the turn.
+    bulk_queues: [Mutex<Vec<ShardId>>; 2],
+}
+
+/// The kinds of requests about many groups. Offsets can wait for a disk or a follower, and must not hold up the others.
+#[derive(Clone, Copy)]
+pub(crate) enum Bulk {
+    Offsets,
+    Descriptions,
 }
 
 /// The memory of the process at one time.
@@ -68,12 +75,12 @@ impl Memory {
             full_sockets: 0.into(),
             copied: 0.into(),
             has_pinned_chunks: false.into(),
-            bulk_queue: Mutex::default(),
+            bulk_queues: Default::default(),
         }
     }
 
-    pub(crate) fn bulk_queue(&self) -> MutexGuard<'_, Vec<ShardId>> {
-        self.bulk_queue
+    pub(crate) fn bulk_queue(&self, kind: Bulk) -> MutexGuard<'_, Vec<ShardId>> {
+        self.bulk_queues[kind as usize]
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
     }

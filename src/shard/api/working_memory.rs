@@ -6,11 +6,12 @@ use crate::io::timer::in_time;
 use crate::limits::{
     BULK_GATHER_TURN_MS, CROWDED_FREE_BYTES, GATHER_BREADTH_MAX, GATHER_TURN_MS, LIST_MEMORY_FACTOR,
 };
-use crate::protocol::{ApiKey, messages};
+use crate::protocol::{ApiKey, Reader};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
 use crate::shard::api::{Answer, audited};
+use crate::shard::memory::Bulk;
 
 /// Calls the handler of a request within these limits.
 #[inline]
@@ -31,7 +32,11 @@ async fn in_turn(shard: Rc<Shard>, request: Request) -> Response {
     let breadth = breadth(&request).unwrap_or(1).max(1);
     let answer = audited::answer(shard.clone(), request);
     if breadth > GATHER_BREADTH_MAX {
-        let turn = responses.bulk_turn(shard.id).await;
+        let kind = match api {
+            ApiKey::OffsetFetch | ApiKey::DescribeShareGroupOffsets => Bulk::Offsets,
+            _ => Bulk::Descriptions,
+        };
+        let turn = responses.bulk_turn(shard.id, kind).await;
         return with_turn(turn, BULK_GATHER_TURN_MS, answer).await;
     }
     let turns = match api {
@@ -52,36 +57,16 @@ async fn with_turn(turn: impl Sized, ms_max: u64, mut answer: Answer) -> Respons
 
 /// The number of groups or transactions that a request is about.
 fn breadth(request: &Request) -> Option<usize> {
-    macro_rules! len {
-        ($module:ident::$message:ident.$list:ident) => {
-            request
-                .decode::<messages::$module::$message<'_>>()
-                .ok()?
-                .$list
-                .len()
-        };
+    let (api, version) = (request.header.api, request.header.api_version);
+    let mut body = Reader::new(request.frame.get(request.body_at..)?);
+    match api {
+        ApiKey::ListGroups | ApiKey::ListTransactions => Some(usize::MAX),
+        ApiKey::DescribeLogDirs | ApiKey::DescribeProducers => Some(1),
+        ApiKey::OffsetFetch if version < 8 => Some(1),
+        // All others begin with an array of them.
+        _ if api.is_flexible(version) => (body.uvarint().ok()? as usize).checked_sub(1),
+        _ => body.i32().ok()?.try_into().ok(),
     }
-    Some(match request.header.api {
-        ApiKey::ListGroups | ApiKey::ListTransactions => usize::MAX,
-        ApiKey::OffsetFetch => len!(offset_fetch::OffsetFetchRequest.groups),
-        ApiKey::DescribeGroups => len!(describe_groups::DescribeGroupsRequest.groups),
-        ApiKey::ConsumerGroupDescribe => {
-            len!(consumer_group_describe::ConsumerGroupDescribeRequest.group_ids)
-        }
-        ApiKey::ShareGroupDescribe => {
-            len!(share_group_describe::ShareGroupDescribeRequest.group_ids)
-        }
-        ApiKey::StreamsGroupDescribe => {
-            len!(streams_group_describe::StreamsGroupDescribeRequest.group_ids)
-        }
-        ApiKey::DescribeShareGroupOffsets => {
-            len!(describe_share_group_offsets::DescribeShareGroupOffsetsRequest.groups)
-        }
-        ApiKey::DescribeTransactions => {
-            len!(describe_transactions::DescribeTransactionsRequest.transactional_ids)
-        }
-        _ => 1,
-    })
 }
 
 /// True if a small request can collect a large result from the shards.

@@ -22,7 +22,7 @@ use crate::limits::{
 };
 use crate::protocol::ApiKey;
 use crate::shard::calls::spawn;
-use crate::shard::memory::{Memory, QueueCharge};
+use crate::shard::memory::{Bulk, Memory, QueueCharge};
 use crate::shard::peers::pressure::{RoomWait, Waiters};
 
 /// Decides when the requests of a shard may start to build their responses.
@@ -36,7 +36,7 @@ pub(crate) struct Responses {
     /// These have their own turns, so that consumers do not wait behind monitoring.
     pub offset_fetches: Semaphore,
     /// Held by the request for which this shard is in the broker's queue of bulk requests.
-    bulk: Mutex<()>,
+    bulk: [Mutex<()>; 2],
     waiting: Waiters,
     /// True while a task is going to wake the waiting connections.
     has_waker: Cell<bool>,
@@ -80,7 +80,7 @@ impl Responses {
             fetch_bytes: Cell::new(0),
             gathers: Semaphore::new(GATHERS_MAX),
             offset_fetches: Semaphore::new(GATHERS_MAX),
-            bulk: Mutex::default(),
+            bulk: Default::default(),
             waiting: Waiters::default(),
             has_waker: Cell::new(false),
         }
@@ -115,16 +115,17 @@ impl Responses {
         }
     }
 
-    /// Waits until no other request about many groups runs on any shard, and until its response would have room.
-    pub(crate) async fn bulk_turn(&self, shard: ShardId) -> BulkTurn<'_> {
-        let (memory, _local) = (&*self.memory, self.bulk.lock().await);
-        memory.bulk_queue().push(shard);
+    /// Waits until no other request of this kind runs on any shard, and until its response would have room.
+    pub(crate) async fn bulk_turn(&self, shard: ShardId, kind: Bulk) -> BulkTurn<'_> {
+        let (memory, _local) = (&*self.memory, self.bulk[kind as usize].lock().await);
+        memory.bulk_queue(kind).push(shard);
         let turn = BulkTurn {
             memory,
             shard,
+            kind,
             _local,
         };
-        let is_first = || memory.bulk_queue().first() == Some(&shard);
+        let is_first = || memory.bulk_queue(kind).first() == Some(&shard);
         while !(is_first() && memory.has_room_for_responses()) {
             sleep(Duration::from_millis(BULK_GATHER_POLL_MS)).await;
         }
@@ -151,12 +152,15 @@ impl Responses {
 pub(crate) struct BulkTurn<'a> {
     memory: &'a Memory,
     shard: ShardId,
+    kind: Bulk,
     _local: MutexGuard<'a, ()>,
 }
 
 impl Drop for BulkTurn<'_> {
     fn drop(&mut self) {
-        self.memory.bulk_queue().retain(|it| *it != self.shard);
+        self.memory
+            .bulk_queue(self.kind)
+            .retain(|it| *it != self.shard);
     }
 }
 
