@@ -129,6 +129,8 @@ runs() {
     echo --storm --seeds 40 --hours 0.02
     echo --seeds 15 --hours 0.1
     echo --tiers --seeds 4 --hours 0.1
+    echo --adaptive --cluster --seeds 4 --hours 0.05
+    echo --adaptive --seeds 4 --hours 0.05
     # A voter returns with its real disk just before the leader would replace it.
     echo --mistakes --seed 3469
     proof_runs "--hours 0.1" "${proofs[@]}"

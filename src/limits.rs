@@ -10,6 +10,7 @@ mod journal;
 mod logins;
 mod memory;
 mod metrics;
+mod placement;
 mod remote;
 mod shares;
 
@@ -23,6 +24,7 @@ pub(crate) use journal::*;
 pub use logins::*;
 pub(crate) use memory::*;
 pub use metrics::*;
+pub(crate) use placement::*;
 pub(crate) use remote::*;
 pub use ringlog_limits::*;
 pub use shares::*;

@@ -61,6 +61,7 @@ use crate::node::ids::fresh_id;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::quota::{Buckets, ConnectionCounts};
+use crate::shard::active_set::ActiveSet;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardStart};
 use crate::telemetry::Telemetry;
 use address::{AddressError, Addresses};
@@ -267,6 +268,7 @@ pub(crate) fn run_placed(
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());
     let memory = Arc::default();
+    let active_set = ActiveSet::of(&image);
     let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let ends = mesh::connect(shards, MeshBounds::for_shards(shards)).map_err(BootError::Shards)?;
@@ -298,6 +300,7 @@ pub(crate) fn run_placed(
             quota_buckets: quota_buckets.clone(),
             connection_counts: connection_counts.clone(),
             memory: Arc::clone(&memory),
+            active_set: active_set.clone(),
             telemetry: telemetry.clone(),
             tiered: tiered.clone(),
         };

@@ -14,7 +14,7 @@ use crate::base::defects::{self, Defect};
 use crate::io::{clock, executor};
 use crate::sim::cluster::mistakes::{self, MistakePlan};
 use crate::sim::cluster::mix::Mix;
-use crate::sim::{cluster, run};
+use crate::sim::{broker, cluster, run};
 
 /// The options of a simulation.
 #[derive(Clone, Debug, Args)]
@@ -43,6 +43,9 @@ pub(super) struct SimArgs {
     /// Simulate one mistake of an operator in a cluster, and its repair. --hours has no effect.
     #[arg(long, conflicts_with_all = ["cluster", "storm", "tiers"])]
     mistakes: bool,
+    /// Give the brokers more shards, and an active set whose size changes every few seconds.
+    #[arg(long)]
+    adaptive: bool,
     /// A defect that the simulation should find, such as AckBeforeSync.
     #[arg(long, value_name = "NAME", value_parser = parse_defect)]
     defect: Option<Defect>,
@@ -72,13 +75,15 @@ impl SimArgs {
         self.mix(seed).is_none_or(|it| it.may_show(defect))
     }
 
-    /// The option for the kind of simulation.
-    fn kind(&self) -> Option<&'static str> {
+    /// The options for the kind of simulation.
+    fn kind(&self) -> impl Iterator<Item = &'static str> {
         self.mistakes
             .then_some("--mistakes")
             .or(self.storm.then_some("--storm"))
             .or(self.tiers.then_some("--tiers"))
             .or(self.cluster.then_some("--cluster"))
+            .into_iter()
+            .chain(self.adaptive.then_some("--adaptive"))
     }
 }
 
@@ -129,7 +134,8 @@ fn one(args: &SimArgs) -> ExitCode {
             .with(lines)
             .init();
     }
-    let kind = args.kind().map(|it| format!(" {it}")).unwrap_or_default();
+    broker::IS_ADAPTIVE.set(args.adaptive);
+    let kind: String = args.kind().map(|it| format!(" {it}")).collect();
     let title = match args.mix(seed) {
         _ if args.mistakes => format!("seed {seed} with {:?}", MistakePlan::draw(seed)),
         Some(mix) => format!("seed {seed} with {mix:?}"),

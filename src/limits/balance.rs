@@ -18,5 +18,6 @@ pub(crate) const HANDOVER_HOLD_MS_MAX: u64 = 100;
 /// The pause before a partition that has stayed is chosen again.
 pub(crate) const HANDOVER_RETRY_MS: i64 = if cfg!(feature = "sim") { 1_000 } else { 10_000 };
 
-/// The most bytes that a partition may have only in memory. The next owner copies them in one turn.
+/// The most bytes that a partition may have only in memory. The next owner copies them in one turn, so a handover
+/// with this many takes no further partition.
 pub(crate) const HANDOVER_UNWRITTEN_BYTES_MAX: u64 = 16 << 20;

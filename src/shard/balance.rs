@@ -3,18 +3,18 @@
 
 use std::cmp::Reverse;
 use std::rc::Rc;
+use std::slice;
 use std::time::Duration;
 
 use crate::base::ShardId;
-use crate::base::defects::{Defect, has};
-use crate::io::executor;
 use crate::io::timer::sleep;
 use crate::limits::{
     HANDED_OVER_TOGETHER_MAX, HANDOVER_RETRY_MS, LOAD_MOVED_MIN, UNEVEN_PASSES_MIN,
     UPKEEP_INTERVAL_MS,
 };
+use crate::node::calls::handover::IfBusy;
 use crate::shard::Shard;
-use crate::shard::calls::oneshot::join_all;
+use crate::shard::active_set::can_move_work;
 use crate::shard::hosted::Hosted;
 
 /// The loads of all cores, as one of them sees them.
@@ -66,19 +66,31 @@ impl Loads {
 
 /// Runs until the shard ends.
 pub(super) async fn run_balance(shard: Rc<Shard>) {
-    let is_off = shard.config().balance_bytes_per_second() == 0;
-    // Clients of cores that are nodes would see a new leader.
-    let has_core_nodes = || shard.image().brokers().any(|it| it.cores() > 0);
-    if is_off || shard.image().shard_count() == 1 || has_core_nodes() {
+    let Some(mut balancer) = Balancer::new(&shard) else {
         return;
-    }
-    let mut uneven_passes = 0;
+    };
     loop {
         sleep(Duration::from_millis(UPKEEP_INTERVAL_MS)).await;
-        let loads = Loads::of(&shard);
-        uneven_passes = loads.lightest().map_or(0, |_| uneven_passes + 1);
-        if uneven_passes < UNEVEN_PASSES_MIN {
-            continue;
+        balancer.pass(&shard).await;
+    }
+}
+
+pub(super) struct Balancer {
+    uneven_passes: u32,
+}
+
+impl Balancer {
+    /// `None` if partitions are not balanced.
+    pub(super) fn new(shard: &Shard) -> Option<Balancer> {
+        let is_on = shard.config().balance_bytes_per_second() > 0;
+        (is_on && can_move_work(&shard.image())).then_some(Balancer { uneven_passes: 0 })
+    }
+
+    pub(super) async fn pass(&mut self, shard: &Shard) {
+        let loads = Loads::of(shard);
+        self.uneven_passes = loads.lightest().map_or(0, |_| self.uneven_passes + 1);
+        if self.uneven_passes < UNEVEN_PASSES_MIN {
+            return;
         }
         let (mut busy, now) = (shard.partitions.all(), shard.now().mono);
         busy.retain(|it| {
@@ -86,34 +98,22 @@ pub(super) async fn run_balance(shard: Rc<Shard>) {
                 && it.load.stays_until.get() <= now
                 && shard.may_hand_over(it)
         });
-        give_away(&shard, &loads.choose(busy, |it| it.load.get())).await;
+        give_away(shard, &loads.choose(busy, |it| it.load.get())).await;
     }
 }
 
-async fn give_away(shard: &Rc<Shard>, chosen: &[Rc<Hosted>]) {
-    let storage = &shard.partitions.storage;
-    let leave = |hosted: &Rc<Hosted>| {
-        let (storage, hosted) = (storage.clone(), hosted.clone());
-        executor::spawn(async move { storage.leave_journal(&hosted).await })
-    };
-    if !has(Defect::HandoverKeepsEntries) {
-        join_all(chosen.iter().map(leave)).await;
-    }
+async fn give_away(shard: &Shard, chosen: &[Rc<Hosted>]) {
+    shard.prepare_handovers(chosen).await;
     for hosted in chosen {
+        hosted.load.home.set(None);
         // Other shards may have given theirs to the same core meanwhile.
-        match Loads::of(shard).give(hosted.load.get()) {
-            Some(to) if shard.hand_over(hosted, to).await => {}
-            _ => stay(shard, hosted),
+        if let Some(to) = Loads::of(shard).give(hosted.load.get()) {
+            let alone = slice::from_ref(hosted);
+            if shard.hand_over(alone, to, IfBusy::Refuse).await.is_empty() {
+                continue;
+            }
         }
-    }
-}
-
-fn stay(shard: &Shard, hosted: &Hosted) {
-    // Each attempt costs a checkpoint of the journal, and other partitions may have more luck.
-    (hosted.load.stays_until).set(shard.now().mono.plus_ms(HANDOVER_RETRY_MS));
-    // A move to another data directory needs it outside of the journal, and admits it at its end.
-    if !(hosted.moving.borrow().as_ref()).is_some_and(|it| it.has_begun.get()) {
-        shard.partitions.storage.admit(hosted);
+        shard.stay(hosted, HANDOVER_RETRY_MS);
     }
 }
 

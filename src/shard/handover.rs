@@ -1,22 +1,23 @@
-//! Moves a partition to another shard, without an error for its clients. `docs/internals/metadata.md` has the reasons.
+//! Moves partitions to another shard, without an error for their clients. `docs/internals/metadata.md` has the reasons.
 //!
-//! 1. The old owner holds the partition's I/O, and asks the control thread. Appends go on in memory.
+//! 1. The old owner holds their I/O, and asks the control thread. Appends go on in memory.
 //! 2. Each shard gets the image with the new owner, and sends both owners a fence after its earlier calls.
 //! 3. From the first fence on, the new owner puts all calls aside.
-//! 4. After the last fence, the old owner sends the replica. The new one continues its I/O, and then serves those calls.
+//! 4. After the last fence, the old owner sends the replicas. The new one continues their I/O, and then serves those calls.
 
 use std::rc::Rc;
 
 use crate::base::ShardId;
 use crate::base::defects::{Defect, has};
+use crate::io::executor;
 use crate::io::timer::in_time;
-use crate::limits::HANDOVER_HOLD_MS_MAX;
+use crate::limits::{HANDOVER_HOLD_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX};
 use crate::mesh::Address;
 use crate::metadata::ImageUpdate;
-use crate::node::calls::handover::{Handover, Parcel, Step};
+use crate::node::calls::handover::{Handover, IfBusy, Offer, Parcel, Step};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
-use crate::shard::calls::oneshot::oneshot;
+use crate::shard::calls::oneshot::{join_all, oneshot};
 use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::hub::Owner;
 use crate::shard::storage::acks::AckSink;
@@ -28,20 +29,54 @@ impl Shard {
         is_steady && hosted.fits_parcel() && !self.shares.serves(hosted.id)
     }
 
-    /// Gives away a partition that has left the journal. False if it stays.
-    pub(super) async fn hand_over(self: &Rc<Self>, hosted: &Rc<Hosted>, to: ShardId) -> bool {
-        let hold = || !self.may_hand_over(hosted) || self.hold(hosted);
-        in_time(HANDOVER_HOLD_MS_MAX, hosted.progress.until(hold)).await;
-        if hosted.tenure.get() != Tenure::Offered {
-            return false;
+    /// Has partitions leave the journal, with one checkpoint for all. Each must then be handed over, or [stay](Self::stay).
+    pub(super) async fn prepare_handovers(&self, all: impl IntoIterator<Item = &Rc<Hosted>>) {
+        let leave = |hosted: &Rc<Hosted>| {
+            let (storage, hosted) = (self.partitions.storage.clone(), hosted.clone());
+            executor::spawn(async move { storage.leave_journal(&hosted).await })
+        };
+        if !has(Defect::HandoverKeepsEntries) {
+            join_all(all.into_iter().map(leave)).await;
         }
-        let has_left = self.offer(hosted, to).await;
-        if !has_left {
-            hosted.tenure.set(Tenure::Own);
-            self.partitions.storage.release(hosted);
-            self.resume_copying(hosted);
+    }
+
+    /// Takes a prepared partition back. It is not chosen again for `retry_ms`, because each attempt costs a checkpoint.
+    pub(super) fn stay(&self, hosted: &Hosted, retry_ms: i64) {
+        (hosted.load.stays_until).set(self.now().mono.plus_ms(retry_ms));
+        // A move to another data directory needs it outside of the journal, and admits it at its end.
+        if !(hosted.moving.borrow().as_ref()).is_some_and(|it| it.has_begun.get()) {
+            self.partitions.storage.admit(hosted);
         }
-        has_left
+    }
+
+    /// Gives prepared partitions to one shard. Returns those that are still here. Only one task of a shard may call this.
+    pub(super) async fn hand_over(
+        &self,
+        all: &[Rc<Hosted>],
+        to: ShardId,
+        if_busy: IfBusy,
+    ) -> Vec<Rc<Hosted>> {
+        // No partition is held yet, so a long job of one does not delay the producers of the others.
+        let is_ready = |it: &Hosted| !self.may_hand_over(it) || !it.has_jobs();
+        wait_for_each(all, is_ready).await;
+        let version = self.image().version();
+        let mut held = all.to_vec();
+        held.retain(|it| self.may_hand_over(it) && self.hold(it));
+        wait_for_each(&held, |it| it.state.borrow().is_still()).await;
+        let mut unwritten_bytes = 0;
+        held.retain(|hosted| {
+            let fits = self.may_offer(hosted) && unwritten_bytes < HANDOVER_UNWRITTEN_BYTES_MAX;
+            match fits {
+                true => unwritten_bytes += hosted.state.borrow().writes().unwritten_bytes(),
+                false => self.release(hosted),
+            }
+            fits
+        });
+        if !held.is_empty() {
+            self.offer(held, to, version, if_busy).await;
+        }
+        let stayed = all.iter().filter(|it| it.tenure.get() == Tenure::Own);
+        stayed.cloned().collect()
     }
 
     fn hold(&self, hosted: &Hosted) -> bool {
@@ -54,27 +89,34 @@ impl Shard {
         is_held
     }
 
-    async fn offer(&self, hosted: &Hosted, to: ShardId) -> bool {
-        let version = self.image().version();
-        let is_still = || hosted.state.borrow().is_still();
-        in_time(HANDOVER_HOLD_MS_MAX, hosted.progress.until(is_still)).await;
+    fn release(&self, hosted: &Rc<Hosted>) {
+        hosted.tenure.set(Tenure::Own);
+        self.partitions.storage.release(hosted);
+        self.resume_copying(hosted);
+    }
+
+    fn may_offer(&self, hosted: &Hosted) -> bool {
         // Only this shard's checkpoints could end them, and a truncation on the next one would not wait for that.
         let has_entries =
             self.partitions.storage.has_entries(hosted) && !has(Defect::HandoverKeepsEntries);
-        if !is_still() || has_entries || !self.may_hand_over(hosted) {
-            return false;
-        }
+        hosted.state.borrow().is_still() && !has_entries && self.may_hand_over(hosted)
+    }
+
+    async fn offer(&self, held: Vec<Rc<Hosted>>, to: ShardId, version: i64, if_busy: IfBusy) {
+        let ask = Step::Ask(Offer {
+            handover: Handover { from: self.id, to },
+            partitions: held.iter().map(|it| it.id).collect(),
+            version,
+            if_busy,
+        });
         let (sender, answer) = oneshot();
         self.transit.asking.set(Some(sender));
-        let handover = Handover {
-            partition: hosted.id,
-            from: self.id,
-            to,
-        };
-        let ask = Step::Ask { handover, version };
+        self.transit.offered.set(held);
         self.mesh.send(Address::Control, ask.into()).await;
         answer.await;
-        hosted.tenure.get() == Tenure::HandedOver
+        for refused in self.transit.offered.take() {
+            self.release(&refused);
+        }
     }
 
     fn resume_copying(&self, hosted: &Rc<Hosted>) {
@@ -92,11 +134,11 @@ impl Shard {
             Step::Answer => drop(self.transit.asking.take()),
             Step::Begin(handover, update) => self.reroute(handover, &update),
             Step::Fence(handover) => self.count_fence(handover),
-            Step::Arrive(parcel) => self.receive(*parcel),
+            Step::Arrive(handover, parcels) => self.receive(handover.from, parcels),
             Step::Acknowledge { token, result } => {
                 self.partitions.storage.acks.answer(token, result);
             }
-            Step::Ask { .. } | Step::End => debug_assert!(false, "a step of the control thread"),
+            Step::Ask(_) | Step::End => debug_assert!(false, "a step of the control thread"),
         }
     }
 
@@ -130,25 +172,30 @@ impl Shard {
 
     fn give(self: &Rc<Self>, handover: Handover) {
         let (partitions, metrics) = (&self.partitions, &self.metrics);
-        let hosted = partitions.get(handover.partition);
-        let hosted = hosted.expect("only an image that names this shard removes a partition");
-        self.shares.resign(hosted.id);
-        let parcel = partitions.give(&hosted, handover);
-        tracing::debug!(partition = %hosted.name(), core = %handover.to, "moved a partition to another core");
-        metrics.handovers.increment();
+        let mut parcels = Vec::new();
+        for hosted in self.transit.offered.take() {
+            self.shares.resign(hosted.id);
+            let parcel = partitions.give(&hosted, handover);
+            tracing::debug!(partition = %hosted.name(), core = %handover.to, "moved a partition to another core");
+            metrics.handovers.increment();
+            (metrics.partition_load).set(metrics.partition_load.get().saturating_sub(parcel.load));
+            parcels.push(parcel);
+        }
         metrics.partitions.set(partitions.len() as u64);
-        (metrics.partition_load).set(metrics.partition_load.get().saturating_sub(parcel.load));
-        self.send(handover.to, Step::Arrive(Box::new(parcel)).into());
+        self.send(handover.to, Step::Arrive(handover, parcels).into());
     }
 
-    fn receive(self: &Rc<Self>, mut parcel: Parcel) {
-        for token in parcel.state.produce_tokens() {
-            *token = self.relay(parcel.handover.from, *token);
+    fn receive(self: &Rc<Self>, from: ShardId, parcels: Vec<Parcel>) {
+        for mut parcel in parcels {
+            for token in parcel.state.produce_tokens() {
+                *token = self.relay(from, *token);
+            }
+            self.metrics.partition_load.add(parcel.load);
+            let hosted = self.partitions.take_over(parcel);
+            self.resume_copying(&hosted);
         }
-        self.metrics.partition_load.add(parcel.load);
-        let hosted = self.partitions.take_over(parcel);
         self.metrics.partitions.set(self.partitions.len() as u64);
-        self.resume_copying(&hosted);
+        self.new_work.ring();
         let (images, calls) = self.transit.receive();
         for update in images {
             self.apply_image(&update);
@@ -177,4 +224,14 @@ impl Shard {
             self.mesh.reply(Address::Control, Step::End.into());
         }
     }
+}
+
+/// Waits until a condition has held for each partition, within one time limit.
+async fn wait_for_each(all: &[Rc<Hosted>], condition: impl Fn(&Hosted) -> bool) {
+    let each = async {
+        for hosted in all {
+            hosted.progress.until(|| condition(hosted)).await;
+        }
+    };
+    in_time(HANDOVER_HOLD_MS_MAX, each).await;
 }

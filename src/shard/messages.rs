@@ -21,6 +21,7 @@ impl Shard {
                 counted,
             } => self.adopt(connection, counted, Port::Shared),
             Message::Stream(streaming) => self.adopt_stream(streaming),
+            Message::Connection(state) => connection::migration::arrive(self, state),
             Message::Call { from, token, call } => self.serve_remote(from, token, call),
             Message::Reply { token, reply } => self.calls.answer(token, reply),
             Message::Cancel { from, token } => {
@@ -128,7 +129,7 @@ impl Shard {
                 raw,
                 listener,
                 Port::Shared,
-                true,
+                None,
             ));
         }
     }

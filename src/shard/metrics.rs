@@ -87,6 +87,16 @@ impl Metrics {
         }
     }
 
+    /// The connections of a shard, with those that are on their way to it.
+    pub(crate) fn placed_at(&self, shard: ShardId) -> usize {
+        self.all[shard.index()].placed.load(Relaxed) as usize
+    }
+
+    /// A connection is on its way to another shard.
+    pub(crate) fn place_at(&self, shard: ShardId) {
+        self.all[shard.index()].placed.fetch_add(1, Relaxed);
+    }
+
     /// A new connection must stay on this shard.
     pub fn place_here(&self) {
         self.placed.fetch_add(1, Relaxed);

@@ -7,6 +7,7 @@
 //! | --- | --- |
 //! | [`buffers`] | the sizes of its memory for requests and records |
 //! | [`memory`] | the memory limit of the process, and the budgets that all shards share |
+//! | [`active_set`] | the shards on which busy partitions and connections gather |
 //! | [`tiered`] | the store and the list of remote segments, which all shards share |
 //! | [`hosted`] | one replica: its state machine, and its newest records in memory |
 //! | [`storage`] | open files, writes and syncs |
@@ -23,9 +24,10 @@
 //! | [`Shard`] | all of these |
 //! | [`api`] | one file for each API; [`api::dispatch`] finds it |
 //! | [`clients`] | connections, which turn frames into answers |
-//! | [`handover`], [`balance`] | partitions that move to other cores, and their choice |
+//! | [`handover`], [`balance`], [`placement`] | partitions that move to other cores, and their choice |
 //! | [`images`], [`messages`], [`upkeep`], [`run`], [`drain`] | new cluster state, the mesh, periodic work, start and stop |
 
+pub(crate) mod active_set;
 pub mod api;
 mod applying;
 mod audit;
@@ -48,6 +50,7 @@ mod messages;
 mod metrics;
 pub(crate) mod partitions;
 mod peers;
+mod placement;
 mod released;
 mod remote;
 pub(crate) mod replicas;
@@ -75,6 +78,7 @@ use std::sync::Arc;
 
 use crate::base::ShardId;
 use crate::io::condition::Condition;
+use crate::io::timer::TaskBell;
 use crate::mesh::Sender;
 use crate::node::calls::Message;
 use crate::node::calls::shard::{Call, Reply};
@@ -98,6 +102,8 @@ pub struct Shard {
     applying: RefCell<applying::Applying>,
     new_image: Condition,
     transit: transit::Transit,
+    /// Rings when partitions or connections arrive from another shard.
+    new_work: TaskBell,
     /// Set if the registry is on.
     validation: OnceCell<validation::Validation>,
 }
@@ -145,6 +151,7 @@ impl Shard {
                 applying: RefCell::default(),
                 new_image: Condition::default(),
                 transit: transit::Transit::default(),
+                new_work: TaskBell::default(),
                 validation: OnceCell::new(),
                 hub,
             }

@@ -20,7 +20,7 @@ use crate::shard::peers::peer::Port;
 use crate::shard::remote::Remote;
 use crate::shard::start::{ShardListener, ShardStart};
 use crate::shard::validation::Validation;
-use crate::shard::{Shard, audit, balance, drain, limits, survey, tiering, upkeep};
+use crate::shard::{Shard, audit, balance, drain, limits, placement, survey, tiering, upkeep};
 
 /// Runs a shard on the current executor until it has drained.
 pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io::Result<()> {
@@ -59,7 +59,11 @@ pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io
     shard.spawn(shard.clone().run_wakes());
     shard.spawn(upkeep::run_group_timers(shard.clone()));
     shard.spawn(upkeep::run_periodic(shard.clone()));
-    shard.spawn(balance::run_balance(shard.clone()));
+    shard.metrics.active.set(1);
+    match start.active_set {
+        Some(set) => placement::start(&shard, set, start.descriptors),
+        None => shard.spawn(balance::run_balance(shard.clone())),
+    }
     shard.spawn(limits::run_limits(shard.clone()));
     shard.spawn(certificates::run_reload(shard.clone()));
     audit::start(&shard);

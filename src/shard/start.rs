@@ -15,6 +15,7 @@ use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::partition::Partition;
 use crate::quota::{Buckets, ConnectionCounts};
+use crate::shard::active_set::ActiveSet;
 use crate::shard::memory::Memory;
 use crate::shard::tiered::Tiered;
 use crate::telemetry::Telemetry;
@@ -52,6 +53,8 @@ pub struct ShardStart {
     pub(crate) tiered: Option<Arc<Tiered>>,
     /// The memory budgets of all shards.
     pub(crate) memory: Arc<Memory>,
+    /// Set with adaptive placement.
+    pub(crate) active_set: Option<Arc<ActiveSet>>,
 }
 
 /// The sockets of a shard for one listener.
@@ -131,6 +134,7 @@ impl ShardStart {
             telemetry: Arc::default(),
             tiered: None,
             memory: Arc::default(),
+            active_set: None,
         }
     }
 }

@@ -2,11 +2,13 @@
 
 use std::cell::{Cell, RefCell};
 use std::pin::Pin;
+use std::rc::Rc;
 
 use crate::io::condition::Condition;
 use crate::metadata::ImageUpdate;
 use crate::node::calls::shard::{Call, Reply};
 use crate::shard::calls::oneshot::{Sender, oneshot};
+use crate::shard::hosted::Hosted;
 
 type Work = Pin<Box<dyn Future<Output = Reply>>>;
 
@@ -14,6 +16,8 @@ type Work = Pin<Box<dyn Future<Output = Reply>>>;
 pub(super) struct Transit {
     /// Hears of the control thread's answer.
     pub asking: Cell<Option<Sender<()>>>,
+    /// The partitions that this shard has offered.
+    pub offered: Cell<Vec<Rc<Hosted>>>,
     /// The fences that this shard has got as one of the two owners, its own included.
     pub fences: Cell<u16>,
     role: Cell<Role>,

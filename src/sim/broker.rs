@@ -24,6 +24,7 @@ use crate::node::calls::Message;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;
 use crate::quota::{Buckets, ConnectionCounts};
+use crate::shard::active_set::ActiveSet;
 use crate::shard::run::run;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardListener, ShardStart};
 use crate::telemetry::Telemetry;
@@ -76,6 +77,7 @@ pub(super) fn start_on(
         ("log.cleaner.backoff.ms", "3000"),
         journal_setting(),
         balance_setting(),
+        placement_setting(),
     ];
     let (config, _) = BrokerConfig::parse(&settings).expect("the settings are valid");
     let node = Broker {
@@ -127,6 +129,25 @@ pub fn balance_setting() -> (&'static str, &'static str) {
     ("ringlog.balance.bytes.per.second", bytes)
 }
 
+thread_local! {
+    /// True if the brokers have adaptive placement, and more shards.
+    pub(crate) static IS_ADAPTIVE: Cell<bool> = const { Cell::new(false) };
+}
+
+pub(super) fn placement_setting() -> (&'static str, &'static str) {
+    let placement = if IS_ADAPTIVE.get() {
+        "adaptive"
+    } else {
+        "even"
+    };
+    ("ringlog.placement", placement)
+}
+
+/// Draws the number of shards for one start.
+pub(super) fn draw_shards(usual_max: u64) -> usize {
+    random::between(1, usual_max) as usize + if IS_ADAPTIVE.get() { 2 } else { 0 }
+}
+
 /// Everything that the shards of a broker need at their start, and the control thread's end of the mesh.
 pub fn shard_starts(
     port: u16,
@@ -141,6 +162,7 @@ pub fn shard_starts(
     let metrics: Arc<[ShardMetrics]> = (0..shards).map(|_| ShardMetrics::default()).collect();
     let quota_buckets = Arc::new(Buckets::default());
     let memory = Arc::default();
+    let active_set = ActiveSet::of(image);
     let connection_counts = Arc::new(ConnectionCounts::default());
     let telemetry = Arc::new(Telemetry::default());
     let tiered = crate::boot::remote::start(image.settings())?;
@@ -167,6 +189,7 @@ pub fn shard_starts(
             quota_buckets: quota_buckets.clone(),
             connection_counts: connection_counts.clone(),
             memory: Arc::clone(&memory),
+            active_set: active_set.clone(),
             telemetry: telemetry.clone(),
             tiered: tiered.clone(),
         });

@@ -216,7 +216,7 @@ fn disturb(process: Process) -> bool {
 
 /// Starts a broker with any number of cores. `None` if it is killed before it is ready.
 fn start(world: &World, process: Process) -> Option<Running> {
-    let shards = random::between(1, 3) as usize;
+    let shards = broker::draw_shards(3);
     match broker::start_on(process, &world.data_dirs, shards) {
         Ok(running) => Some(running),
         Err(_) if fs::has_ended() => None,

@@ -29,6 +29,7 @@ mod log_dirs;
 mod memory;
 mod neighbours;
 mod per_core;
+mod placement;
 mod power_cut;
 mod proxy;
 mod quorum;

@@ -61,6 +61,10 @@ struct Session {
     partitions: SessionPartitions,
 }
 
+/// A session on its way to another shard.
+#[doc(hidden)]
+pub struct MovedSession(i32, Session);
+
 /// The sessions of one shard. Their ids are random, from the shard's own range. So a client whose session was lost does
 /// not get another client's session.
 pub struct FetchSessions {
@@ -218,6 +222,24 @@ impl FetchSessions {
         self.sessions.remove(&id);
     }
 
+    /// Takes out a session whose connection moves to another shard.
+    #[doc(hidden)]
+    pub fn detach(&mut self, id: i32) -> Option<MovedSession> {
+        Some(MovedSession(id, self.sessions.remove(&id)?))
+    }
+
+    /// Continues such a session, which keeps its id and its slot. Returns the id, or 0 if the session is evicted for lack of memory.
+    #[doc(hidden)]
+    pub fn attach(&mut self, MovedSession(id, mut session): MovedSession) -> i32 {
+        let (payer, bytes) = (session.memory.payer().clone(), session.memory.bytes());
+        if self.sessions.contains_key(&id) || !self.memory.admits(&payer, bytes) {
+            return 0;
+        }
+        session.memory = self.memory.charge(&payer, bytes);
+        self.sessions.insert(id, session);
+        id
+    }
+
     /// The use of the slots, without their reserve in the limit.
     #[doc(hidden)]
     pub fn slot_usage(&self) -> crate::quota::limit::Usage {
@@ -289,6 +311,8 @@ impl FetchSessions {
     fn older_and_smaller(&self, payer: &Payer, now: MonoMs, size: usize) -> Option<i32> {
         self.sessions
             .iter()
+            // Evicting a session that has moved here would free a slot of another shard.
+            .filter(|(id, _)| self.ids.contains(&id.unsigned_abs()))
             .filter(|(_, session)| session.memory.payer() == payer)
             .filter(|(_, session)| self.is_long_ago(session.created, now))
             .map(|(id, session)| (session.partitions.len(), *id))

@@ -369,6 +369,12 @@ pub struct ShardMetrics {
     /// Partitions that the shard has given to others.
     #[doc(hidden)]
     pub handovers: Cell,
+    /// Connections that the shard has given to others.
+    #[doc(hidden)]
+    pub connection_handovers: Cell,
+    /// 1 if the shard is in the active set.
+    #[doc(hidden)]
+    pub active: Cell,
     #[doc(hidden)]
     pub remote: RemoteCells,
     #[doc(hidden)]

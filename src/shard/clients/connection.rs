@@ -6,6 +6,7 @@
 //! many requests or bytes are in flight, the socket is not read.
 
 mod login;
+pub(in crate::shard) mod migration;
 mod sending;
 
 use std::collections::VecDeque;
@@ -52,22 +53,22 @@ use crate::shard::replicas::stream::wire::Opening;
 
 /// Serves a connection until it ends.
 pub async fn serve(shard: Rc<Shard>, raw: RawConnection, counted: Box<Counted>, port: Port) {
-    serve_as(shard, raw, counted.listener().clone(), port, false).await;
+    serve_as(shard, raw, counted.listener().clone(), port, Some(counted)).await;
 }
 
-/// If the client `is_own`, it is a part of this process, and the listener's protection does not apply.
+/// A client that is not `counted` is a part of this process, and the listener's protection does not apply.
 pub(crate) async fn serve_as(
     shard: Rc<Shard>,
     raw: RawConnection,
     listener: Arc<str>,
     port: Port,
-    is_own: bool,
+    counted: Option<Box<Counted>>,
 ) {
+    let is_own = counted.is_none();
     let Some(registered) = shard.clients.connections.register(&shard) else {
         // Too many connections are open, so close this one.
         return shard.metrics.displace();
     };
-    let frame_bytes_max = shard.config().socket_request_max_bytes.max(0) as usize;
     let session = Session::new(
         shard
             .config()
@@ -94,42 +95,16 @@ pub(crate) async fn serve_as(
     }
     let login_limit = needs_login.then(|| sleep(Duration::from_millis(LOGIN_MS_MAX)));
     let audit = shard.clients.audit.clone();
-    let mut connection = Connection {
-        frame_bytes_max,
-        peer: Rc::new(Peer::new(source, listener, port, session, audit)),
-        entry: registered.entry(),
-        registered,
-        shard,
-        socket,
-        rules,
-        received: RecvBuffer::new(),
-        unsent: SendQueue::new(),
-        backlog: None,
-        response_wait: RoomWait::default(),
-        in_flight: VecDeque::new(),
-        ending: None,
-        has_left: false,
-        room_wait: RoomWait::default(),
-        arrival: Arrival::default(),
-        login_limit,
-        mute: None,
-        farewell: None,
-        turn_end_us: 0,
-        timings: Timings::default(),
-    };
+    let peer = Peer::new(source, listener, port, session, audit);
+    let mut connection = Connection::new(shard, registered, socket, peer, counted);
+    (connection.rules, connection.login_limit) = (rules, login_limit);
     if is_own {
         connection.peer.make_own();
     }
-    connection.entry.belongs_to(&connection.peer);
     if !needs_login && let Err(end) = connection.finish_login() {
         return connection.log_end(end);
     }
-    match poll_fn(|cx| connection.poll(cx)).await {
-        End::Stream(opening) => {
-            (connection.shard).begin_stream(opening, &mut connection.socket, &connection.peer);
-        }
-        end => connection.log_end(end),
-    }
+    connection.run().await;
 }
 
 struct Connection {
@@ -161,6 +136,9 @@ struct Connection {
     /// The time at which other tasks of the core get their turn.
     turn_end_us: u64,
     timings: Timings,
+    traffic: migration::Traffic,
+    /// Its place in the limits on connections.
+    counted: Option<Box<Counted>>,
 }
 
 impl Drop for Connection {
@@ -217,9 +195,62 @@ enum End {
     Fault(Cause, String),
     /// It goes on as a stream of records to a follower.
     Stream(Opening),
+    /// It goes on at another shard, if that is still possible once its requests are answered.
+    Move,
 }
 
 impl Connection {
+    fn new(
+        shard: Rc<Shard>,
+        registered: Registered,
+        socket: Channel,
+        peer: Peer,
+        counted: Option<Box<Counted>>,
+    ) -> Connection {
+        let (peer, entry) = (Rc::new(peer), registered.entry());
+        entry.belongs_to(&peer);
+        let frame_bytes_max = shard.config().socket_request_max_bytes.max(0) as usize;
+        Connection {
+            frame_bytes_max,
+            peer,
+            entry,
+            registered,
+            shard,
+            socket,
+            rules: None,
+            received: RecvBuffer::new(),
+            unsent: SendQueue::new(),
+            backlog: None,
+            response_wait: RoomWait::default(),
+            in_flight: VecDeque::new(),
+            ending: None,
+            has_left: false,
+            room_wait: RoomWait::default(),
+            arrival: Arrival::default(),
+            login_limit: None,
+            mute: None,
+            farewell: None,
+            turn_end_us: 0,
+            timings: Timings::default(),
+            traffic: migration::Traffic::default(),
+            counted,
+        }
+    }
+
+    /// Serves requests until the connection ends or leaves this shard.
+    async fn run(&mut self) {
+        loop {
+            match poll_fn(|cx| self.poll(cx)).await {
+                End::Move if self.depart() => return,
+                End::Move => {}
+                End::Stream(opening) => {
+                    return (self.shard).begin_stream(opening, &mut self.socket, &self.peer);
+                }
+                end => return self.log_end(end),
+            }
+        }
+    }
+
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
         self.entry.remember(cx.waker());
         let start_us = self.timings.lap();
@@ -338,6 +369,9 @@ impl Connection {
             return self
                 .poll_left(cx)
                 .map_err(|left| self.ending.take().unwrap_or(left));
+        }
+        if matches!(self.ending, Some(End::Move)) && !self.in_flight.is_empty() {
+            return self.poll_left(cx);
         }
         if !self.may_receive()
             || self.poll_room(cx).is_pending()
@@ -480,6 +514,9 @@ impl Connection {
             state,
             timing,
         });
+        if self.should_move_after(api) {
+            self.ending = Some(End::Move);
+        }
         true
     }
 

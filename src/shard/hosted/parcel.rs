@@ -10,7 +10,7 @@ use crate::io::chunk::ChunkPool;
 use crate::io::clock;
 use crate::limits::HANDOVER_UNWRITTEN_BYTES_MAX;
 use crate::metadata::Topic;
-use crate::node::calls::handover::{Handover, Parcel};
+use crate::node::calls::handover::Parcel;
 use crate::partition::Effects;
 
 impl Hosted {
@@ -39,14 +39,14 @@ impl Hosted {
     }
 
     /// Closes this replica, which is [held](Self::begin_change_of_place) and has no I/O.
-    pub(crate) fn pack(&self, handover: Handover, effects: &mut Effects) -> Parcel {
+    pub(crate) fn pack(&self, effects: &mut Effects) -> Parcel {
         let unwritten = self.unwritten();
         self.residence.set(Residence::Left);
         self.tenure.set(Tenure::HandedOver);
         // Reads that wait for the disk begin again, and find it closed.
         self.changes.update(|changes| changes + 1);
         Parcel {
-            handover,
+            partition: self.id,
             state: self.state.borrow_mut().hand_over(effects),
             log_dir: self.log_dir(),
             unwritten,
@@ -56,12 +56,13 @@ impl Hosted {
             compacted: self.compacted.get(),
             timeline: self.meter.timeline.take(),
             load: self.load.get(),
+            home: self.load.home.get(),
         }
     }
 
     /// The successor, which is still held.
     pub(crate) fn unpack(parcel: Parcel, topic: Arc<Topic>, pool: &Arc<ChunkPool>) -> Rc<Hosted> {
-        let (id, mut state) = (parcel.handover.partition, parcel.state);
+        let (id, mut state) = (parcel.partition, parcel.state);
         let (writing, written) = state.writes().position();
         let in_memory = parcel.unwritten.first().filter(|it| it.segment == writing);
         state.evict_recent(writing, in_memory.map_or(written, |it| it.position as u32));
@@ -77,6 +78,7 @@ impl Hosted {
         hosted.compacted.set(parcel.compacted);
         hosted.meter.timeline.replace(parcel.timeline);
         hosted.load.set(parcel.load);
+        hosted.load.home.set(parcel.home);
         hosted
     }
 }

@@ -232,7 +232,7 @@ impl Partitions {
     pub(crate) fn give(self: &Rc<Self>, hosted: &Rc<Hosted>, handover: Handover) -> Parcel {
         self.take_out(hosted);
         let mut effects = Effects::new();
-        let parcel = hosted.pack(handover, &mut effects);
+        let parcel = hosted.pack(&mut effects);
         self.storage.apply(hosted, &mut effects);
         self.storage.count_unwritten(hosted);
         self.storage.files.forget_partition(hosted.id);
@@ -244,10 +244,7 @@ impl Partitions {
 
     /// Hosts the partition of another shard, and continues its I/O.
     pub(crate) fn take_over(self: &Rc<Self>, parcel: Parcel) -> Rc<Hosted> {
-        let topic = self
-            .image()
-            .topic_by_id(parcel.handover.partition.topic)
-            .cloned();
+        let topic = self.image().topic_by_id(parcel.partition.topic).cloned();
         let topic = topic.expect("later images wait for the parcel");
         let hosted = Hosted::unpack(parcel, topic, &self.storage.pool);
         self.insert(hosted.clone());

@@ -62,7 +62,10 @@ impl Watch {
     pub(crate) fn of_session(partitions: &Rc<Partitions>, shard: ShardId, news: &News) -> Watch {
         let watch = Watch::register(partitions, std::iter::empty());
         let token = watch.token;
-        if let Some(waiter) = news.wait(Waiter { shard, token }) {
+        // The last waiter of a session that has moved here was on another shard.
+        if let Some(waiter) = news.wait(Waiter { shard, token })
+            && waiter.shard == shard
+        {
             partitions.storage.watchers.wake(waiter.token);
         }
         watch

@@ -24,6 +24,7 @@ use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::net::listeners::Certificates;
 use crate::node::audit::Audit;
 use crate::quota::ConnectionCounts;
+use crate::shard::active_set::ActiveSet;
 use crate::shard::buffers::Buffers;
 use crate::shard::start::ShardStart;
 use crate::telemetry::Telemetry;
@@ -55,6 +56,8 @@ pub struct Clients {
     pub(super) refusals: RefCell<LogLimit<REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS>>,
     /// The metrics that clients push. All shards share this.
     pub telemetry: Arc<Telemetry>,
+    /// Set if connections may move between shards.
+    pub(crate) active_set: Option<Arc<ActiveSet>>,
 }
 
 impl Clients {
@@ -85,6 +88,7 @@ impl Clients {
             refusals: RefCell::default(),
             quotas: quotas::Quotas::new(start.quota_buckets.clone()),
             telemetry: start.telemetry.clone(),
+            active_set: start.active_set.clone(),
         }
     }
 

@@ -8,13 +8,14 @@ use std::task::Waker;
 
 use crate::base::{LogLimit, MonoMs};
 use crate::limits::{
-    FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, LARGE_LOGINS_BYTES_MAX,
+    CONNECTION_QUIET_MS, FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, LARGE_LOGINS_BYTES_MAX,
     LOGIN_REQUEST_BYTES_MAX, STREAM_DESCRIPTORS_DIVISOR,
 };
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Charge, Payer};
 use crate::quota::limit::Limit;
+use crate::shard::active_set::BusyConnection;
 use crate::shard::hub::Hub;
 use crate::shard::peers::peer::Peer;
 
@@ -43,6 +44,7 @@ pub struct Entry {
     close: Cell<bool>,
     draining: Cell<bool>,
     waker: RefCell<Option<Waker>>,
+    pub(in crate::shard) busy: RefCell<Option<BusyConnection>>,
 }
 
 impl Entry {
@@ -236,26 +238,44 @@ impl Connections {
             );
             return None;
         }
+        Some(self.insert(hub, hub.now().mono))
+    }
+
+    /// Registers a connection that another shard has admitted, and has reserved a place for.
+    pub(crate) fn register_moved(
+        self: &Rc<Self>,
+        hub: &Rc<Hub>,
+        opened: MonoMs,
+        payer: &Payer,
+    ) -> Registered {
+        let mut registered = self.insert(hub, opened);
+        registered._place = Some(self.by_principal.charge(payer, 1));
+        registered.entry.draining.set(hub.draining.get());
+        registered
+    }
+
+    fn insert(self: &Rc<Self>, hub: &Rc<Hub>, opened: MonoMs) -> Registered {
         let id = self.next_id.get();
         self.next_id.set(id + 1);
         let entry = Rc::new(Entry {
-            opened: hub.now().mono,
+            opened,
             peer: OnceCell::new(),
             last_active: Cell::new(hub.now().mono),
             close: Cell::new(false),
             draining: Cell::new(false),
             waker: RefCell::new(None),
+            busy: RefCell::new(None),
         });
         self.entries.borrow_mut().insert(id, entry.clone());
         hub.metrics.connections.set(self.len() as u64);
-        Some(Registered {
+        Registered {
             hub: hub.clone(),
             connections: self.clone(),
             id,
             entry,
             _place: None,
             is_stream: false,
-        })
+        }
     }
 
     /// The number of connections.
@@ -274,6 +294,15 @@ impl Connections {
             if is_idle(entry.last_active.get(), now, idle_max_ms) {
                 entry.close.set(true);
                 entry.wake();
+            }
+        }
+    }
+
+    /// Stops counting quiet connections as busy. They would keep others away from this shard.
+    pub(crate) fn expire_busy(&self, now: MonoMs) {
+        for entry in self.entries.borrow().values() {
+            if is_idle(entry.last_active.get(), now, CONNECTION_QUIET_MS) {
+                entry.busy.take();
             }
         }
     }

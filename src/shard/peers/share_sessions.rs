@@ -35,6 +35,10 @@ impl ShareSessions {
         session.ok_or(ErrorCode::ShareSessionNotFound)
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.borrow().is_empty()
+    }
+
     /// Opens a session without partitions. If it replaces one, the member keeps its locks.
     pub fn open(&self, hub: &Hub, key: &SessionKey) -> Result<Rc<ShareSession>, ErrorCode> {
         self.open_for(&Payer::UNKNOWN, hub, key)

@@ -50,7 +50,7 @@ impl Cluster {
             cluster_id: None,
             store_url: node::STORE_URL,
             data_dir: self.disk(host).join(DATA_DIRS[0]),
-            shards: random::between(1, 2) as usize,
+            shards: crate::sim::broker::draw_shards(2),
             lag_ms_max: 1000 * random::between(3, 12),
             mix: self.mix,
         };

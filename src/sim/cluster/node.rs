@@ -29,7 +29,7 @@ use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
 use crate::node::ids::fresh_id;
 use crate::sim::broker::shard_starts;
-use crate::sim::broker::{balance_setting, journal_setting};
+use crate::sim::broker::{balance_setting, journal_setting, placement_setting};
 use crate::sim::client::within;
 
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -121,6 +121,7 @@ pub(super) fn settings(host: u32, plan: &Plan) -> BrokerConfig {
         ("log.cleaner.backoff.ms", "3000"),
         journal_setting(),
         balance_setting(),
+        placement_setting(),
     ];
     settings.extend(quorum.iter().map(|(name, value)| (*name, &**value)));
     settings.extend(plan.cluster_id.map(|it| ("ringlog.cluster.id", it)));

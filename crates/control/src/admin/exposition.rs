@@ -134,6 +134,11 @@ const GAUGES: &[Row] = &[
         "Recent appends to the partitions of the core. A batch counts 4 KiB more",
         |m| &m.partition_load,
     ),
+    (
+        "ringlog_shard_active",
+        "0 while adaptive placement moves busy partitions and connections away from the core, otherwise 1",
+        |m| &m.active,
+    ),
     ("ringlog_share_sessions", "Open share sessions", |m| {
         &m.share_sessions
     }),
@@ -259,8 +264,13 @@ const COUNTERS: &[Row] = &[
     ),
     (
         "ringlog_partition_handovers",
-        "Partitions given to a core with less load",
+        "Partitions given to another core",
         |m| &m.handovers,
+    ),
+    (
+        "ringlog_connection_handovers",
+        "Connections given to another core",
+        |m| &m.connection_handovers,
     ),
     (
         "ringlog_journal_misses",

@@ -1,5 +1,6 @@
-//! Lets partitions move between shards, one at a time.
+//! Lets partitions move between shards, in one handover at a time.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::controller::Controller;
@@ -7,12 +8,14 @@ use crate::base::ShardId;
 use crate::mesh::{Address, Sender};
 use crate::metadata::ImageUpdate;
 use crate::node::calls::Message;
-use crate::node::calls::handover::{Handover, Step};
+use crate::node::calls::handover::{Handover, IfBusy, Offer, Step};
 
 pub struct Handovers {
     sender: Sender<Message>,
     shards: usize,
     under_way: Option<Handover>,
+    /// At most one of each shard.
+    waiting: VecDeque<Offer>,
     is_stopping: bool,
 }
 
@@ -22,6 +25,7 @@ impl Handovers {
             sender,
             shards,
             under_way: None,
+            waiting: VecDeque::new(),
             is_stopping: false,
         }
     }
@@ -29,7 +33,10 @@ impl Handovers {
     /// Takes a shard's step. All images of the controller must have been sent.
     pub fn take(&mut self, step: Step, controller: &mut Controller) {
         match step {
-            Step::Ask { handover, version } => self.begin(handover, version, controller),
+            Step::Ask(offer) if self.under_way.is_some() && offer.if_busy == IfBusy::Refuse => {
+                self.answer(offer.handover);
+            }
+            Step::Ask(offer) => self.waiting.push_back(offer),
             Step::End => {
                 if let Some(ended) = self.under_way.take() {
                     self.answer(ended);
@@ -39,6 +46,11 @@ impl Handovers {
                 }
             }
             _ => debug_assert!(false, "a step of the shards came to the control thread"),
+        }
+        while self.under_way.is_none()
+            && let Some(offer) = self.waiting.pop_front()
+        {
+            self.begin(&offer, controller);
         }
     }
 
@@ -50,11 +62,11 @@ impl Handovers {
         }
     }
 
-    fn begin(&mut self, handover: Handover, version: i64, controller: &mut Controller) {
-        let image = controller.image();
-        // A later image may have changed the partition since its owner has judged it.
-        let may_begin = self.under_way.is_none() && !self.is_stopping && image.version() == version;
-        let next = may_begin.then(|| image.with_owner(handover.partition, handover.to));
+    fn begin(&mut self, offer: &Offer, controller: &mut Controller) {
+        let (image, handover) = (controller.image(), offer.handover);
+        // A later image may have changed a partition since its owner has judged it.
+        let may_begin = !self.is_stopping && image.version() == offer.version;
+        let next = may_begin.then(|| image.with_owner(&offer.partitions, handover.to));
         let Some(next) = next.flatten() else {
             return self.answer(handover);
         };

@@ -224,3 +224,26 @@ fn the_epoch_wraps_to_one() {
         );
     }
 }
+
+#[test]
+fn a_session_continues_on_a_shard_without_free_slots() {
+    let (mut old, mut new) = (
+        FetchSessions::new(0, 2, 1, 0),
+        FetchSessions::new(1, 2, 0, 0),
+    );
+    let id = open(&mut old);
+    let bytes = old.memory.ledger().used;
+    assert_eq!(new.attach(old.detach(id).unwrap()), id);
+    let (_, all) = new.begin(NOW, id, 1, false, vec![], &[]).unwrap();
+    assert_eq!(all, [wanted(0, 0), wanted(1, 0)]);
+    assert_eq!(
+        (old.memory.ledger().used, new.memory.ledger().used),
+        (0, bytes)
+    );
+    assert_eq!(
+        new.older_and_smaller(&Payer::default(), NOW.plus_ms(600_000), 9),
+        None
+    );
+    new.close(id);
+    assert_eq!(old.slots.ledger().used, 0);
+}

@@ -193,17 +193,19 @@ pub struct Detached {
 
 #[doc(hidden)]
 impl Channel {
-    /// Gives up a connection that has sent everything. This channel must only be dropped afterwards.
+    /// Gives up a connection that has sent everything. This channel must only be dropped afterwards, unless that fails.
     pub fn detach(&mut self) -> io::Result<Detached> {
         let (connection, tls) = match self {
             Channel::Plain(socket) => (socket.detach()?, None),
             Channel::Tls(tls) => {
+                tls.session.here()?;
+                let connection = tls.socket.detach()?;
                 let Session::Here(session) = std::mem::replace(&mut tls.session, Session::Lost)
                 else {
                     return Err(io::ErrorKind::NotConnected.into());
                 };
                 let sender = std::mem::replace(&mut tls.sender, Sender::Session);
-                (tls.socket.detach()?, Some((session, sender)))
+                (connection, Some((session, sender)))
             }
         };
         Ok(Detached { connection, tls })

@@ -271,16 +271,20 @@ impl ClusterImage {
         self
     }
 
-    /// The same state with a partition on another shard. `None` if either does not exist.
+    /// The same state with some partitions on another shard. `None` if one of them, or the shard, does not exist.
     #[doc(hidden)]
-    pub fn with_owner(&self, id: TopicPartition, owner: ShardId) -> Option<ClusterImage> {
-        let mut topic = Topic::clone(self.topic_by_id(id.topic)?);
-        let index = usize::try_from(id.partition.get()).ok()?;
-        let before = std::mem::replace(&mut topic.partitions.get_mut(index)?.shard, owner);
+    pub fn with_owner(&self, ids: &[TopicPartition], owner: ShardId) -> Option<ClusterImage> {
         let mut image = self.clone();
-        image.spread.hand_over(before, owner)?;
-        image.topics.remove(topic.id);
-        image.topics.insert(Arc::new(topic));
+        for of_topic in ids.chunk_by(|a, b| a.topic == b.topic) {
+            let mut topic = Topic::clone(image.topic_by_id(of_topic[0].topic)?);
+            for id in of_topic {
+                let index = usize::try_from(id.partition.get()).ok()?;
+                let before = std::mem::replace(&mut topic.partitions.get_mut(index)?.shard, owner);
+                image.spread.hand_over(before, owner)?;
+            }
+            image.topics.remove(topic.id);
+            image.topics.insert(Arc::new(topic));
+        }
         Some(image)
     }
 

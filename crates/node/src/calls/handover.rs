@@ -1,4 +1,4 @@
-//! The messages with which a partition moves to another shard while the broker runs.
+//! The messages with which partitions move to another shard while the broker runs.
 
 use std::sync::Arc;
 
@@ -14,21 +14,37 @@ use crate::protocol::ErrorCode;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Handover {
-    pub partition: TopicPartition,
     pub from: ShardId,
     pub to: ShardId,
 }
 
+/// Partitions whose owner holds their I/O.
+pub struct Offer {
+    pub handover: Handover,
+    pub partitions: Vec<TopicPartition>,
+    /// The version of the image from which on they were held.
+    pub version: i64,
+    pub if_busy: IfBusy,
+}
+
+/// What happens to an offer while another handover is under way.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum IfBusy {
+    Wait,
+    /// Its destination was chosen by loads that the other handover changes.
+    Refuse,
+}
+
 /// The steps, in their order.
 pub enum Step {
-    /// To the control thread: the owner holds the partition still, since it had the image of this version.
-    Ask { handover: Handover, version: i64 },
+    /// To the control thread.
+    Ask(Offer),
     /// To all shards: the image with the new owner.
     Begin(Handover, ImageUpdate),
     /// From each shard to both owners: its earlier calls follow the old image, and its later ones the new one.
     Fence(Handover),
     /// To the new owner, once the old one has all fences.
-    Arrive(Box<Parcel>),
+    Arrive(Handover, Vec<Parcel>),
     /// To the control thread: the next handover may begin.
     End,
     /// To the shard that has asked: the handover has ended, or is refused.
@@ -48,7 +64,7 @@ impl From<Step> for Message {
 
 /// All that the new owner needs of a replica.
 pub struct Parcel {
-    pub handover: Handover,
+    pub partition: TopicPartition,
     pub state: Partition,
     pub log_dir: Arc<LogDir>,
     /// The bytes that are not in the files yet, oldest first.
@@ -60,6 +76,8 @@ pub struct Parcel {
     pub compacted: Option<Offset>,
     pub timeline: Timeline,
     pub load: u64,
+    /// The shard that the partition returns to when all shards are active. `None` if that is the new owner.
+    pub home: Option<ShardId>,
 }
 
 /// The end of a segment.

@@ -73,6 +73,9 @@ pub enum Message {
     /// A follower wants its stream from this shard.
     #[doc(hidden)]
     Stream(Box<Streaming>),
+    /// A client's connection moves to this shard between two requests. Only the shards know the type of its state.
+    #[doc(hidden)]
+    Connection(Box<dyn std::any::Any + Send>),
     /// A call to the owner of a partition.
     Call {
         from: ShardId,

@@ -16,7 +16,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use core_affinity::CoreId;
 
@@ -36,6 +36,8 @@ thread_local! {
     static RUNS: Cell<u64> = const { Cell::new(0) };
     /// True if a task waits for the next turn of the reactor.
     static TURN_WANTED: Cell<bool> = const { Cell::new(false) };
+    /// The time without a ready task. It is measured only once somebody has asked for it.
+    static IDLE: Cell<Option<Duration>> = const { Cell::new(None) };
 }
 
 #[doc(hidden)]
@@ -201,6 +203,14 @@ pub fn give_way(cx: &Context<'_>) {
     cx.waker().wake_by_ref();
 }
 
+/// The time for which the current shard has had no task to run, since the first call.
+#[doc(hidden)]
+pub fn idle_time() -> Duration {
+    let idle = IDLE.get().unwrap_or_default();
+    IDLE.set(Some(idle));
+    idle
+}
+
 /// Keeps a shard going until it is dropped.
 struct Running {
     ended: Rc<Cell<bool>>,
@@ -259,10 +269,17 @@ fn enter(reactor: &Reactor, is_idle: bool) {
         Some(due) => Wait::Until(due),
         None => Wait::ForOne,
     };
+    let idle = IDLE
+        .get()
+        .filter(|_| is_idle)
+        .map(|it| (it, Instant::now()));
     if let Err(error) = reactor.turn(wait) {
         tracing::error!(target: "ringlog::io::executor", %error, "cannot wait for the kernel: the core retries every millisecond");
         // Retries at a low rate after an error.
         thread::sleep(Duration::from_millis(1));
+    }
+    if let Some((before, since)) = idle {
+        IDLE.set(Some(before + since.elapsed()));
     }
     alarm::ring_due();
 }

@@ -425,6 +425,12 @@ pub fn give_way(cx: &Context<'_>) {
     cx.waker().wake_by_ref();
 }
 
+/// Simulated tasks take no time.
+#[doc(hidden)]
+pub fn idle_time() -> std::time::Duration {
+    std::time::Duration::from_micros(super::clock::mono_us())
+}
+
 /// The cores of the simulated host.
 pub fn allowed_cores() -> io::Result<Vec<usize>> {
     Ok(vec![0, 1])

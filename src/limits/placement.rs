@@ -1,0 +1,44 @@
+//! The bounds of adaptive placement. Utilization is in thousandths of what one shard can do.
+
+const IS_SIMULATED: bool = cfg!(feature = "sim");
+
+/// The window in which an active shard checks whether it is saturated, while other shards are inactive.
+pub(crate) const SATURATION_WINDOW_MS: u64 = if IS_SIMULATED { 500 } else { 25 };
+
+/// The active set grows after this many saturated windows in a row. One window can be a checkpoint, or a pause of the host.
+pub(crate) const SATURATED_WINDOWS_MIN: u32 = 4;
+
+/// From this utilization on, work queues.
+pub(crate) const SATURATED_UTILIZATION: u64 = 900;
+
+/// The active set shrinks only if no shard would exceed this. The real figure is lower afterwards, because hops are saved.
+pub(crate) const GATHERED_UTILIZATION_MAX: u64 = 700;
+
+/// Appends at this rate count as full utilization. A journal has one write in flight, so it can be the limit before the CPU is.
+pub(crate) const SHARD_APPEND_BYTES_PER_SECOND: u64 = 64 << 20;
+
+/// Each step of growth costs a checkpoint, so there are few of them.
+pub(crate) const ACTIVE_SET_GROWTH_FACTOR: u16 = 4;
+
+/// The seconds of light load before the active set shrinks. The wait doubles up to the maximum if the set has to grow again soon.
+pub(crate) const SHRINK_WAIT_SECONDS_MIN: u32 = 10;
+pub(crate) const SHRINK_WAIT_SECONDS_MAX: u32 = 320;
+
+/// A broker with less load, about 60 batches a second, gains nothing by gathering. It stays spread, and so is ready for a burst.
+pub(crate) const GATHERED_BROKER_LOAD_MIN: u64 = 256 << 10;
+
+/// A partition leaves its home shard after appends in this many seconds in a row. Sporadic ones would move back and forth.
+pub(crate) const GATHERED_BUSY_SECONDS_MIN: u32 = if IS_SIMULATED { 1 } else { 5 };
+
+/// The busy partitions that gather on one shard. Each must sync its segment before the load can spread again.
+pub(crate) const GATHERED_PARTITIONS_MAX: usize = 512;
+
+/// The pause before a partition that could not follow the active set tries again. It doubles with each failure.
+pub(crate) const PLACEMENT_RETRY_MS: i64 = 250;
+pub(crate) const PLACEMENT_RETRY_DOUBLINGS_MAX: u8 = 7;
+
+/// A connection checks its place after each of this many Produce and Fetch requests. So short-lived ones never move.
+pub(crate) const CONNECTION_CHECK_REQUESTS: u32 = if IS_SIMULATED { 4 } else { 32 };
+
+/// After this long without traffic, a connection is no longer busy.
+pub(crate) const CONNECTION_QUIET_MS: i64 = 2_000;

@@ -1,0 +1,240 @@
+//! Adaptive placement on one shard: it measures its load, and has its partitions follow the [active set](super::active_set).
+//! `docs/internals/placement.md` has the design.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::ShardId;
+use crate::io::clock::mono_us;
+use crate::io::timer::{TaskBell, sleep};
+use crate::io::{cpu_clock, executor, random};
+use crate::limits::{
+    GATHERED_BUSY_SECONDS_MIN, GATHERED_PARTITIONS_MAX, PLACEMENT_RETRY_DOUBLINGS_MAX,
+    PLACEMENT_RETRY_MS, SATURATED_UTILIZATION, SATURATED_WINDOWS_MIN, SATURATION_WINDOW_MS,
+    SHARD_APPEND_BYTES_PER_SECOND,
+};
+use crate::node::calls::handover::IfBusy;
+use crate::shard::Shard;
+use crate::shard::active_set::ActiveSet;
+use crate::shard::active_set::sizing::{Sizing, peak};
+use crate::shard::balance::Balancer;
+use crate::shard::hosted::Hosted;
+use crate::shard::hosted::remote::Round;
+use crate::shard::start::Descriptors;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+struct Placement {
+    shard: Rc<Shard>,
+    set: Arc<ActiveSet>,
+    partitions_max: usize,
+    /// Starts a pass over the partitions.
+    move_bell: TaskBell,
+    /// True while partitions leave because the set has grown.
+    is_spreading: Cell<bool>,
+}
+
+/// Starts the tasks, which run until the shard ends.
+pub(super) fn start(shard: &Rc<Shard>, set: Arc<ActiveSet>, descriptors: Descriptors) {
+    let placement = Rc::new(Placement {
+        shard: shard.clone(),
+        set,
+        partitions_max: descriptors.segment_files.min(GATHERED_PARTITIONS_MAX),
+        move_bell: TaskBell::default(),
+        is_spreading: Cell::new(false),
+    });
+    shard.spawn(placement.clone().run_reports());
+    shard.spawn(placement.clone().watch_saturation());
+    shard.spawn(placement.run_moves());
+}
+
+impl Placement {
+    /// Reports the load once a second. The first shard also decides the size of the set.
+    async fn run_reports(self: Rc<Self>) {
+        let (shard, set) = (&self.shard, &self.set);
+        let new_sizing = || Sizing::new(set.size(), self.partitions_max);
+        let mut sizing = (shard.id.index() == 0).then(new_sizing);
+        loop {
+            let before = Usage::of(shard);
+            sleep(SECOND).await;
+            set.report_utilization(shard.id, Usage::of(shard).utilization_since(&before));
+            if let Some(sizing) = &mut sizing {
+                self.resize(sizing);
+            }
+            shard.clients.connections.expire_busy(shard.now().mono);
+            self.move_bell.ring();
+            shard.new_work.ring();
+        }
+    }
+
+    fn resize(&self, sizing: &mut Sizing) {
+        let size = self.set.size();
+        let next = if cfg!(feature = "sim") {
+            // Simulated work takes no time, so the size is random.
+            let power = u8::from_be_bytes(random::bytes()) % 16;
+            if power < 4 { 1 << power } else { size }
+        } else {
+            let all = self.shard.metrics.of_all_shards().iter();
+            let load = all.map(|it| it.partition_load.get()).sum();
+            sizing.decide(size, &self.set.demands(), load)
+        };
+        self.set.resize(size, next);
+    }
+
+    /// Grows the set if this shard is saturated. The checks are frequent, so they run only while growth could help.
+    async fn watch_saturation(self: Rc<Self>) {
+        let (shard, set) = (&self.shard, &self.set);
+        let mut windows = 0;
+        loop {
+            let (size, is_active) = (set.size(), set.contains(shard.id));
+            shard.metrics.active.set(is_active.into());
+            if !is_active || set.is_full() {
+                shard.new_work.rung().await;
+                continue;
+            }
+            let before = Usage::of(shard);
+            sleep(Duration::from_millis(SATURATION_WINDOW_MS)).await;
+            let is_saturated =
+                Usage::of(shard).is_saturated_since(&before) || !shard.clients.pressure.is_low();
+            // While partitions leave, the last growth has not had its effect.
+            windows = if is_saturated && !self.is_spreading.get() {
+                windows + 1
+            } else {
+                0
+            };
+            if windows >= SATURATED_WINDOWS_MIN {
+                set.grow(size);
+            }
+            if set.size() != size {
+                windows = 0;
+                self.move_bell.ring();
+            }
+        }
+    }
+
+    async fn run_moves(self: Rc<Self>) {
+        let shard = &self.shard;
+        let (mut balancer, mut size) = (Balancer::new(shard), self.set.size());
+        let mut retry = None;
+        loop {
+            self.move_bell.rung_within(retry.take()).await;
+            let size_before = std::mem::replace(&mut size, self.set.size());
+            if size > size_before {
+                shard
+                    .partitions
+                    .all()
+                    .iter()
+                    .for_each(|it| it.load.forget_failed_moves());
+            }
+            let moves = self.plan_moves(size);
+            if !moves.is_empty() {
+                self.is_spreading.set(size > size_before);
+                self.carry_out(moves, size).await;
+                self.is_spreading.set(false);
+                retry = Some(Duration::from_millis(PLACEMENT_RETRY_MS.unsigned_abs()));
+                // The loads that it has seen are outdated.
+                balancer = Balancer::new(shard);
+            } else if let Some(balancer) = balancer.as_mut().filter(|_| self.set.is_full()) {
+                balancer.pass(shard).await;
+            }
+        }
+    }
+
+    /// The partitions that belong elsewhere and can move now, by their destination.
+    fn plan_moves(&self, size: u16) -> BTreeMap<ShardId, Vec<Rc<Hosted>>> {
+        let (shard, now) = (&self.shard, self.shard.now().mono);
+        let all = shard.partitions.all();
+        let busy = all.iter().filter(|it| self.is_busy(it)).count();
+        self.set.report_busy_partitions(shard.id, busy);
+        let has_room = peak(&self.set.demands(), size).partitions <= self.partitions_max;
+        let mut moves: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for hosted in all {
+            let home = self.home(&hosted);
+            let to = match self.is_busy(&hosted) && (has_room || home != shard.id) {
+                true => ShardId(home.0 % size),
+                false => home,
+            };
+            let is_due = to != shard.id && hosted.load.stays_until.get() <= now;
+            // The next owner would repeat an upload. Only a load that has to spread is worth that.
+            let is_urgent = to > shard.id && hosted.load.busy_periods() > 0;
+            let may_leave = is_urgent || hosted.remote.round.get() == Round::Idle;
+            if is_due && may_leave && shard.may_hand_over(&hosted) {
+                hosted.load.home.set(Some(home));
+                moves.entry(to).or_default().push(hosted);
+            }
+        }
+        // The control thread then copies each topic once.
+        moves.values_mut().for_each(|it| it.sort_by_key(|it| it.id));
+        moves
+    }
+
+    fn home(&self, hosted: &Hosted) -> ShardId {
+        hosted.load.home.get().unwrap_or(self.shard.id)
+    }
+
+    /// A partition that has left its home counts as busy until its load has decayed to nothing, so that it does not move often.
+    fn is_busy(&self, hosted: &Hosted) -> bool {
+        match self.home(hosted) == self.shard.id {
+            true => hosted.load.busy_periods() >= GATHERED_BUSY_SECONDS_MIN,
+            false => hosted.load.get() > 0,
+        }
+    }
+
+    async fn carry_out(&self, moves: BTreeMap<ShardId, Vec<Rc<Hosted>>>, size: u16) {
+        let shard = &self.shard;
+        shard.prepare_handovers(moves.values().flatten()).await;
+        for (to, partitions) in moves {
+            if self.set.size() != size {
+                partitions.iter().for_each(|it| shard.stay(it, 0));
+                continue;
+            }
+            for stayed in shard.hand_over(&partitions, to, IfBusy::Wait).await {
+                let failures = &stayed.load.failed_moves;
+                shard.stay(&stayed, PLACEMENT_RETRY_MS << failures.get());
+                failures.update(|it| (it + 1).min(PLACEMENT_RETRY_DOUBLINGS_MAX));
+            }
+        }
+    }
+}
+
+/// The counters from which a shard's utilization follows.
+struct Usage {
+    now_us: u64,
+    cpu: Duration,
+    idle: Duration,
+    appended_bytes: u64,
+}
+
+impl Usage {
+    fn of(shard: &Shard) -> Usage {
+        // A simulation must not depend on its host.
+        let cpu = (!cfg!(feature = "sim")).then(cpu_clock::of_this_thread);
+        Usage {
+            now_us: mono_us(),
+            cpu: cpu.and_then(Result::ok).unwrap_or_default(),
+            idle: executor::idle_time(),
+            appended_bytes: shard.metrics.record_bytes_in.get(),
+        }
+    }
+
+    fn utilization_since(&self, before: &Usage) -> u64 {
+        let bytes = self.appended_bytes.wrapping_sub(before.appended_bytes);
+        let appending = Duration::from_micros(bytes * 1_000_000 / SHARD_APPEND_BYTES_PER_SECOND);
+        self.thousandths(before, self.cpu.saturating_sub(before.cpu).max(appending))
+    }
+
+    /// A shard that shares its core with another process can be without idle time, although it gets little CPU time.
+    fn is_saturated_since(&self, before: &Usage) -> bool {
+        let idle = self.thousandths(before, self.idle.saturating_sub(before.idle));
+        self.utilization_since(before)
+            .max(1000_u64.saturating_sub(idle))
+            >= SATURATED_UTILIZATION
+    }
+
+    fn thousandths(&self, before: &Usage, part: Duration) -> u64 {
+        part.as_micros() as u64 * 1000 / self.now_us.saturating_sub(before.now_us).max(1)
+    }
+}
