@@ -13,7 +13,7 @@ from .bench import Bench
 from .brokers import Kafka, Ringlog
 from .floor import Floor
 from .loads import Length
-from .overview import contest, rows, sites, table
+from .overview import contest, rows, shards, sites, table
 from .scenarios import BENCH, FLOOR, JAVA, NONE, NoSuchScenario, scenarios, selected
 from .session import Session
 from .unloaded import Unloaded
@@ -40,6 +40,8 @@ def arguments():
     parser.add_argument("--without", metavar="kafka,floor", type=words, default=[], help="leave these out of the overview")
     parser.add_argument("--epoll", action="store_true", help="add Ringlog with ringlog.io=epoll to the overview")
     parser.add_argument("--baseline", metavar="FILE", type=program, help="add another ringlog binary to the overview")
+    parser.add_argument("--shards", metavar="N[:adaptive],...", type=shards.kinds, default=[],
+                        help="add Ringlog with these numbers of shards to the overview; missing cores are emulated")
     parser.add_argument("--rounds", metavar="N", type=positive, help="the number of rounds [3; 5]")
     parser.add_argument("--seconds", metavar="N", type=positive, help="the length of each measurement in seconds [2; 10]")
     parser.add_argument("--warm-up", metavar="N", type=positive, help="the length of the warm-up in seconds, for Kafka's JVM: "
@@ -143,6 +145,7 @@ def run_overview(options, chosen, data, told):
     programs = sites.Programs(Ringlog.binary, floor, Path(Kafka.classpath).parent, options.baseline)
     kinds = [kind for kind in contest.KINDS if kind not in options.without] + [sites.EPOLL] * options.epoll
     kinds += [sites.BASELINE] if options.baseline else []
+    kinds += options.shards
     plan = contest.Plan(kinds, options.rounds, options.seconds,
                         options.warm_up, options.warm_up_max, options.repeats, machine.Limits(fdatasync_ms=options.fdatasync_ms))
     session = contest.Contest(plan, programs, data, told.runs)

@@ -153,3 +153,8 @@ class NoBroker(Broker):
 
 # The brokers, in the order of their turns.
 CONTESTANTS = {"ringlog": Ringlog, "kafka": Kafka, "kafka-flush": KafkaFlush, "floor": NoBroker}
+
+
+def contestant_title(contestant: str) -> str:
+    """The further contestants of the overview have only their names."""
+    return CONTESTANTS[contestant].title if contestant in CONTESTANTS else contestant

@@ -3,7 +3,7 @@
 import itertools
 
 from . import summary, targets
-from .brokers import CONTESTANTS
+from .brokers import CONTESTANTS, contestant_title
 
 # Values that are only in results.json.
 LEFT_OUT = ("records/s", "p99.99 ms", "max ms", "user CPU s/GB", "system CPU s/GB", "errors", "bytes per byte")
@@ -70,7 +70,7 @@ def failures(runs):
     failed = [run for run in runs if run.failed and not run.discarded]
     if not failed:
         return []
-    return ["", "## Failed", "", *(f"- {run.scenario} ({run.driver}), round {run.round}, {CONTESTANTS[run.contestant].title}: "
+    return ["", "## Failed", "", *(f"- {run.scenario} ({run.driver}), round {run.round}, {contestant_title(run.contestant)}: "
                                    f"{run.failed.splitlines()[0]}" for run in failed)]
 
 

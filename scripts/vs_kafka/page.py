@@ -3,7 +3,7 @@
 from html import escape
 
 from . import markdown, summary, targets
-from .brokers import CONTESTANTS
+from .brokers import CONTESTANTS, contestant_title
 
 WIDTH, ROW_HEIGHT, LEFT, RIGHT = 640, 22, 190, 90
 
@@ -113,5 +113,5 @@ def failures(runs):
     if not failed:
         return ""
     lines = "".join(f"<li>{escape(run.scenario)} ({escape(run.driver)}), round {run.round}, "
-                    f"{escape(CONTESTANTS[run.contestant].title)}: {escape(run.failed.splitlines()[0])}</li>" for run in failed)
+                    f"{escape(contestant_title(run.contestant))}: {escape(run.failed.splitlines()[0])}</li>" for run in failed)
     return f"<h2>Failed</h2><ul>{lines}</ul>"

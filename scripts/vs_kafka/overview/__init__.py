@@ -3,7 +3,7 @@
     to see                                          look at
     the loads, and the figures of each              rows
     the order of all steps                          contest
-    how brokers, clusters and the floor start       sites
+    how brokers, clusters and the floor start       sites, shards
     how a load runs, and what is counted            turn, meter
     when Kafka is warm                              warmth
     the table                                       table

@@ -16,7 +16,7 @@ from ..loads import LoadFailed
 from ..rounds import Run
 from ..scenarios import BENCH
 from ..session import tell
-from . import rows, sites, turn, warmth
+from . import rows, shards, sites, turn, warmth
 from .meter import Meter
 from .rows import Row
 from .sites import Programs, Site
@@ -82,7 +82,8 @@ class Contest:
                 self.stop(kind)
 
     def compare(self, group: Sequence[Row]) -> None:
-        entries = [Entry(kind, row) for row in group for kind in self.plan.kinds]
+        # The floor implements only as much of the protocol as `ringlog bench` needs.
+        entries = [Entry(kind, row) for row in group for kind in self.plan.kinds if (kind, row.load.mode) != ("floor", "java")]
         for step in (partial(self.prepare, group), self.warm_up):
             for entry in entries:
                 try:
@@ -146,8 +147,15 @@ class Contest:
         self.endings[entry.kind] = turn.Ending(meter.written().brokers, None if entry.kind == "kafka" else meter.cpu().brokers)
         return figures
 
+    def run_up(self, row: Row) -> int:
+        """The same for all contestants, so that their idle time weighs the same. Only a fixed rate is light enough to gather."""
+        of_load = turn.JAVA_RUN_UP_SECONDS if row.load.mode == "java" else turn.RUN_UP_SECONDS
+        return max(of_load, *map(shards.run_up_seconds, self.plan.kinds)) if row.load.mode in ("java", "e2e") else of_load
+
     def warm_up(self, entry: Entry) -> None:
         begin, most = time.monotonic(), self.plan.warm_up_max * entry.row.load.replicas
+        # Long run-ups must not use up the time for the runs that show steadiness.
+        most += 2 * warmth.RUNS * (self.run_up(entry.row) - turn.RUN_UP_SECONDS)
         is_kafka = entry.kind == "kafka"
         if is_kafka:
             # A cold JVM may not answer in time at all.
@@ -155,7 +163,7 @@ class Contest:
                 self.play(entry, 0, FIRST_SECONDS)
         while True:
             # Kafka's runs are those of the rounds, so that the CPU times can be compared.
-            lengths = (turn.RUN_UP_SECONDS, self.plan.seconds) if is_kafka else (0, FIRST_SECONDS)
+            lengths = (self.run_up(entry.row), self.plan.seconds) if is_kafka else (0, FIRST_SECONDS)
             entry.warm_up.append(sample(self.play(entry, *lengths)))
             entry.warm_up_seconds = seconds = time.monotonic() - begin
             last = entry.warm_up[-1]
@@ -169,7 +177,7 @@ class Contest:
         if not run.failed:
             try:
                 watch = machine.NoiseWatch()
-                run.figures = self.play(entry, turn.RUN_UP_SECONDS, self.plan.seconds)
+                run.figures = self.play(entry, self.run_up(entry.row), self.plan.seconds)
                 noise = watch.noise()
                 before, self.probe = self.probe, machine.probe(self.folder, PROBE_SECONDS)
                 run.busy = machine.why_busy(before, noise, self.probe, self.plan.limits)

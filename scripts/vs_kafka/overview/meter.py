@@ -10,6 +10,8 @@ from pathlib import Path
 from .. import process
 
 SECTOR_BYTES = 512
+# The completed writes, which include flushes, and the written sectors in the statistics of a block device.
+WRITES_FIELD, SECTORS_FIELD = 4, 6
 # After a load, brokers have finished when they write nothing for a pause, or after so many pauses.
 PAUSE_SECONDS, PAUSES_MAX = 0.1, 30
 
@@ -46,9 +48,13 @@ class Meter:
 
     def written(self) -> Written:
         own, others = (sum(map(written_bytes, pids)) for pids in (self.brokers, self.waiting))
+        sectors = self.device_counter(SECTORS_FIELD)
+        return Written(own, None if sectors is None else sectors * SECTOR_BYTES - others)
+
+    def device_counter(self, field: int) -> int | None:
         device = self.folder.stat().st_dev
         counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-        return Written(own, int(counters.read_text().split()[6]) * SECTOR_BYTES - others if counters.exists() else None)
+        return int(counters.read_text().split()[field]) if counters.exists() else None
 
     def settle(self) -> None:
         """Waits for the writes that were put off, by the brokers or by the page cache."""

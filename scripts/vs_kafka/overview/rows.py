@@ -7,12 +7,13 @@ MB, RATE, P50, P99 = "MB/s", "records a second", "end to end, p50 ms", "end to e
 CPU, MACHINE_CPU = "broker CPU, µs a record", "machine CPU, µs a record"
 CPU_GB, MACHINE_CPU_GB = "broker CPU, s a GB", "machine CPU, s a GB"
 DISK, MACHINE_DISK = "broker bytes to disk for each byte", "machine bytes to disk for each byte"
+WRITES = "machine disk writes a second, while the load runs"
 COST = (CPU, MACHINE_CPU, DISK, MACHINE_DISK)
 
 
 @dataclass(frozen=True)
 class Load:
-    """`mode` is one of `ringlog bench`, or `commits`. All records are sent with acks=all."""
+    """`mode` is one of `ringlog bench`, `commits` or `java`. All records are sent with acks=all."""
     mode: str
     options: tuple[str, ...] = ()
     partitions: int = 1
@@ -44,7 +45,7 @@ COMMITS = Load("commits", ("--clients", "64"), groups=10_000)
 USUAL = (
     Row("spread-1000", "1,000 partitions, 4 KB batches, full speed", replace(FULL_SPEED, partitions=1000), (MB, *COST)),
     Row("spread-100", "100 partitions, 4 KB batches, full speed", FULL_SPEED, (MB, *COST)),
-    Row("steady-100", "100 partitions, 10,000 records/s, a consumer", STEADY, (P50, P99, *COST)),
+    Row("steady-100", "100 partitions, 10,000 records/s, a consumer", STEADY, (P50, P99, *COST, WRITES)),
     Row("large-batches", "6 partitions, 64 KB batches, full speed", LARGE, (MB, *COST)),
     Row("single-records", "1,000 single records/s, a consumer", SINGLE, (P50, P99, *COST)),
     Row("idle-3000", "1,000 single records/s beside 3,000 idle partitions", replace(SINGLE, idle_partitions=3000),
@@ -69,7 +70,9 @@ def tenfold(base: str, dimension: str) -> Row:
 
 SCALED = (tenfold("spread-100", "partitions"), tenfold("spread-100", "producers"), tenfold("steady-100", "partitions"),
           tenfold("steady-100", "producers"), tenfold("steady-100", "groups"), tenfold("commits", "groups"))
-ALL = (*USUAL, *SCALED)
+JAVA = Row("java-100", "Java clients with their defaults, 100 partitions, 10,000 records/s, a consumer",
+           Load("java", ("10000",), partitions=100, producers=4), (RATE, P50, P99, *COST, WRITES))
+ALL = (*USUAL, *SCALED, JAVA)
 
 
 def selected(names: Sequence[str], scale: bool) -> list[Row]:

@@ -13,6 +13,7 @@ from lab import HEAL_LIMIT, Cluster, Failed, Process, free_port, serve_command
 
 from .. import brokers
 from .rows import Row, topics
+from .shards import Shards
 
 CERTIFICATES = Path(__file__).resolve().parents[3] / "tests" / "certificates"
 # The files of a finished row must not be removed during the next one.
@@ -103,6 +104,7 @@ class Kafka(brokers.Kafka):
 class Ringlog(brokers.Ringlog):
     binary: Path  # type: ignore[assignment]
     more_settings = ""
+    more_flags: Sequence[object] = ()
 
     def prepare(self) -> None:
         self.tls_address, = free_addresses(1)
@@ -110,7 +112,7 @@ class Ringlog(brokers.Ringlog):
 
     def command(self) -> list[object]:
         return serve_command(self.binary, "--data-dir", self.data, "--config", self.home / "server.properties",
-                             "--log-level", "warn")
+                             "--log-level", "warn", *self.more_flags)
 
 
 class RinglogOnEpoll(Ringlog):
@@ -122,6 +124,9 @@ def single(kind: str, folder: Path, programs: Programs) -> Iterator[Site]:
     broker: Kafka | Ringlog = Kafka(folder) if kind == "kafka" else (RinglogOnEpoll if kind == EPOLL else Ringlog)(folder)
     if isinstance(broker, Ringlog):
         broker.binary = programs.broker(kind)
+        if shards := Shards.of(kind):
+            broker.binary = shards.program(programs.ringlog, broker.home)
+            broker.more_settings, broker.more_flags = shards.settings, ("--cores", shards.count)
     with broker:
         yield Site(broker.address, broker.tls_address, [broker])
 
@@ -149,7 +154,10 @@ class PlainCluster(Cluster):
 def cluster(kind: str, folder: Path, programs: Programs, size: int, cores: int) -> Iterator[Site]:
     with home_in(folder, kind) as home:
         program, settings = "kafka" if kind == "kafka" else "ringlog", CLUSTER_SETTINGS + ON_EPOLL * (kind == EPOLL)
-        nodes = PlainCluster(str(home), programs.broker(kind), [programs.jars], [program] * size, 1, settings, cores,
+        binary = programs.broker(kind)
+        if shards := Shards.of(kind):
+            binary, settings, cores = shards.program(binary, home), settings + shards.settings, shards.count
+        nodes = PlainCluster(str(home), binary, [programs.jars], [program] * size, 1, settings, cores,
                              [*brokers.KAFKA_JVM, *COMPILERS])
         try:
             yield Site(nodes.address.split(",")[0], "", nodes.brokers, nodes.controllers)

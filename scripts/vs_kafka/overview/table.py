@@ -9,6 +9,7 @@ from ..rounds import Run
 from ..summary import digits
 from .contest import COLD, KINDS
 from .rows import CPU, Row
+from .shards import Shards
 from .sites import BASELINE, EPOLL
 
 NOT_MEASURED, NOT_STEADY = "not measured", "Kafka not steady"
@@ -28,8 +29,9 @@ def document(facts: Sequence[str], rows: Sequence[Row], runs: Sequence[Run], not
     lines = ["# Ringlog beside Apache Kafka: overview", "", *(f"- {fact}" for fact in facts)]
     if any(run.busy and not run.discarded for run in runs):
         lines.append(f"- {markdown.BUSY} marks figures from a busy machine; results.json has the reasons")
-    others = [kind for kind in OPTIONAL_COLUMNS if any(run.contestant == kind for run in runs)]
-    kinds, columns = [*KINDS, *others], [*COLUMNS, *(column for kind in others for column in OPTIONAL_COLUMNS[kind])]
+    others = {kind: names for kind, names in OPTIONAL_COLUMNS.items() if any(run.contestant == kind for run in runs)}
+    others |= {run.contestant: (run.contestant, f"{run.contestant} / Ringlog") for run in runs if Shards.of(run.contestant)}
+    kinds, columns = [*KINDS, *others], [*COLUMNS, *(column for names in others.values() for column in names)]
     lines += ["", markdown.line(columns), markdown.line(["---"] * 2 + ["--:"] * (len(columns) - 2))]
     for row in rows:
         title = f"`{row.name}`: {row.what}"

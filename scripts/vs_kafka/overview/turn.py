@@ -11,7 +11,7 @@ from typing import Any
 
 from ..loads import failure
 from . import rows
-from .meter import Cpu, Meter
+from .meter import WRITES_FIELD, Cpu, Meter
 from .rows import Row
 from .sites import CERTIFICATES, Programs, Site
 
@@ -19,6 +19,8 @@ from .sites import CERTIFICATES, Programs, Site
 SLACK_SECONDS = 300
 # The seconds of each turn that do not count: connections and fetch sessions begin.
 RUN_UP_SECONDS = 1
+# The JVM of the Java clients compiles meanwhile.
+JAVA_RUN_UP_SECONDS = 20
 # The records of 1 KiB that a consumer reads again and again. They fit into the floor's memory.
 FILLED_RECORDS = 200_000
 
@@ -58,6 +60,10 @@ class Player:
 
     def command(self, run_up: int, seconds: int) -> list[object]:
         load = self.row.load
+        if load.mode == "java":
+            # The optimizing compiler would take a core from the broker for the whole turn.
+            return ["java", "-XX:TieredStopAtLevel=1", "-cp", self.programs.jars / "*", Path(__file__).with_name("JavaLoad.java"),
+                    self.site.address, self.row.name, load.producers, *load.options, run_up, seconds]
         words = [*load.options, "--warm-up", run_up, "--duration", seconds]
         if load.mode == "commits":
             return [self.programs.floor, "commits", "--bootstrap-server", self.site.address, "--topic", self.row.name,
@@ -76,11 +82,18 @@ class Player:
 
     def play(self, meter: Meter, run_up: int, seconds: int, last: Ending | None = None) -> dict[str, float]:
         marks: dict[str, Cpu] = {}
+        writes: dict[str, int] = {}
+
+        def mark(phase: str) -> None:
+            marks[phase] = meter.cpu()
+            if (count := meter.device_counter(WRITES_FIELD)) is not None:
+                writes[phase] = count
+
         before = meter.written()
         late_bytes = before.brokers - last.written if last else 0
         between = meter.cpu().brokers - last.cpu if last and last.cpu is not None else 0
         command = self.command(run_up, seconds)
-        *live, result = call(command, run_up + seconds, lambda phase: marks.update({phase: meter.cpu()}))
+        *live, result = call(command, run_up + seconds, mark)
         meter.settle()
         settled, after = meter.cpu(), meter.written()
         if not counted(result["totals"])["records"]:
@@ -89,6 +102,8 @@ class Player:
         records = sum(counted(second["flows"])["records"] for second in live)
         share = min(1, counted(result["totals"])["records"] / records) if records else seconds / (run_up + seconds)
         found = figures(result, marks["measuring"], marks["measured"], settled, share, between)
+        if writes:
+            found[rows.WRITES] = (writes["measured"] - writes["measuring"]) / result["measured_s"]
         if produced := sum(second["flows"].get("produce", {}).get("bytes", 0) for second in live):
             found[rows.DISK] = (after.brokers - before.brokers + late_bytes) / produced
             if after.device is not None and before.device is not None:

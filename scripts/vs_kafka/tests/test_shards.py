@@ -1,0 +1,20 @@
+"""Contestants with a chosen number of shards."""
+
+import argparse
+import unittest
+
+from vs_kafka.overview import rows, shards, table
+from vs_kafka.rounds import Run
+
+
+class Shards(unittest.TestCase):
+    def test_the_option_names_counts_and_placements(self) -> None:
+        self.assertEqual(shards.kinds("1,32:adaptive,1:even"), ["1-shards-even", "32-shards-adaptive"])
+        for wrong in ("", "0", "2:fast", "two"):
+            self.assertRaises(argparse.ArgumentTypeError, shards.kinds, wrong)
+
+    def test_the_table_has_their_columns_and_their_failures(self) -> None:
+        runs = [Run(rows.JAVA.name, "bench", kind, 1, failed="no answer") for kind in ("8-shards-even", "epoll")]
+        document = table.document([], [rows.JAVA], runs, {})
+        for part in ("8-shards-even / Ringlog", "8-shards-even: no answer", "epoll: no answer"):
+            self.assertIn(part, document)
