@@ -14,7 +14,7 @@ proofs=(
     OrphansCount:137
     RepairKeepsPrefix:443
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:259
+    CutKeepsProducers:288
     TruncationKeepsEntries:22
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:6
