@@ -50,7 +50,7 @@ impl Sizing {
         }
     }
 
-    /// The next size of the set. `load` is that of all partitions of the broker.
+    /// Returns the next size of the set. `load` is the total load of all partitions, in bytes per second.
     pub(crate) fn decide(&mut self, size: u16, demands: &[Demand], load: u64) -> u16 {
         let shards = demands.len() as u16;
         self.adjust_wait(size > self.size);
