@@ -1,12 +1,40 @@
-//! CRC-32C, the checksum of record batches and snapshots. The crate uses the processor's instructions for it.
+//! CRC-32C, the checksum of record batches and snapshots. The crates use the processor's instructions for it.
 
-pub use ::crc32c::{crc32c, crc32c_combine};
+pub use ::crc32c::crc32c_combine;
+use crc_fast::{CrcAlgorithm, Digest};
+
+/// For shorter inputs, setting up the vector registers costs more than it saves.
+const VECTOR_BYTES_MIN: usize = 2048;
+
+/// The checksum of `bytes`.
+pub fn crc32c(bytes: &[u8]) -> u32 {
+    crc32c_append(0, bytes)
+}
+
+/// Extends `checksum` to cover `bytes` as well.
+#[doc(hidden)]
+pub fn crc32c_append(checksum: u32, bytes: &[u8]) -> u32 {
+    if bytes.len() < VECTOR_BYTES_MIN || !has_avx512() {
+        return ::crc32c::crc32c_append(checksum, bytes);
+    }
+    let mut digest = Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!checksum));
+    digest.update(bytes);
+    digest.finalize() as u32
+}
+
+/// crc-fast is almost twice as fast with AVX-512, but slower on an AMD EPYC without it.
+fn has_avx512() -> bool {
+    cfg_select! {
+        target_arch = "x86_64" => is_x86_feature_detected!("avx512vl"),
+        _ => false,
+    }
+}
 
 /// The checksum of all `parts` in order.
 pub fn crc32c_of(parts: &[&[u8]]) -> u32 {
     parts
         .iter()
-        .fold(0, |checksum, part| ::crc32c::crc32c_append(checksum, part))
+        .fold(0, |checksum, part| crc32c_append(checksum, part))
 }
 
 #[cfg(test)]

@@ -1,7 +1,5 @@
 //! Fuzz entries of segments, journals and waypoints. They repair checksums, which a fuzzer would not guess.
 
-use crc32c::{crc32c, crc32c_append};
-
 use super::fetched::Wanted;
 use super::files::format_leader_epochs;
 use super::index::{encode_offsets, encode_times};
@@ -18,6 +16,7 @@ use crate::base::{
     TopicId, TopicPartition,
 };
 use crate::limits::PAGE_BYTES;
+use crate::protocol::crc::{crc32c, crc32c_append};
 use crate::protocol::records::{BatchBuilder, Batches, with_checksums};
 
 const PAGE: u32 = PAGE_BYTES as u32;

@@ -16,7 +16,7 @@
 
 use std::ops::Deref;
 
-use crc32c::{crc32c, crc32c_append};
+use crate::protocol::crc::{crc32c, crc32c_append};
 use thiserror::Error;
 
 use crate::base::defects::{Defect, has};

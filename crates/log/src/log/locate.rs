@@ -13,7 +13,7 @@ use super::{BatchInfo, ColdRead, LeaderEpochs, TimeSearch};
 pub use crate::base::ReadAt;
 use crate::base::{LeaderEpoch, Offset, TimestampMs};
 use crate::limits::LOG_BATCH_BYTES_MAX;
-use crate::protocol::crc::{crc32c, crc32c_combine};
+use crate::protocol::crc::crc32c_append;
 use crate::protocol::records::{
     BatchFault, BatchHeader, BatchView, HEADER_BYTES, Record, RecordFault,
 };
@@ -507,7 +507,7 @@ impl<'f, R: ReadAt + ?Sized> Window<'f, R> {
         let records = batch.position + HEADER_BYTES as u64..batch.end().min(self.end);
         for at in records.step_by(PIECE_BYTES as usize) {
             let piece = self.read(at, PIECE_BYTES.min(batch.end() - at) as usize)?;
-            checksum = crc32c_combine(checksum, crc32c(piece), piece.len());
+            checksum = crc32c_append(checksum, piece);
         }
         Ok(checksum == batch.header.crc)
     }

@@ -17,7 +17,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use crc32c::{crc32c, crc32c_append};
+use crate::protocol::crc::{crc32c, crc32c_append};
 
 use super::files::{format_leader_epochs, parse_leader_epochs};
 use super::index::{self, encode_offsets, encode_times};
