@@ -77,7 +77,8 @@ def uninterrupted() -> Iterator[None]:
 
 def create(at: Path, stack: ExitStack) -> Volume:
     """In the end, only the mount at `at` holds the device, the server and the image. So `umount` frees them after a SIGKILL."""
-    at.mkdir(parents=True, exist_ok=True)
+    is_new = not at.exists()
+    at.parent.mkdir(parents=True, exist_ok=True)
     with ExitStack() as setup:
         home = Path(setup.enter_context(tempfile.TemporaryDirectory(prefix="volume-", dir=at.parent)))
         image, served, program = home / "image", home / "served", home / "cloud_volume"
@@ -100,6 +101,10 @@ def create(at: Path, stack: ExitStack) -> Volume:
             Path("/sys/block", device.name, "queue", name).write_text(str(value))
         # A new image is all zeros, so neither mkfs nor a kernel thread (noinit_itable) needs to initialize it.
         run("mkfs.ext4", "-q", "-E", "nodiscard,lazy_itable_init=1,lazy_journal_init=1", device)
+        if is_new:
+            at.mkdir()
+            # This also removes the mount from mount namespaces that have copied it.
+            stack.callback(at.rmdir)
         run("mount", "-o", "noatime,noinit_itable,no_prefetch_block_bitmaps", device, at)
         stack.callback(run, "umount", "--lazy", at)
     (at / "lost+found").rmdir()

@@ -8,6 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from lab import cloud_volume
+
 from . import java_tools, kafka_jars, machine, payload, report
 from .bench import Bench
 from .brokers import Kafka, Ringlog
@@ -42,6 +44,8 @@ def arguments():
     parser.add_argument("--baseline", metavar="FILE", type=program, help="add another ringlog binary to the overview")
     parser.add_argument("--shards", metavar="N[:adaptive],...", type=shards.kinds, default=[],
                         help="add Ringlog with these numbers of shards to the overview; missing cores are emulated")
+    parser.add_argument("--cloud-volume", action="store_true", help="give each broker of the overview an emulated volume with "
+                        "3,000 IOPS, 125 MB/s and 1 ms of latency; needs root")
     parser.add_argument("--rounds", metavar="N", type=positive, help="the number of rounds [3; 5]")
     parser.add_argument("--seconds", metavar="N", type=positive, help="the length of each measurement in seconds [2; 10]")
     parser.add_argument("--warm-up", metavar="N", type=positive, help="the length of the warm-up in seconds, for Kafka's JVM: "
@@ -97,6 +101,10 @@ def main():
     if options.list:
         print("\n".join(f"{each.name:18} {each.what}" for each in [*chosen_rows, *chosen]))
         return
+    if given.cloud_volume:
+        if chosen:
+            sys.exit(f"--cloud-volume works only with rows of the overview, and {chosen[0].name} is another scenario")
+        chosen_rows = [rows.on_cloud_volume(row) for row in chosen_rows]
     run(options, chosen, drivers, overview, chosen_rows)
 
 
@@ -147,13 +155,17 @@ def run_overview(options, chosen, data, told):
     kinds += [sites.BASELINE] if options.baseline else []
     kinds += options.shards
     plan = contest.Plan(kinds, options.rounds, options.seconds,
-                        options.warm_up, options.warm_up_max, options.repeats, machine.Limits(fdatasync_ms=options.fdatasync_ms))
+                        options.warm_up, options.warm_up_max, options.repeats, machine.Limits(fdatasync_ms=options.fdatasync_ms),
+                        options.cloud_volume)
     session = contest.Contest(plan, programs, data, told.runs)
     path = options.out / "overview.md"
+    of_volumes = volume_facts(data) if options.cloud_volume else []
+    told.facts.extend(of_volumes)
+    about = told.facts[:2] + overview_facts(options) + of_volumes
 
     def write():
         report.write(told, options.out)
-        path.write_text(table.document(told.facts[:2] + overview_facts(options), chosen, told.runs, session.notes), "utf-8")
+        path.write_text(table.document(about, chosen, told.runs, session.notes), "utf-8")
 
     write()
     session.carry_out(chosen, write)
@@ -167,6 +179,14 @@ def overview_facts(options):
             "Its records have acks=all, which Ringlog and the floor answer after a sync, and Kafka without one",
             "Its floor is a bare server that makes only the necessary system calls for the same load",
             "Machine CPU includes the load generator and the kernel's threads; machine bytes are those of the block device"]
+
+
+def volume_facts(data: Path) -> list[str]:
+    with sites.home_in(data, "check") as home, cloud_volume.mounted(home / "disk") as volume:
+        check = f"The volume's {cloud_volume.check(volume)}"
+    print(check, file=sys.stderr)
+    return ["Each broker has its own emulated cloud volume with 3,000 IOPS, 125 MB/s and 1 ms of latency; machine bytes and "
+            "disk writes are the sums over a contestant's volumes", check]
 
 
 def prepared(options, data, drivers, chosen):

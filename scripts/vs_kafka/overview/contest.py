@@ -41,6 +41,7 @@ class Plan:
     warm_up_max: int
     repeats: int
     limits: machine.Limits
+    has_cloud_volumes: bool = False
 
 
 @dataclass
@@ -103,11 +104,12 @@ class Contest:
             self.clean_up(entry)
 
     def start(self, kind: str, group: Sequence[Row]) -> AbstractContextManager[Site]:
+        volumes = sites.Volumes(self.plan.has_cloud_volumes)
         if kind == "floor":
-            return sites.floor(self.folder, self.programs, group)
+            return sites.floor(self.folder, self.programs, group, volumes)
         if (replicas := group[0].load.replicas) > 1:
-            return sites.cluster(kind, self.folder, self.programs, replicas, len(os.sched_getaffinity(0)))
-        return sites.single(kind, self.folder, self.programs)
+            return sites.cluster(kind, self.folder, self.programs, replicas, len(os.sched_getaffinity(0)), volumes)
+        return sites.single(kind, self.folder, self.programs, volumes)
 
     def stop(self, kind: str) -> None:
         self.endings.pop(kind, None)
@@ -118,6 +120,8 @@ class Contest:
             stack = ExitStack()
             self.running[entry.kind] = stack.enter_context(self.start(entry.kind, group)), stack
         site = self.running[entry.kind][0]
+        for volume in site.volumes:
+            volume.trim()
         if entry.kind != "floor":
             for topic, partitions in rows.topics(entry.row).items():
                 sites.administer(self.programs, site, "create", topic, "-p", partitions, "-r", entry.row.load.replicas)
@@ -141,7 +145,10 @@ class Contest:
         for node in entry.player.site.processes:
             node.check_alive()
         waiting = [node for kind, (site, _) in self.running.items() if kind != entry.kind for node in site.processes]
-        meter = Meter(sites.pids(entry.player.site.brokers), sites.pids(waiting), self.folder)
+        # A real volume takes no CPU time from the machine.
+        waiting += [volume.server for site, _ in self.running.values() for volume in site.volumes]
+        volumes = [volume.at for volume in entry.player.site.volumes]
+        meter = Meter(sites.pids(entry.player.site.brokers), sites.pids(waiting), self.folder, volumes)
         figures = entry.player.play(meter, run_up, seconds, self.endings.pop(entry.kind, None))
         # The timers and compilers of a JVM never rest, and the kernel has already written Kafka's records.
         self.endings[entry.kind] = turn.Ending(meter.written().brokers, None if entry.kind == "kafka" else meter.cpu().brokers)

@@ -1,6 +1,7 @@
 """The counters of a contestant and of the machine."""
 
 import contextlib
+import ctypes
 import os
 import time
 from collections.abc import Sequence
@@ -12,8 +13,12 @@ from .. import process
 SECTOR_BYTES = 512
 # The completed writes, which include flushes, and the written sectors in the statistics of a block device.
 WRITES_FIELD, SECTORS_FIELD = 4, 6
+# The milliseconds with an operation in flight.
+BUSY_FIELD = 9
 # After a load, brokers have finished when they write nothing for a pause, or after so many pauses.
 PAUSE_SECONDS, PAUSES_MAX = 0.1, 30
+# A device that gets less in a pause is idle: Kafka's metadata log never rests. A slow device may need many pauses.
+IDLE_BYTES_MAX, DRAIN_PAUSES_MAX = 64 << 10, 600
 
 
 @dataclass(frozen=True)
@@ -41,6 +46,8 @@ class Meter:
     brokers: Sequence[int]
     waiting: Sequence[int]
     folder: Path
+    # The mount points of volumes that only these brokers use. They count instead of the device of `folder`.
+    volumes: Sequence[Path] = ()
 
     def cpu(self) -> Cpu:
         return Cpu(sum(map(process.cpu_clock, self.brokers)), sum(map(compiler_seconds, self.brokers)),
@@ -49,12 +56,25 @@ class Meter:
     def written(self) -> Written:
         own, others = (sum(map(written_bytes, pids)) for pids in (self.brokers, self.waiting))
         sectors = self.device_counter(SECTORS_FIELD)
-        return Written(own, None if sectors is None else sectors * SECTOR_BYTES - others)
+        return Written(own, None if sectors is None else sectors * SECTOR_BYTES - (0 if self.volumes else others))
 
     def device_counter(self, field: int) -> int | None:
-        device = self.folder.stat().st_dev
-        counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-        return int(counters.read_text().split()[field]) if counters.exists() else None
+        devices = [folder.stat().st_dev for folder in self.volumes or [self.folder]]
+        files = [Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat") for device in devices]
+        return sum(int(file.read_text().split()[field]) for file in files) if all(map(Path.exists, files)) else None
+
+    def drain(self) -> float:
+        """Like `settle`, but it syncs at once. Returns the monotonic time at which all data was on the devices."""
+        for _ in range(DRAIN_PAUSES_MAX):
+            for folder in self.volumes or [self.folder]:
+                sync_file_system(folder)
+            synced, before = time.monotonic(), self.written()
+            time.sleep(PAUSE_SECONDS)
+            after = self.written()
+            on_volumes = (after.device or 0) - (before.device or 0) if self.volumes else 0
+            if max(after.brokers - before.brokers, on_volumes) <= IDLE_BYTES_MAX:
+                break
+        return synced
 
     def settle(self) -> None:
         """Waits for the writes that were put off, by the brokers or by the page cache."""
@@ -64,6 +84,15 @@ class Meter:
             if self.written().brokers == before:
                 break
         os.sync()
+
+
+def sync_file_system(folder: Path) -> None:
+    directory = os.open(folder, os.O_RDONLY)
+    try:
+        if ctypes.CDLL(None, use_errno=True).syncfs(directory):
+            raise OSError(ctypes.get_errno(), f"cannot sync {folder}: {os.strerror(ctypes.get_errno())}")
+    finally:
+        os.close(directory)
 
 
 def busy_seconds() -> float:

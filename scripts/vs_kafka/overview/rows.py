@@ -8,6 +8,8 @@ CPU, MACHINE_CPU = "broker CPU, µs a record", "machine CPU, µs a record"
 CPU_GB, MACHINE_CPU_GB = "broker CPU, s a GB", "machine CPU, s a GB"
 DISK, MACHINE_DISK = "broker bytes to disk for each byte", "machine bytes to disk for each byte"
 WRITES = "machine disk writes a second, while the load runs"
+SUSTAINED = "sustained MB/s, until the data is on the device"
+OVERLAPPED = "sustained MB/s, projected with writeback during the load"
 COST = (CPU, MACHINE_CPU, DISK, MACHINE_DISK)
 
 
@@ -80,6 +82,12 @@ def selected(names: Sequence[str], scale: bool) -> list[Row]:
     wanted = {*names, *(row.base for row in ALL if row.name in names)}
     wanted |= {row.name for row in SCALED if scale and row.base in wanted}
     return [row for group in groups([row for row in ALL if row.name in wanted]) for row in group]
+
+
+def on_cloud_volume(row: Row) -> Row:
+    """The row with the figures that show whether a volume is enough."""
+    first = {"produce": (SUSTAINED, OVERLAPPED), "e2e": (RATE,)}.get(row.load.mode, ())
+    return row if row.load.mode == "consume" else replace(row, figures=tuple(dict.fromkeys((*first, *row.figures, WRITES))))
 
 
 def groups(rows: Sequence[Row]) -> list[list[Row]]:

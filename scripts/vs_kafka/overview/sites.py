@@ -8,8 +8,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
-from lab import HEAL_LIMIT, Cluster, Failed, Process, free_port, serve_command
+from lab import HEAL_LIMIT, Cluster, Failed, Process, cloud_volume, free_port, serve_command
+from lab.cloud_volume import Volume
 
 from .. import brokers
 from .rows import Row, topics
@@ -47,6 +49,8 @@ class Site:
     tls_address: str
     brokers: Sequence[Process]
     controllers: Sequence[Process] = ()
+    # One for each broker, or none.
+    volumes: Sequence[Volume] = ()
 
     @property
     def processes(self) -> list[Process]:
@@ -75,6 +79,24 @@ def home_in(folder: Path, kind: str) -> Iterator[Path]:
         yield home
     finally:
         shutil.rmtree(home, ignore_errors=True)
+
+
+class Volumes(ExitStack):
+    """The emulated cloud volumes of a contestant. Leave this context after its processes have exited."""
+
+    def __init__(self, is_enabled: bool) -> None:
+        super().__init__()
+        self.is_enabled = is_enabled
+        self.mounted: list[Volume] = []
+
+    def place(self, directory: Path) -> Path:
+        """Creates the directory if it is missing. With volumes, it moves to a new volume with its files."""
+        directory.mkdir(exist_ok=True)
+        if self.is_enabled:
+            original = directory.rename(directory.with_suffix(".original"))
+            self.mounted.append(self.enter_context(cloud_volume.mounted(directory)))
+            shutil.copytree(original, directory, dirs_exist_ok=True)
+        return directory
 
 
 def listeners(address: str, tls_address: str, more: str = "") -> str:
@@ -120,23 +142,32 @@ class RinglogOnEpoll(Ringlog):
 
 
 @contextmanager
-def single(kind: str, folder: Path, programs: Programs) -> Iterator[Site]:
+def single(kind: str, folder: Path, programs: Programs, volumes: Volumes) -> Iterator[Site]:
+    with home_in(folder, kind) as home, volumes, single_broker(kind, volumes.place(home / "disk"), programs) as broker:
+        yield Site(broker.address, broker.tls_address, [broker], volumes=volumes.mounted)
+
+
+def single_broker(kind: str, folder: Path, programs: Programs) -> Kafka | Ringlog:
     broker: Kafka | Ringlog = Kafka(folder) if kind == "kafka" else (RinglogOnEpoll if kind == EPOLL else Ringlog)(folder)
     if isinstance(broker, Ringlog):
         broker.binary = programs.broker(kind)
         if shards := Shards.of(kind):
             broker.binary = shards.program(programs.ringlog, broker.home)
             broker.more_settings, broker.more_flags = shards.settings, ("--cores", shards.count)
-    with broker:
-        yield Site(broker.address, broker.tls_address, [broker])
+    return broker
 
 
 class PlainCluster(Cluster):
     """Each broker has one data directory, like a single node."""
 
+    def __init__(self, volumes: Volumes, *arguments: Any) -> None:
+        self.volumes = volumes
+        super().__init__(*arguments)
+
     def start(self) -> None:
         for node in self.brokers:
             node.config.write_text(node.config.read_text().replace(f",{node.home}/more", ""))
+            self.volumes.place(node.home / "data")
         try:
             super().start()
             for node in self.brokers:
@@ -151,33 +182,34 @@ class PlainCluster(Cluster):
 
 
 @contextmanager
-def cluster(kind: str, folder: Path, programs: Programs, size: int, cores: int) -> Iterator[Site]:
-    with home_in(folder, kind) as home:
+def cluster(kind: str, folder: Path, programs: Programs, size: int, cores: int, volumes: Volumes) -> Iterator[Site]:
+    with home_in(folder, kind) as home, volumes:
         program, settings = "kafka" if kind == "kafka" else "ringlog", CLUSTER_SETTINGS + ON_EPOLL * (kind == EPOLL)
         binary = programs.broker(kind)
         if shards := Shards.of(kind):
             binary, settings, cores = shards.program(binary, home), settings + shards.settings, shards.count
-        nodes = PlainCluster(str(home), binary, [programs.jars], [program] * size, 1, settings, cores,
+        nodes = PlainCluster(volumes, str(home), binary, [programs.jars], [program] * size, 1, settings, cores,
                              [*brokers.KAFKA_JVM, *COMPILERS])
         try:
-            yield Site(nodes.address.split(",")[0], "", nodes.brokers, nodes.controllers)
+            yield Site(nodes.address.split(",")[0], "", nodes.brokers, nodes.controllers, volumes.mounted)
         finally:
             nodes.kill_nodes()
 
 
 @contextmanager
-def floor(folder: Path, programs: Programs, rows: Sequence[Row]) -> Iterator[Site]:
+def floor(folder: Path, programs: Programs, rows: Sequence[Row], volumes: Volumes) -> Iterator[Site]:
     """It has the topics of these rows from its start."""
     load = rows[0].load
     addresses = free_addresses(load.replicas)
     wanted = ",".join(f"{topic}={partitions}" for row in rows for topic, partitions in topics(row).items())
     tls = ["--tls", CERTIFICATES / "broker.pem"] if load.has_tls else []
-    with home_in(folder, "floor") as home, ExitStack() as stack:
+    with home_in(folder, "floor") as home, volumes, ExitStack() as stack:
         nodes = [Process(f"node {number} of the floor", home / f"log-{number}") for number in range(load.replicas)]
+        directories = [volumes.place(home / str(number)) for number in range(load.replicas)]
         for number, node in enumerate(nodes):
             stack.callback(node.kill)
             node.launch([programs.floor, "serve", "--nodes", ",".join(addresses), "--node", number, "--topics", wanted,
-                         "--directory", home / str(number), *tls])
+                         "--directory", directories[number], *tls])
 
         def is_ready() -> bool:
             for node in nodes:
@@ -185,7 +217,7 @@ def floor(folder: Path, programs: Programs, rows: Sequence[Row]) -> Iterator[Sit
             return all("floor ready" in node.output() for node in nodes)
 
         nodes[0].wait_until(is_ready)
-        yield Site(addresses[0], addresses[0], nodes)
+        yield Site(addresses[0], addresses[0], nodes, volumes=volumes.mounted)
 
 
 def administer(programs: Programs, site: Site, *words: object) -> None:

@@ -4,14 +4,17 @@ import json
 import subprocess
 import tempfile
 import threading
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from lab import cloud_volume
+
 from ..loads import failure
 from . import rows
-from .meter import WRITES_FIELD, Cpu, Meter
+from .meter import BUSY_FIELD, WRITES_FIELD, Cpu, Meter
 from .rows import Row
 from .sites import CERTIFICATES, Programs, Site
 
@@ -83,18 +86,22 @@ class Player:
     def play(self, meter: Meter, run_up: int, seconds: int, last: Ending | None = None) -> dict[str, float]:
         marks: dict[str, Cpu] = {}
         writes: dict[str, int] = {}
+        times: dict[str, float] = {}
 
         def mark(phase: str) -> None:
-            marks[phase] = meter.cpu()
+            times[phase], marks[phase] = time.monotonic(), meter.cpu()
             if (count := meter.device_counter(WRITES_FIELD)) is not None:
                 writes[phase] = count
 
-        before = meter.written()
+        before, busy_ms = meter.written(), meter.device_counter(BUSY_FIELD) or 0
         late_bytes = before.brokers - last.written if last else 0
         between = meter.cpu().brokers - last.cpu if last and last.cpu is not None else 0
         command = self.command(run_up, seconds)
         *live, result = call(command, run_up + seconds, mark)
-        meter.settle()
+        if meter.volumes or rows.SUSTAINED in self.row.figures:
+            times["drained"] = meter.drain()
+        else:
+            meter.settle()
         settled, after = meter.cpu(), meter.written()
         if not counted(result["totals"])["records"]:
             raise failure(f"no record has arrived; errors: {result['errors']}", command)
@@ -108,7 +115,21 @@ class Player:
             found[rows.DISK] = (after.brokers - before.brokers + late_bytes) / produced
             if after.device is not None and before.device is not None:
                 found[rows.MACHINE_DISK] = (after.device - before.device + late_bytes) / produced
+            if rows.SUSTAINED in self.row.figures:
+                # A broker must not gain by writing during the turns of the others.
+                late_seconds = late_bytes / cloud_volume.BYTES_PER_SECOND if meter.volumes else 0
+                elapsed = run_up + times["drained"] - times["measuring"] + late_seconds
+                found[rows.SUSTAINED] = sustained(produced, elapsed, found.get(rows.MACHINE_DISK, 1))
+                if meter.volumes:
+                    # The kernel starts Kafka's writeback late, so its volume is idle for much of a short load.
+                    busy = ((meter.device_counter(BUSY_FIELD) or 0) - busy_ms) / 1000 + late_seconds
+                    found[rows.OVERLAPPED] = found[rows.SUSTAINED] * elapsed / max(run_up + result["measured_s"], busy)
         return found
+
+
+def sustained(produced: int, seconds: float, device_bytes_per_byte: float) -> float:
+    """MB/s. Records that were deleted before they left the page cache do not count."""
+    return produced * min(1, device_bytes_per_byte) / seconds / 1e6
 
 
 def counted(flows: Document) -> Document:
