@@ -15,7 +15,7 @@ from .bench import Bench
 from .brokers import Kafka, Ringlog
 from .floor import Floor
 from .loads import Length
-from .overview import contest, rows, shards, sites, table
+from .overview import contest, retention, rows, shards, sites, table
 from .scenarios import BENCH, FLOOR, JAVA, NONE, NoSuchScenario, scenarios, selected
 from .session import Session
 from .unloaded import Unloaded
@@ -44,6 +44,10 @@ def arguments():
     parser.add_argument("--baseline", metavar="FILE", type=program, help="add another ringlog binary to the overview")
     parser.add_argument("--shards", metavar="N[:adaptive],...", type=shards.kinds, default=[],
                         help="add Ringlog with these numbers of shards to the overview; missing cores are emulated")
+    parser.add_argument("--server-table", action="store_true", help=f"run {', '.join(rows.SERVER_TABLE)} with --shards "
+                        f"{rows.SERVER_SHARDS}, which takes hours; --only and --shards replace these choices")
+    parser.add_argument("--retention-seconds", metavar="N", type=positive, default=retention.SECONDS,
+                        help=f"the length of the one turn of the row retention [{retention.SECONDS}]")
     parser.add_argument("--cloud-volume", action="store_true", help="give each broker of the overview an emulated volume with "
                         "3,000 IOPS, 125 MB/s and 1 ms of latency; needs root")
     parser.add_argument("--rounds", metavar="N", type=positive, help="the number of rounds [3; 5]")
@@ -66,7 +70,10 @@ def arguments():
     parser.add_argument("--floor", metavar="FILE", type=Path, help="the binary of benches/floor.rs [builds it]")
     parser.add_argument("--out", metavar="DIR", type=Path, default=OUT,
                         help=f"the directory for results and data [{OUT.relative_to(ROOT)}]")
-    return parser.parse_args()
+    given = parser.parse_args()
+    if given.server_table:
+        given.only, given.shards = given.only or list(rows.SERVER_TABLE), given.shards or shards.kinds(rows.SERVER_SHARDS)
+    return given
 
 
 def words(text):
@@ -156,12 +163,17 @@ def run_overview(options, chosen, data, told):
     kinds += options.shards
     plan = contest.Plan(kinds, options.rounds, options.seconds,
                         options.warm_up, options.warm_up_max, options.repeats, machine.Limits(fdatasync_ms=options.fdatasync_ms),
-                        options.cloud_volume)
+                        options.cloud_volume, options.retention_seconds)
     session = contest.Contest(plan, programs, data, told.runs)
     path = options.out / "overview.md"
-    of_volumes = volume_facts(data) if options.cloud_volume else []
-    told.facts.extend(of_volumes)
-    about = told.facts[:2] + overview_facts(options) + of_volumes
+    more = volume_facts(data) if options.cloud_volume else []
+    if any(row.load.durability == "write" for row in chosen):
+        more.append("With ringlog.durability=write, Ringlog also answers without a sync; those rows have no floor")
+    if any(row.load.has_retention for row in chosen):
+        more.append(f"The row retention has one turn of {options.retention_seconds} s, which fails unless each partition "
+                    "deletes a segment")
+    told.facts.extend(more)
+    about = told.facts[:2] + overview_facts(options) + more
 
     def write():
         report.write(told, options.out)

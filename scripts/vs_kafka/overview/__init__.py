@@ -5,6 +5,7 @@
     the order of all steps                          contest
     how brokers, clusters and the floor start       sites, shards
     how a load runs, and what is counted            turn, meter
+    the row that deletes segments                   retention
     when Kafka is warm                              warmth
     the table                                       table
 """

@@ -16,7 +16,7 @@ from ..loads import LoadFailed
 from ..rounds import Run
 from ..scenarios import BENCH
 from ..session import tell
-from . import rows, shards, sites, turn, warmth
+from . import retention, rows, shards, sites, turn, warmth
 from .meter import Meter
 from .rows import Row
 from .sites import Programs, Site
@@ -42,6 +42,7 @@ class Plan:
     repeats: int
     limits: machine.Limits
     has_cloud_volumes: bool = False
+    retention_seconds: int = retention.SECONDS
 
 
 @dataclass
@@ -72,19 +73,24 @@ class Contest:
     def carry_out(self, chosen: Sequence[Row], report: Callable[[], None]) -> None:
         """Brokers live through all rows, so that Kafka stays warm. Commits come last, because their groups stay."""
         try:
-            for group in sorted(rows.groups(chosen), key=lambda it: (it[0].load.replicas, it[0].load.mode == "commits")):
+            short = [row for row in chosen if not row.load.has_retention]
+            for group in sorted(rows.groups(short), key=lambda it: (it[0].load.replicas, it[0].load.mode == "commits")):
                 for kind, (site, _) in list(self.running.items()):
                     if kind == "floor" or not site.is_alive() or len(site.brokers) != group[0].load.replicas:
                         self.stop(kind)
-                self.compare(group)
+                self.compare(group, self.plan.kinds, self.plan.rounds)
                 report()
+            # Retention needs brokers with other settings. They run one at a time, so that the disk holds only one log.
+            for row in (row for row in chosen if row.load.has_retention):
+                for kind in self.plan.kinds:
+                    self.stop_all()
+                    self.compare([row], [kind], 1)
+                    report()
         finally:
-            for kind in list(self.running):
-                self.stop(kind)
+            self.stop_all()
 
-    def compare(self, group: Sequence[Row]) -> None:
-        # The floor implements only as much of the protocol as `ringlog bench` needs.
-        entries = [Entry(kind, row) for row in group for kind in self.plan.kinds if (kind, row.load.mode) != ("floor", "java")]
+    def compare(self, group: Sequence[Row], kinds: Sequence[str], round_count: int) -> None:
+        entries = [Entry(kind, row) for row in group for kind in kinds if kind != "floor" or row.load.has_floor]
         for step in (partial(self.prepare, group), self.warm_up):
             for entry in entries:
                 try:
@@ -94,7 +100,7 @@ class Contest:
                     entry.failed = str(failure)
         runs: list[Run] = []
         self.probe = machine.probe(self.folder, PROBE_SECONDS)
-        for number, entry in rounds.in_turns(self.plan.rounds, entries):
+        for number, entry in rounds.in_turns(round_count, entries):
             runs += rounds.attempts(partial(self.attempt, entry, number), self.plan.repeats)
         for entry in entries:
             if entry.kind == "kafka" and entry.warm_up:
@@ -109,7 +115,13 @@ class Contest:
             return sites.floor(self.folder, self.programs, group, volumes)
         if (replicas := group[0].load.replicas) > 1:
             return sites.cluster(kind, self.folder, self.programs, replicas, len(os.sched_getaffinity(0)), volumes)
-        return sites.single(kind, self.folder, self.programs, volumes)
+        return sites.single(kind, self.folder, self.programs, volumes, group[0].load.has_retention)
+
+    def stop_all(self) -> None:
+        """A failure or a second Ctrl-C does not leave the other contestants' volumes mounted."""
+        with ExitStack() as stack:
+            for kind in self.running:
+                stack.callback(self.stop, kind)
 
     def stop(self, kind: str) -> None:
         self.endings.pop(kind, None)
@@ -124,7 +136,8 @@ class Contest:
             volume.trim()
         if entry.kind != "floor":
             for topic, partitions in rows.topics(entry.row).items():
-                sites.administer(self.programs, site, "create", topic, "-p", partitions, "-r", entry.row.load.replicas)
+                sites.administer(self.programs, site, "create", topic, "-p", partitions, "-r", entry.row.load.replicas,
+                                 *entry.row.load.topic_settings(entry.kind))
         entry.player = Player(self.programs, site, entry.row, self.folder)
         entry.player.fill()
 
@@ -152,6 +165,18 @@ class Contest:
         figures = entry.player.play(meter, run_up, seconds, self.endings.pop(entry.kind, None))
         # The timers and compilers of a JVM never rest, and the kernel has already written Kafka's records.
         self.endings[entry.kind] = turn.Ending(meter.written().brokers, None if entry.kind == "kafka" else meter.cpu().brokers)
+        return figures
+
+    def play_round(self, entry: Entry) -> dict[str, float]:
+        row = entry.row
+        if not row.load.has_retention:
+            return self.play(entry, self.run_up(row), self.plan.seconds)
+        assert entry.player and entry.player.site.data
+        oldest = partial(retention.oldest_segments, entry.player.site.data, row.name, row.load.partitions)
+        before = oldest()
+        figures = self.play(entry, self.run_up(row), self.plan.retention_seconds)
+        if why := retention.why_not_deleted(before, oldest()):
+            raise Failed(why)
         return figures
 
     def run_up(self, row: Row) -> int:
@@ -184,7 +209,7 @@ class Contest:
         if not run.failed:
             try:
                 watch = machine.NoiseWatch()
-                run.figures = self.play(entry, self.run_up(entry.row), self.plan.seconds)
+                run.figures = self.play_round(entry)
                 noise = watch.noise()
                 before, self.probe = self.probe, machine.probe(self.folder, PROBE_SECONDS)
                 run.busy = machine.why_busy(before, noise, self.probe, self.plan.limits)

@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from . import retention
+
 MB, RATE, P50, P99 = "MB/s", "records a second", "end to end, p50 ms", "end to end, p99 ms"
 CPU, MACHINE_CPU = "broker CPU, µs a record", "machine CPU, µs a record"
 CPU_GB, MACHINE_CPU_GB = "broker CPU, s a GB", "machine CPU, s a GB"
@@ -10,6 +12,7 @@ DISK, MACHINE_DISK = "broker bytes to disk for each byte", "machine bytes to dis
 WRITES = "machine disk writes a second, while the load runs"
 SUSTAINED = "sustained MB/s, until the data is on the device"
 OVERLAPPED = "sustained MB/s, projected with writeback during the load"
+ACK_P99 = "acknowledgement, p99 ms"
 COST = (CPU, MACHINE_CPU, DISK, MACHINE_DISK)
 
 
@@ -25,6 +28,18 @@ class Load:
     groups: int = 1
     replicas: int = 1
     has_tls: bool = False
+    # The value of ringlog.durability. Kafka keeps its default, which equals `write`.
+    durability: str = "fsync"
+    has_retention: bool = False
+
+    @property
+    def has_floor(self) -> bool:
+        """The floor always syncs, deletes nothing, and implements only as much of the protocol as `ringlog bench` needs."""
+        return self.mode != "java" and self.durability == "fsync" and not self.has_retention
+
+    def topic_settings(self, kind: str) -> list[str]:
+        durability = [f"ringlog.durability={self.durability}"] if kind != "kafka" and self.durability != "fsync" else []
+        return [*durability, *(retention.TOPIC_SETTINGS if self.has_retention else ())]
 
 
 @dataclass(frozen=True)
@@ -74,7 +89,20 @@ SCALED = (tenfold("spread-100", "partitions"), tenfold("spread-100", "producers"
           tenfold("steady-100", "producers"), tenfold("steady-100", "groups"), tenfold("commits", "groups"))
 JAVA = Row("java-100", "Java clients with their defaults, 100 partitions, 10,000 records/s, a consumer",
            Load("java", ("10000",), partitions=100, producers=4), (RATE, P50, P99, *COST, WRITES))
-ALL = (*USUAL, *SCALED, JAVA)
+LARGE_WRITE = replace(LARGE, producers=4, durability="write")
+OPTIONAL = (
+    Row("large-4", "6 partitions, 64 KB batches, four producers, full speed", replace(LARGE, producers=4), (MB, ACK_P99, *COST)),
+    Row("large-4-write", "large-4 with ringlog.durability=write", LARGE_WRITE, (MB, ACK_P99, *COST)),
+    Row("spread-1000-write", "spread-1000 with ringlog.durability=write",
+        replace(FULL_SPEED, partitions=1000, durability="write"), (MB, *COST)),
+    Row("retention", "large-4-write in one long turn, while retention deletes segments", replace(LARGE_WRITE, has_retention=True),
+        (SUSTAINED, MB, ACK_P99, *COST, WRITES)),
+)
+ALL = (*USUAL, *SCALED, JAVA, *OPTIONAL)
+# What --server-table selects.
+SERVER_TABLE = ("java-100", "steady-100", "replicas-3", "spread-100", "spread-1000", "large-4", "large-4-write",
+                "spread-1000-write", "single-records", "retention")
+SERVER_SHARDS = "1,2,8,32,32:adaptive"
 
 
 def selected(names: Sequence[str], scale: bool) -> list[Row]:

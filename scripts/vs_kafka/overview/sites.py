@@ -14,6 +14,7 @@ from lab import HEAL_LIMIT, Cluster, Failed, Process, cloud_volume, free_port, s
 from lab.cloud_volume import Volume
 
 from .. import brokers
+from . import retention
 from .rows import Row, topics
 from .shards import Shards
 
@@ -51,6 +52,8 @@ class Site:
     controllers: Sequence[Process] = ()
     # One for each broker, or none.
     volumes: Sequence[Volume] = ()
+    # The data directory of a single broker.
+    data: Path | None = None
 
     @property
     def processes(self) -> list[Process]:
@@ -111,11 +114,13 @@ ssl.keystore.location={CERTIFICATES / "broker.pem"}
 
 
 class Kafka(brokers.Kafka):
+    more_settings = ""
+
     def prepare(self) -> None:
         self.tls_address, controller = free_addresses(2)
         # The last value of a setting counts.
         self.settings = (f"controller.quorum.bootstrap.servers={controller}",  # type: ignore[assignment]
-                         listeners(self.address, self.tls_address, f",CONTROLLER://{controller}"))
+                         listeners(self.address, self.tls_address, f",CONTROLLER://{controller}"), self.more_settings)
         super().prepare()
 
     def command(self) -> list[object]:
@@ -142,9 +147,13 @@ class RinglogOnEpoll(Ringlog):
 
 
 @contextmanager
-def single(kind: str, folder: Path, programs: Programs, volumes: Volumes) -> Iterator[Site]:
-    with home_in(folder, kind) as home, volumes, single_broker(kind, volumes.place(home / "disk"), programs) as broker:
-        yield Site(broker.address, broker.tls_address, [broker], volumes=volumes.mounted)
+def single(kind: str, folder: Path, programs: Programs, volumes: Volumes, has_retention: bool) -> Iterator[Site]:
+    with home_in(folder, kind) as home, volumes:
+        broker = single_broker(kind, volumes.place(home / "disk"), programs)
+        if has_retention:
+            broker.more_settings += retention.BROKER_SETTINGS
+        with broker:
+            yield Site(broker.address, broker.tls_address, [broker], volumes=volumes.mounted, data=broker.data)
 
 
 def single_broker(kind: str, folder: Path, programs: Programs) -> Kafka | Ringlog:

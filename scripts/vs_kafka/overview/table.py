@@ -41,9 +41,24 @@ def document(facts: Sequence[str], rows: Sequence[Row], runs: Sequence[Run], not
         if row.base:
             times = [divided(cell(runs, row.name, kind, CPU), cell(runs, row.base, kind, CPU)) for kind in kinds]
             lines.append(line("", f"broker CPU, times that of `{row.base}`", times))
+    for reference, name in (("kafka", "Kafka"), ("1-shards-even", "one shard"), ("floor", "the floor")):
+        lines += shard_ratios(rows, runs, reference, name)
     if notes:
         lines += ["", "## Kafka's CPU time in the warm-up", "", *(f"- `{name}`: {note}" for name, note in notes.items())]
     return "\n".join([*lines, *markdown.failures(runs), ""])
+
+
+def shard_ratios(rows: Sequence[Row], runs: Sequence[Run], reference: str, name: str) -> list[str]:
+    """A section that divides each number of shards by one contestant. Empty if either is missing."""
+    kinds = [kind for kind in dict.fromkeys(run.contestant for run in runs) if Shards.of(kind) and kind != reference]
+    lines = []
+    for row in rows:
+        for figure in row.figures:
+            ratios = [divided(cell(runs, row.name, kind, figure), cell(runs, row.name, reference, figure)) for kind in kinds]
+            if any(ratios):
+                lines.append(markdown.line([f"`{row.name}`", figure, *map(ratio_text, ratios)]))
+    head = [markdown.line(["load", "figure", *kinds]), markdown.line(["---"] * 2 + ["--:"] * len(kinds))]
+    return ["", f"## Shards, divided by {name}", "", *head, *lines] if lines else []
 
 
 def cell(runs: Sequence[Run], name: str, kind: str, figure: str) -> Cell | None:
@@ -65,8 +80,12 @@ def line(title: str, figure: str, cells: Sequence[Cell | None]) -> str:
     kafka, ringlog, floor, *others = cells
     more = [text(it) for one in others for it in (one, divided(one, ringlog))]
     ratio = divided(ringlog, kafka)
-    return str(markdown.line([title, figure, text(kafka), text(ringlog), NOT_STEADY if ratio and ratio.is_cold else text(ratio),
+    return str(markdown.line([title, figure, text(kafka), text(ringlog), ratio_text(ratio),
                               text(floor), text(divided(ringlog, floor)), *more]))
+
+
+def ratio_text(ratio: Cell | None) -> str:
+    return NOT_STEADY if ratio and ratio.is_cold else text(ratio)
 
 
 def text(cell: Cell | None) -> str:

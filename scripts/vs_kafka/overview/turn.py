@@ -152,6 +152,8 @@ def figures(result: Document, begin: Cpu, end: Cpu, settled: Cpu, share: float, 
         found = {name: value for name, value in found.items() if name not in (rows.MACHINE_CPU, rows.MACHINE_CPU_GB)}
     if "end-to-end" in result["totals"]:
         found |= {rows.P50: flow["latency_ms"]["p50"], rows.P99: flow["latency_ms"]["p99"]}
+    elif "produce" in result["totals"]:
+        found[rows.ACK_P99] = flow["latency_ms"]["p99"]
     return found | {RUNNING_CPU: running * 1e6 / flow["records"], ERRORS: sum(result["errors"].values()),
                     USER_CPU: (end.user - begin.user) * 1e6 / flow["records"],
                     COMPILERS: (end.compilers - begin.compilers) / running if running else 0}

@@ -1,6 +1,8 @@
+import tempfile
 import unittest
+from pathlib import Path
 
-from vs_kafka.overview import rows, table, turn
+from vs_kafka.overview import retention, rows, table, turn
 from vs_kafka.overview.contest import COLD
 from vs_kafka.overview.meter import Cpu
 from vs_kafka.overview.warmth import Sample, why_cold
@@ -34,6 +36,23 @@ class RowsTest(unittest.TestCase):
 
     def test_scale_adds_to_the_chosen_rows(self) -> None:
         self.assertEqual([it.load.groups for it in rows.selected(["commits"], True)], [10_000, 100_000])
+
+    def test_the_server_table_names_existing_rows(self) -> None:
+        self.assertCountEqual([it.name for it in rows.selected(rows.SERVER_TABLE, False)], rows.SERVER_TABLE)
+
+    def test_only_ringlog_gets_its_durability(self) -> None:
+        self.assertEqual([rows.LARGE_WRITE.topic_settings(it) for it in ("kafka", "epoll")], [[], ["ringlog.durability=write"]])
+
+
+class RetentionTest(unittest.TestCase):
+    def test_each_partition_must_remove_a_file(self) -> None:
+        with tempfile.TemporaryDirectory() as data:
+            for name in (f"t-0/{9:020}.log", f"t-1/{9:020}.log", f"t-1/{5:020}.log.deleted"):
+                Path(data, name).parent.mkdir(exist_ok=True)
+                Path(data, name).touch()
+            after = retention.oldest_segments(Path(data), "t", 2)
+        self.assertIn("partitions [1]", retention.why_not_deleted({0: 5, 1: 5}, after))
+        self.assertEqual(retention.why_not_deleted({0: 5, 1: 0}, after), "")
 
 
 class WarmthTest(unittest.TestCase):

@@ -13,6 +13,13 @@ class Shards(unittest.TestCase):
         for wrong in ("", "0", "2:fast", "two"):
             self.assertRaises(argparse.ArgumentTypeError, shards.kinds, wrong)
 
+    def test_they_are_divided_by_kafka_and_by_one_shard(self) -> None:
+        costs = {"kafka": 100, "1-shards-even": 20, "32-shards-even": 30}
+        runs = [Run(rows.JAVA.name, "bench", kind, 1, {rows.CPU: cpu}) for kind, cpu in costs.items()]
+        _, by_kafka, by_one = table.document([], [rows.JAVA], runs, {}).split("## Shards")
+        self.assertIn("| 0.200 | 0.300 |", by_kafka)
+        self.assertIn("| 1.50 |", by_one)
+
     def test_the_table_has_their_columns_and_their_failures(self) -> None:
         runs = [Run(rows.JAVA.name, "bench", kind, 1, failed="no answer") for kind in ("8-shards-even", "epoll")]
         document = table.document([], [rows.JAVA], runs, {})
