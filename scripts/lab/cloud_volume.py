@@ -8,7 +8,6 @@ import itertools
 import mmap
 import os
 import signal
-import subprocess
 import sys
 import tempfile
 import time
