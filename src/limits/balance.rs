@@ -15,6 +15,9 @@ pub(crate) const HANDED_OVER_TOGETHER_MAX: usize = 32;
 /// The longest wait for the end of a partition's I/O. Its producers wait, too, so after that it stays.
 pub(crate) const HANDOVER_HOLD_MS_MAX: u64 = 100;
 
+/// The longest wait of held partitions for the handovers of other shards, for the same reason.
+pub(crate) const HANDOVER_QUEUE_MS_MAX: u64 = 250;
+
 /// The pause before a partition that has stayed is chosen again.
 pub(crate) const HANDOVER_RETRY_MS: i64 = if cfg!(feature = "sim") { 1_000 } else { 10_000 };
 

@@ -5,13 +5,16 @@
 //! 3. From the first fence on, the new owner puts all calls aside.
 //! 4. After the last fence, the old owner sends the replicas. The new one continues their I/O, and then serves those calls.
 
+#[cfg(all(test, not(feature = "sim")))]
+pub(super) mod tests;
+
 use std::rc::Rc;
 
 use crate::base::ShardId;
 use crate::base::defects::{Defect, has};
 use crate::io::executor;
 use crate::io::timer::in_time;
-use crate::limits::{HANDOVER_HOLD_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX};
+use crate::limits::{HANDOVER_HOLD_MS_MAX, HANDOVER_QUEUE_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX};
 use crate::mesh::Address;
 use crate::metadata::ImageUpdate;
 use crate::node::calls::handover::{Handover, IfBusy, Offer, Parcel, Step};
@@ -23,10 +26,10 @@ use crate::shard::hub::Owner;
 use crate::shard::storage::acks::AckSink;
 
 impl Shard {
-    /// True if the partition could move now. The records that a share group has in flight would be delivered again.
+    /// True if the partition could move now.
     pub(super) fn may_hand_over(&self, hosted: &Hosted) -> bool {
         let is_steady = self.maintenance.knows_damages.get() && !self.draining.get();
-        is_steady && hosted.fits_parcel() && !self.shares.serves(hosted.id)
+        is_steady && hosted.fits_parcel()
     }
 
     /// Has partitions leave the journal, with one checkpoint for all. Each must then be handed over, or [stay](Self::stay).
@@ -62,7 +65,7 @@ impl Shard {
         let version = self.image().version();
         let mut held = all.to_vec();
         held.retain(|it| self.may_hand_over(it) && self.hold(it));
-        wait_for_each(&held, |it| it.state.borrow().is_still()).await;
+        wait_for_each(&held, |it| self.is_still(it)).await;
         let mut unwritten_bytes = 0;
         held.retain(|hosted| {
             let fits = self.may_offer(hosted) && unwritten_bytes < HANDOVER_UNWRITTEN_BYTES_MAX;
@@ -83,6 +86,7 @@ impl Shard {
         let is_held = hosted.begin_change_of_place();
         if is_held {
             hosted.tenure.set(Tenure::Offered);
+            self.shares.wake_keepers(hosted.id);
             // What a follower hears of its leader could need a repair.
             self.replication.stop_fetching(hosted.id);
         }
@@ -91,15 +95,20 @@ impl Shard {
 
     fn release(&self, hosted: &Rc<Hosted>) {
         hosted.tenure.set(Tenure::Own);
+        self.shares.wake_keepers(hosted.id);
         self.partitions.storage.release(hosted);
         self.resume_copying(hosted);
+    }
+
+    fn is_still(&self, hosted: &Hosted) -> bool {
+        hosted.state.borrow().is_still() && self.shares.are_paused(hosted.id)
     }
 
     fn may_offer(&self, hosted: &Hosted) -> bool {
         // Only this shard's checkpoints could end them, and a truncation on the next one would not wait for that.
         let has_entries =
             self.partitions.storage.has_entries(hosted) && !has(Defect::HandoverKeepsEntries);
-        hosted.state.borrow().is_still() && !has_entries && self.may_hand_over(hosted)
+        self.is_still(hosted) && !has_entries && self.may_hand_over(hosted)
     }
 
     async fn offer(&self, held: Vec<Rc<Hosted>>, to: ShardId, version: i64, if_busy: IfBusy) {
@@ -109,10 +118,15 @@ impl Shard {
             version,
             if_busy,
         });
-        let (sender, answer) = oneshot();
+        let (sender, mut answer) = oneshot();
         self.transit.asking.set(Some(sender));
         self.transit.offered.set(held);
         self.mesh.send(Address::Control, ask.into()).await;
+        if if_busy == IfBusy::Wait && in_time(HANDOVER_QUEUE_MS_MAX, &mut answer).await.is_none() {
+            let withdraw = Step::Withdraw(self.id);
+            self.mesh.send(Address::Control, withdraw.into()).await;
+        }
+        // Even after a withdrawal, only the control thread knows whether the handover has begun.
         answer.await;
         for refused in self.transit.offered.take() {
             self.release(&refused);
@@ -138,7 +152,9 @@ impl Shard {
             Step::Acknowledge { token, result } => {
                 self.partitions.storage.acks.answer(token, result);
             }
-            Step::Ask(_) | Step::End => debug_assert!(false, "a step of the control thread"),
+            Step::Ask(_) | Step::Withdraw(_) | Step::End => {
+                debug_assert!(false, "a step of the control thread")
+            }
         }
     }
 
@@ -158,7 +174,9 @@ impl Shard {
     fn count_fence(self: &Rc<Self>, handover: Handover) {
         self.transit.fences.update(|fences| fences + 1);
         if handover.to == self.id {
-            self.transit.expect_parcel();
+            if !has(Defect::CallsOvertakeHandover) {
+                self.transit.expect_parcel();
+            }
             self.end_if_complete();
         } else if self.has_all_fences() {
             self.transit.end();
@@ -174,13 +192,14 @@ impl Shard {
         let (partitions, metrics) = (&self.partitions, &self.metrics);
         let mut parcels = Vec::new();
         for hosted in self.transit.offered.take() {
-            self.shares.resign(hosted.id);
-            let parcel = partitions.give(&hosted, handover);
+            let mut parcel = partitions.give(&hosted);
+            parcel.shares = self.shares.give(hosted.id);
             tracing::debug!(partition = %hosted.name(), core = %handover.to, "moved a partition to another core");
             metrics.handovers.increment();
             (metrics.partition_load).set(metrics.partition_load.get().saturating_sub(parcel.load));
             parcels.push(parcel);
         }
+        partitions.give_checkpoints(&parcels, handover);
         metrics.partitions.set(partitions.len() as u64);
         self.send(handover.to, Step::Arrive(handover, parcels).into());
     }
@@ -191,7 +210,11 @@ impl Shard {
                 *token = self.relay(from, *token);
             }
             self.metrics.partition_load.add(parcel.load);
+            let shares = std::mem::take(&mut parcel.shares);
             let hosted = self.partitions.take_over(parcel);
+            for share in shares {
+                self.shares.take_over(&hosted, from, share);
+            }
             self.resume_copying(&hosted);
         }
         self.metrics.partitions.set(self.partitions.len() as u64);

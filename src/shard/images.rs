@@ -97,7 +97,7 @@ impl Shard {
             hosted.topic.replace(step.topic.clone());
             return None;
         }
-        if !matches!(step.change, Change::Configure) {
+        if !matches!(step.change, Change::Configure | Change::HandOver { .. }) {
             self.shares.resign(id);
         }
         match step.change {

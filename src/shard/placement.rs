@@ -1,6 +1,9 @@
 //! Adaptive placement on one shard: it measures its load, and has its partitions follow the [active set](super::active_set).
 //! `docs/internals/placement.md` has the design.
 
+#[cfg(all(test, not(feature = "sim")))]
+mod tests;
+
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -33,25 +36,33 @@ struct Placement {
     partitions_max: usize,
     /// Starts a pass over the partitions.
     move_bell: TaskBell,
-    /// True while partitions leave because the set has grown.
-    is_spreading: Cell<bool>,
+    /// The size of the set in the last pass.
+    planned_size: Cell<u16>,
+    /// True while a pass moves load to further shards.
+    is_shedding: Cell<bool>,
 }
 
 /// Starts the tasks, which run until the shard ends.
 pub(super) fn start(shard: &Rc<Shard>, set: Arc<ActiveSet>, descriptors: Descriptors) {
-    let placement = Rc::new(Placement {
-        shard: shard.clone(),
-        set,
-        partitions_max: descriptors.segment_files.min(GATHERED_PARTITIONS_MAX),
-        move_bell: TaskBell::default(),
-        is_spreading: Cell::new(false),
-    });
+    let placement = Placement::new(shard, set, descriptors.segment_files);
     shard.spawn(placement.clone().run_reports());
     shard.spawn(placement.clone().watch_saturation());
     shard.spawn(placement.run_moves());
 }
 
 impl Placement {
+    fn new(shard: &Rc<Shard>, set: Arc<ActiveSet>, open_files: usize) -> Rc<Placement> {
+        Rc::new(Placement {
+            shard: shard.clone(),
+            // The journals take up to a quarter of the open files.
+            partitions_max: (open_files - open_files / 4).min(GATHERED_PARTITIONS_MAX),
+            move_bell: TaskBell::default(),
+            planned_size: Cell::new(set.size()),
+            is_shedding: Cell::new(false),
+            set,
+        })
+    }
+
     /// Reports the load once a second. The first shard also decides the size of the set.
     async fn run_reports(self: Rc<Self>) {
         let (shard, set) = (&self.shard, &self.set);
@@ -99,8 +110,7 @@ impl Placement {
             sleep(Duration::from_millis(SATURATION_WINDOW_MS)).await;
             let is_saturated =
                 Usage::of(shard).is_saturated_since(&before) || !shard.clients.pressure.is_low();
-            // While partitions leave, the last growth has not had its effect.
-            windows = if is_saturated && !self.is_spreading.get() {
+            windows = if is_saturated && !self.is_spreading() {
                 windows + 1
             } else {
                 0
@@ -115,14 +125,20 @@ impl Placement {
         }
     }
 
+    /// True if the last growth has not had its effect yet. The pause before a retry does not count, because a partition that
+    /// cannot move must not keep the set from growing.
+    fn is_spreading(&self) -> bool {
+        self.set.size() > self.planned_size.get() || self.is_shedding.get()
+    }
+
     async fn run_moves(self: Rc<Self>) {
         let shard = &self.shard;
-        let (mut balancer, mut size) = (Balancer::new(shard), self.set.size());
+        let mut balancer = Balancer::new(shard);
         let mut retry = None;
         loop {
             self.move_bell.rung_within(retry.take()).await;
-            let size_before = std::mem::replace(&mut size, self.set.size());
-            if size > size_before {
+            let size = self.set.size();
+            if size > self.planned_size.replace(size) {
                 shard
                     .partitions
                     .all()
@@ -131,9 +147,7 @@ impl Placement {
             }
             let moves = self.plan_moves(size);
             if !moves.is_empty() {
-                self.is_spreading.set(size > size_before);
                 self.carry_out(moves, size).await;
-                self.is_spreading.set(false);
                 retry = Some(Duration::from_millis(PLACEMENT_RETRY_MS.unsigned_abs()));
                 // The loads that it has seen are outdated.
                 balancer = Balancer::new(shard);
@@ -159,8 +173,8 @@ impl Placement {
             };
             let is_due = to != shard.id && hosted.load.stays_until.get() <= now;
             // The next owner would repeat an upload. Only a load that has to spread is worth that.
-            let is_urgent = to > shard.id && hosted.load.busy_periods() > 0;
-            let may_leave = is_urgent || hosted.remote.round.get() == Round::Idle;
+            let may_leave =
+                self.sheds_load(&hosted, to) || hosted.remote.round.get() == Round::Idle;
             if is_due && may_leave && shard.may_hand_over(&hosted) {
                 hosted.load.home.set(Some(home));
                 moves.entry(to).or_default().push(hosted);
@@ -169,6 +183,10 @@ impl Placement {
         // The control thread then copies each topic once.
         moves.values_mut().for_each(|it| it.sort_by_key(|it| it.id));
         moves
+    }
+
+    fn sheds_load(&self, hosted: &Hosted, to: ShardId) -> bool {
+        to > self.shard.id && hosted.load.busy_periods() > 0
     }
 
     fn home(&self, hosted: &Hosted) -> ShardId {
@@ -185,6 +203,10 @@ impl Placement {
 
     async fn carry_out(&self, moves: BTreeMap<ShardId, Vec<Rc<Hosted>>>, size: u16) {
         let shard = &self.shard;
+        let mut all = moves.iter();
+        let sheds =
+            all.any(|(to, partitions)| partitions.iter().any(|it| self.sheds_load(it, *to)));
+        self.is_shedding.set(sheds);
         shard.prepare_handovers(moves.values().flatten()).await;
         for (to, partitions) in moves {
             if self.set.size() != size {
@@ -197,6 +219,7 @@ impl Placement {
                 failures.update(|it| (it + 1).min(PLACEMENT_RETRY_DOUBLINGS_MAX));
             }
         }
+        self.is_shedding.set(false);
     }
 }
 
@@ -216,7 +239,8 @@ impl Usage {
             now_us: mono_us(),
             cpu: cpu.and_then(Result::ok).unwrap_or_default(),
             idle: executor::idle_time(),
-            appended_bytes: shard.metrics.record_bytes_in.get(),
+            appended_bytes: shard.metrics.record_bytes_in.get()
+                + shard.partitions.copied_bytes.get(),
         }
     }
 

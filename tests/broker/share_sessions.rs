@@ -8,11 +8,13 @@ use kafka_protocol::messages::share_fetch_request::{
 use kafka_protocol::messages::{GroupId, ShareFetchRequest};
 
 use crate::common::groups::{find_request, share_join};
+use crate::common::history::read_all;
 use crate::common::wire::{Connection, batch, produce_request, text};
 use crate::common::{Broker, Options, alerts, is_ringlog, metrics, topics, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(20);
 const PARTITIONS: i32 = 4;
+const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 const REJECT: i8 = 3;
 
@@ -32,7 +34,11 @@ struct Member {
 
 impl Queue {
     fn start() -> Option<Queue> {
-        let options = Options::default()
+        Queue::start_with(Options::default())
+    }
+
+    fn start_with(options: Options) -> Option<Queue> {
+        let options = options
             .set("share.coordinator.state.topic.num.partitions", 1)
             .set("offsets.topic.num.partitions", 1)
             .set("group.share.assignment.interval.ms", 0);
@@ -102,6 +108,7 @@ impl Member {
         assert_eq!(response.error_code, 0);
         let partitions = response.responses.iter().flat_map(|it| &it.partitions);
         let partitions = partitions.map(|it| {
+            assert_eq!(it.acknowledge_error_code, 0);
             let count = it.acquired_records.first().map(|it| it.delivery_count);
             (it.partition_index, it.error_code, count)
         });
@@ -159,6 +166,68 @@ fn a_record_that_another_member_gives_back_ends_the_wait() {
     queue.park(&mut first, 1);
     drop(second);
     assert_eq!(first.answer(), [(0, 0, Some(3))]);
+}
+
+#[test]
+fn members_keep_their_locks_and_their_waits_when_a_partition_moves() {
+    /// Both begin on the same core.
+    const BUSY: [i32; 2] = [0, 2];
+    let options = Options::default().set("ringlog.balance.bytes.per.second", 1);
+    let Some(mut queue) = Queue::start_with(options) else {
+        return;
+    };
+    (queue.admin).configure(32, "g", "share.record.lock.duration.ms", Some("60000"));
+    let is_enabled = [("errors.deadletterqueue.group.enable", "true")];
+    queue.admin.create_topic("dlq.t", 1, &is_enabled);
+    (queue.admin).configure(32, "g", "errors.deadletterqueue.topic.name", Some("dlq.t"));
+    let (mut holder, mut worker) = (queue.idle_member("a"), queue.idle_member("b"));
+    for partition in BUSY {
+        queue.produce(partition, -1);
+        assert_eq!(holder.fetch(1, true), [(partition, 0, Some(1))]);
+    }
+    let (mut offset, mut rounds_after_move) = (0, 0);
+    wait_until("a handover", Duration::from_secs(50), || {
+        offset += 1;
+        for partition in BUSY {
+            worker.send(1, true);
+            let request = produce_request("t", partition, -1, batch(&[&[b'x'; 50_000]]));
+            queue.admin.call(7, &request);
+            let mut answer = worker.answer();
+            answer.retain(|it| (it.1, it.2) != (0, None));
+            assert_eq!(answer, [(partition, 0, Some(1))]);
+            let verdict = AcknowledgementBatch::default()
+                .with_first_offset(offset)
+                .with_last_offset(offset)
+                .with_acknowledge_types(vec![if offset % 2 == 0 { REJECT } else { ACCEPT }]);
+            let named = FetchPartition::default()
+                .with_partition_index(partition)
+                .with_acknowledgement_batches(vec![verdict]);
+            worker.request.topics = vec![queue.topic.clone().with_partitions(vec![named])];
+        }
+        rounds_after_move += queue
+            .broker
+            .metric("ringlog_partition_handovers_total")
+            .min(1);
+        rounds_after_move == 3
+    });
+    // The end of a session releases its records on their new core.
+    drop(holder);
+    let mut released = Vec::new();
+    while released.len() < BUSY.len() {
+        released.extend(
+            worker
+                .fetch(1, true)
+                .into_iter()
+                .filter(|it| it.2.is_some()),
+        );
+    }
+    released.sort_unstable();
+    assert_eq!(released, BUSY.map(|it| (it, 0, Some(2))));
+    let rejected = offset as usize / 2 * BUSY.len();
+    wait_until("the dead letters", LIMIT, || {
+        queue.broker.metric("ringlog_dead_letters_total") as usize >= rejected
+    });
+    assert_eq!(read_all(&mut queue.admin, "dlq.t", 0).len(), rejected);
 }
 
 #[test]

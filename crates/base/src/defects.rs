@@ -120,6 +120,12 @@ defects! {
     UnprovenStoresRaiseStart: "The log start moves over remote records that a store at a new address lacks.";
     OrphansAreDeletedAtOnce: "An incomplete upload is deleted when it is first found, without a report and a delay.";
     RecoveryReusesProducerIds: "A recovered quorum continues after the last producer id that its survivor knows.";
+    ConnectionMovesMidRequest: "A connection moves to another core without waiting for its requests in flight.";
+    ConnectionLeavesUnreadBytes: "A connection moves to another core without the bytes that it has received.";
+    ConnectionLeavesFetchSession: "A connection moves to another core without its fetch session.";
+    CallsOvertakeHandover: "The new owner of a partition serves calls before the partition has arrived.";
+    HandoverDropsShareLocks: "A partition moves to another core without the records that share groups have in flight.";
+    HandoverIgnoresShareWrites: "A partition moves to another core while one of its share-partitions writes its state.";
 }
 
 impl Defect {

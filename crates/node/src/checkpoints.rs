@@ -8,13 +8,13 @@
 #[doc(hidden)]
 pub mod strays;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::base::{Offset, PartitionIndex, ShardId, TopicId};
+use crate::base::{Offset, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::io::files::{remove_directory, replace};
 use crate::io::spare_space::{SpareShare, with_spare};
 use crate::log::files::{
@@ -308,17 +308,15 @@ impl Checkpoints {
         *known = partitions;
     }
 
-    /// Moves a partition to the report of its next shard, so that it is in the files whichever of the two reports first.
+    /// Moves partitions to the report of their next shard, so that they are in the files whichever of the two reports first.
     #[doc(hidden)]
-    pub fn hand_over(&self, from: ShardId, to: ShardId, id: crate::base::TopicPartition) {
+    pub fn hand_over(&self, from: ShardId, to: ShardId, ids: &BTreeSet<TopicPartition>) {
         let mut reported = lock(&self.reported);
-        let is_it =
-            |it: &mut PartitionCheckpoint| (it.topic_id, it.partition) == (id.topic, id.partition);
-        let moved = reported
-            .entry(from)
-            .or_default()
-            .extract_if(.., is_it)
-            .next();
+        let moves = |it: &mut PartitionCheckpoint| {
+            let (topic, partition) = (it.topic_id, it.partition);
+            ids.contains(&TopicPartition { topic, partition })
+        };
+        let moved = Vec::from_iter(reported.entry(from).or_default().extract_if(.., moves));
         reported.entry(to).or_default().extend(moved);
     }
 

@@ -238,7 +238,8 @@ impl Fetch {
                 .await;
             // A client that needs no bytes waits only while no partition could deliver any.
             let needs_none = self.min_bytes == 0 && (some_rest || round.is_ready);
-            let is_done = !only_counts && (round.bytes > 0 || is_over || needs_none);
+            let may_be_empty = (is_over || needs_none) && !round.has_moved;
+            let is_done = !only_counts && (round.bytes > 0 || may_be_empty);
             if is_done || !(some_rest || round.has_answers) {
                 break;
             }
@@ -298,6 +299,7 @@ impl Fetch {
         results: &mut Results,
     ) -> Round {
         let (mut budget, mut round) = (self.budget, Round::default());
+        let since = shard.partitions.handover_count();
         for (owner, due) in owners {
             let (slots, partitions) = due.iter().copied().unzip();
             let job = AcquireJob {
@@ -319,7 +321,12 @@ impl Fetch {
             for (slot, id) in due {
                 // An owner that is shutting down has not answered.
                 let unanswered = (Err(ErrorCode::NotLeaderOrFollower), ALWAYS);
-                let (result, until) = answers.next().unwrap_or(unanswered);
+                let (mut result, mut until) = answers.next().unwrap_or(unanswered);
+                let next_owner = || shard.image().owner_after_handover(id, owner, since);
+                if matches!(result, Err(ErrorCode::NotLeaderOrFollower)) && next_owner().is_some() {
+                    (result, until) = (Ok(SharePart::default()), ALWAYS);
+                    round.has_moved = true;
+                }
                 if let Ok(part) = &result {
                     budget.spend(part);
                     round.add(part);
@@ -342,6 +349,8 @@ struct Round {
     is_ready: bool,
     /// True if one needs another look, without waiting for news.
     is_unsettled: bool,
+    /// True if one was handed over, so that its next owner has to be asked.
+    has_moved: bool,
 }
 
 impl Round {

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use crate::base::defects::{Defect, has};
-use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset};
+use crate::base::{LeaderEpoch, MonoMs, NodeId, Offset, ShardId};
 use crate::metadata::LogEnd;
 use crate::shard::hosted::Hosted;
 
@@ -22,6 +22,8 @@ pub struct Health {
     pub copying_whole: Cell<Option<MonoMs>>,
     /// The last broker that it has followed.
     leader: Cell<Option<NodeId>>,
+    /// The leader and its core for this partition when the copying last stopped.
+    pub(crate) leader_core: Cell<Option<(NodeId, ShardId)>>,
     pub stage: Cell<Stage>,
 }
 

@@ -57,6 +57,8 @@ impl Hosted {
             timeline: self.meter.timeline.take(),
             load: self.load.get(),
             home: self.load.home.get(),
+            leader_core: self.health.leader_core.get(),
+            shares: Vec::new(),
         }
     }
 
@@ -79,6 +81,7 @@ impl Hosted {
         hosted.meter.timeline.replace(parcel.timeline);
         hosted.load.set(parcel.load);
         hosted.load.home.set(parcel.home);
+        hosted.health.leader_core.set(parcel.leader_core);
         hosted
     }
 }

@@ -88,16 +88,22 @@ impl<Q> Scatter<Q> {
         for (owner, places, questions) in &self.owners {
             asked.extend((places.iter().zip(questions)).map(|(at, it)| (*at, *owner, *it)));
         }
+        let mut since = hub.partitions.handover_count();
         let mut answers = self.gather(hub, &failed).await;
         loop {
             asked.retain_mut(|(place, owner, question)| {
-                let next = || hub.partitions.owner(partition_of(question));
-                error_of(&answers[*place]) == ErrorCode::NotLeaderOrFollower
-                    && next().is_some_and(|next| std::mem::replace(owner, next) != next)
+                if error_of(&answers[*place]) != ErrorCode::NotLeaderOrFollower {
+                    return false;
+                }
+                let next =
+                    (hub.image()).owner_after_handover(partition_of(question), *owner, since);
+                *owner = next.unwrap_or(*owner);
+                next.is_some()
             });
             if asked.is_empty() {
                 return answers;
             }
+            since = hub.partitions.handover_count();
             let mut again = Scatter::default();
             for (_, owner, question) in &asked {
                 again.push(Ok((*owner, *question)));

@@ -1,5 +1,6 @@
 //! Changes single partitions because of a new cluster image.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -229,7 +230,7 @@ impl Partitions {
     }
 
     /// Closes a partition that is held for its handover.
-    pub(crate) fn give(self: &Rc<Self>, hosted: &Rc<Hosted>, handover: Handover) -> Parcel {
+    pub(crate) fn give(self: &Rc<Self>, hosted: &Rc<Hosted>) -> Parcel {
         self.take_out(hosted);
         let mut effects = Effects::new();
         let parcel = hosted.pack(&mut effects);
@@ -238,8 +239,20 @@ impl Partitions {
         self.storage.files.forget_partition(hosted.id);
         hosted.free_if_ended();
         self.metrics.collect(hosted.id.topic, &hosted.meter);
-        (parcel.log_dir.checkpoints).hand_over(handover.from, handover.to, hosted.id);
         parcel
+    }
+
+    /// Has the next owner report the checkpoints of these partitions.
+    pub(crate) fn give_checkpoints(&self, parcels: &[Parcel], handover: Handover) {
+        for log_dir in self.log_dirs.iter() {
+            let here = parcels
+                .iter()
+                .filter(|it| Arc::ptr_eq(&it.log_dir, log_dir));
+            let ids = BTreeSet::from_iter(here.map(|it| it.partition));
+            if !ids.is_empty() {
+                (log_dir.checkpoints).hand_over(handover.from, handover.to, &ids);
+            }
+        }
     }
 
     /// Hosts the partition of another shard, and continues its I/O.

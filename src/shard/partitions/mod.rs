@@ -13,7 +13,7 @@ pub(crate) mod settings;
 mod throttle;
 pub(crate) mod watch;
 
-use std::cell::{OnceCell, Ref, RefCell};
+use std::cell::{Cell, OnceCell, Ref, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -48,6 +48,8 @@ pub struct Partitions {
     pub isr_changes: followers::IsrChanges,
     /// The usage of all quotas, on all shards.
     pub quota_buckets: Arc<Buckets>,
+    /// The bytes that followers have copied from their leaders.
+    pub(crate) copied_bytes: Cell<u64>,
 }
 
 impl Partitions {
@@ -62,6 +64,7 @@ impl Partitions {
             hosted: RefCell::default(),
             isr_changes: Default::default(),
             quota_buckets: start.quota_buckets.clone(),
+            copied_bytes: Cell::new(0),
         })
     }
 
@@ -87,6 +90,11 @@ impl Partitions {
     pub(crate) fn owner(&self, id: TopicPartition) -> Option<ShardId> {
         let image = self.image.borrow();
         image.partition(id.topic, id.partition).map(|it| it.shard)
+    }
+
+    /// The image's count of handovers, without a clone of the image.
+    pub(crate) fn handover_count(&self) -> u64 {
+        self.image.borrow().handover_count()
     }
 
     /// A partition that this shard owns.

@@ -1,7 +1,7 @@
 //! The share sessions of a connection. They end with it, and the records of their members are released.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -23,8 +23,8 @@ pub struct ShareSessions(RefCell<BTreeMap<SessionKey, Rc<ShareSession>>>);
 pub struct ShareSession {
     pub member: Arc<Member>,
     pub state: RefCell<Session>,
-    /// The partitions in which the member may have locks, even if it no longer fetches them, and their shards.
-    visited: RefCell<BTreeMap<TopicPartition, ShardId>>,
+    /// The partitions in which the member may have locks, even if it no longer fetches them.
+    visited: RefCell<BTreeSet<TopicPartition>>,
     /// Its place among the sessions of the broker. A fetch that still waits does not keep it.
     place: RefCell<Option<Charge>>,
 }
@@ -94,17 +94,20 @@ impl ShareSession {
     pub fn visit(&self, image: &ClusterImage, route: Route) {
         let mut visited = self.visited.borrow_mut();
         if visited.len() > 2 * image.partition_count() {
-            visited.retain(|it, _| image.partition(it.topic, it.partition).is_some());
+            visited.retain(|it| image.partition(it.topic, it.partition).is_some());
         }
-        visited.insert(route.partition, route.owner);
+        visited.insert(route.partition);
     }
 
-    /// Tells the owners of all visited partitions, even if the future is dropped.
+    /// Tells the current owners of all visited partitions, even if the future is dropped.
     fn end(&self, hub: &Rc<Hub>) -> impl Future<Output = ()> + use<> {
         hub.metrics.share_sessions.decrement();
         self.place.take();
         let mut by_owner: BTreeMap<ShardId, Vec<Leave>> = BTreeMap::new();
-        for (partition, owner) in self.visited.take() {
+        for partition in self.visited.take() {
+            let Some(owner) = hub.partitions.owner(partition) else {
+                continue;
+            };
             let member = self.member.clone();
             let leaves = by_owner.entry(owner).or_default();
             leaves.push(Leave { member, partition });

@@ -77,6 +77,7 @@ impl Hosted {
             records = &[];
         }
         let now = clock::now();
+        (partitions.copied_bytes).update(|sum| sum + records.len() as u64);
         let mut batches = Batches::new(records).flatten();
         let copied = batches.try_for_each(|it| self.copy_batch(&it, now, &mut effects));
         let (sender, receiver) = oneshot();

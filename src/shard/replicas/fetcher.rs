@@ -99,8 +99,7 @@ impl Replication {
             not_before: MonoMs(0),
             failure: None,
             warnings: LogLimit::default(),
-            // Brokers with the same partitions spread them in the same way.
-            core: self.hub.id,
+            core: self.likely_core(hosted, leader.node),
             seat: None,
         };
         leader.followed.borrow_mut().insert(hosted.id, followed);
@@ -108,10 +107,21 @@ impl Replication {
         leader.returned.bell.ring();
     }
 
+    /// Brokers with the same partitions spread them in the same way. But with adaptive placement, each one follows its own load.
+    fn likely_core(&self, hosted: &Hosted, leader: NodeId) -> ShardId {
+        let is_adaptive = self.partitions.config().has_adaptive_placement();
+        match hosted.health.leader_core.get() {
+            Some((node, core)) if node == leader && is_adaptive => core,
+            _ => self.hub.id,
+        }
+    }
+
     /// Ends the copying of a partition.
     pub(crate) fn stop_fetching(&self, id: TopicPartition) {
         for leader in self.leaders.borrow().values() {
-            if leader.followed.borrow_mut().remove(&id).is_some() {
+            let followed = leader.followed.borrow_mut().remove(&id);
+            if let Some(it) = followed {
+                (it.hosted.health.leader_core).set(Some((leader.node, it.core)));
                 leader.unsettled.borrow_mut().push(id);
             }
         }

@@ -15,8 +15,8 @@ use crate::log::transactions::Fate;
 use crate::node::calls::shard::{FetchJob, FetchPart, Reply, Subscription};
 use crate::node::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::ErrorCode;
-use crate::shard::hosted::Hosted;
 use crate::shard::hosted::subscribers::Audience;
+use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::partitions::remote::RemoteAborts;
 use crate::shard::partitions::watch::{Watch, await_records};
 use crate::shard::shares::Shares;
@@ -97,6 +97,10 @@ async fn visit(
     if let Some(error) = served.failure() {
         shares.remove(served);
         return (Err(error), ALWAYS);
+    }
+    if served.hosted.tenure.get() == Tenure::HandedOver {
+        // The request then asks the next owner.
+        return (Err(ErrorCode::NotLeaderOrFollower), ALWAYS);
     }
     if served.is_closed() {
         // It tells of no further change. The next look loads it again.

@@ -69,14 +69,14 @@ impl From<io::Error> for Failure {
 
 const RETRIES: Backoff = Backoff::from_ms(SHARE_RETRY_MS, DEAD_LETTER_RETRY_MS_MAX);
 
-/// Runs until no record waits for the dead-letter topic.
+/// Runs until no record waits for the dead-letter topic, or until the partition is held for a handover.
 pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox: Outbox) {
     let (group, partition) = (&*served.key.group, served.hosted.name());
     let mut backoff = RETRIES;
     loop {
         let waiting = served.with(|state| state.undeliverable().collect());
         let waiting: Vec<Undeliverable> = waiting.unwrap_or_default();
-        if waiting.is_empty() {
+        if waiting.is_empty() || served.is_offered() {
             break;
         }
         let written = write_some(&shares, &served, &mut outbox, &waiting);

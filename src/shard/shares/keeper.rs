@@ -23,9 +23,16 @@ use crate::share_state::{NO_START_OFFSET, ShareState, StateError};
 /// Runs until the share-partition is closed, or nobody uses it any more.
 pub(crate) async fn keep(shares: Rc<Shares>, served: Rc<Served>) {
     let mut digest = Digest::of(&ShareState::NONE);
-    served.loaded(load(&shares, &served, &mut digest).await);
+    if may_continue(&served, digest).await {
+        served.loaded(load(&shares, &served, &mut digest).await);
+        keep_loaded(shares, served, digest).await;
+    }
+}
+
+/// The same after the load, which may have been on another shard.
+pub(super) async fn keep_loaded(shares: Rc<Shares>, served: Rc<Served>, mut digest: Digest) {
     served.begin_edition(shares.hub.number());
-    while !served.is_closed() {
+    while may_continue(&served, digest).await {
         if served.is_check_due() {
             check(&shares, &served, &mut digest).await;
         }
@@ -78,6 +85,21 @@ pub(crate) async fn keep(shares: Rc<Shares>, served: Rc<Served>) {
                 .await;
         }
     }
+}
+
+/// Pauses while the partition is held for a handover. Returns false once the share-partition is closed.
+async fn may_continue(served: &Served, digest: Digest) -> bool {
+    // The task that writes dead letters needs the keeper to finish its batch.
+    while served.is_offered() && !served.is_archiving.get() {
+        served.paused.set(Some(digest));
+        served.hosted.progress.notify();
+        if served.is_closed() {
+            break;
+        }
+        served.keeper.rung().await;
+    }
+    served.paused.set(None);
+    !served.is_closed()
 }
 
 async fn load(

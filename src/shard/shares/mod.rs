@@ -7,6 +7,7 @@
 //! | loads, writes and the timer of the locks | [`keeper`] |
 //! | fetches | [`acquire`] |
 //! | acknowledgements, and members that leave | [`acknowledge`] |
+//! | moves to another shard | [`handover`] |
 //! | the dead-letter topic | [`dead_letters`] |
 //! | reads of the records that get letters | [`originals`] |
 //! | the memory for letters | [`turns`] |
@@ -20,6 +21,7 @@ pub(crate) mod dead_letters;
 mod delays;
 mod destination;
 pub(crate) mod expiry;
+mod handover;
 pub(crate) mod keeper;
 mod offsets;
 mod originals;
@@ -40,6 +42,7 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::ShareGroupSettings;
 use crate::node::calls::share::Member;
 use crate::protocol::ErrorCode;
+use crate::shard::hosted::Hosted;
 use crate::shard::hub::Hub;
 use crate::share_partition::Rules;
 use crate::share_state::{ShareKey, unfinished_max};
@@ -88,11 +91,6 @@ impl Shares {
         for served in groups.iter().flat_map(BTreeMap::values) {
             served.close();
         }
-    }
-
-    /// True if a share group reads the partition.
-    pub(crate) fn serves(&self, partition: TopicPartition) -> bool {
-        self.served.borrow().contains_key(&partition)
     }
 
     /// The share-partitions in which records wait for their time.
@@ -156,6 +154,16 @@ impl Shares {
             }
             return Ok(served);
         }
+        let served = self.insert(group, hosted);
+        // The task may run at once, and would end without a member.
+        served.join(member);
+        self.hub.spawn(keeper::keep(self.clone(), served.clone()));
+        Ok(served)
+    }
+
+    /// Adds a share-partition that has no state and no keeper yet.
+    fn insert(&self, group: &Arc<str>, hosted: Rc<Hosted>) -> Rc<Served> {
+        let (partition, now) = (hosted.id, self.hub.now().mono);
         let key = ShareKey {
             group: group.clone(),
             partition,
@@ -165,11 +173,7 @@ impl Shares {
         let mut all = self.served.borrow_mut();
         let groups = all.entry(partition).or_default();
         groups.insert(group.clone(), served.clone());
-        drop(all);
-        // The task may run at once, and would end without a member.
-        served.join(member);
-        self.hub.spawn(keeper::keep(self.clone(), served.clone()));
-        Ok(served)
+        served
     }
 }
 

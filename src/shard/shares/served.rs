@@ -12,10 +12,11 @@ use crate::limits::{SHARE_CHECK_INTERVAL_MS, SHARE_CHECK_WAIT_MS_MAX};
 use crate::node::calls::share::{Member, SessionId};
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::shares::outbox::Outbox;
 use crate::shard::storage::Storage;
 use crate::share_partition::SharePartition;
+use crate::share_partition::digest::Digest;
 use crate::share_state::{ShareKey, StateError};
 
 pub(crate) struct Served {
@@ -25,7 +26,7 @@ pub(crate) struct Served {
     storage: Rc<Storage>,
     phase: RefCell<Phase>,
     /// The members that have fetched, each with its latest session.
-    members: RefCell<BTreeMap<Arc<str>, SessionId>>,
+    pub members: RefCell<BTreeMap<Arc<str>, SessionId>>,
     /// See [`Seen`](crate::node::calls::share::Seen).
     edition: Cell<u64>,
     /// The sessions that want to hear of the next edition. Each look renews a subscription.
@@ -47,6 +48,8 @@ pub(crate) struct Served {
     pub is_archiving: Cell<bool>,
     /// It exists from the load on. That task has it while it runs.
     pub outbox: Cell<Option<Outbox>>,
+    /// Set while the keeper pauses for a handover, to its digest of the stored state.
+    pub paused: Cell<Option<Digest>>,
 }
 
 enum Phase {
@@ -82,6 +85,7 @@ impl Served {
             keeper: TaskBell::default(),
             is_archiving: Cell::new(false),
             outbox: Cell::new(None),
+            paused: Cell::new(None),
         }
     }
 
@@ -115,6 +119,21 @@ impl Served {
         self.checkers.take();
         self.wake_watchers();
         self.keeper.ring();
+    }
+
+    /// Closes the share-partition, and returns its state if that was loaded.
+    pub(crate) fn take_state(&self) -> Option<SharePartition> {
+        let phase = self.phase.replace(Phase::Closed);
+        self.close();
+        match phase {
+            Phase::Open(state) => Some(state),
+            Phase::Loading(_) | Phase::Failed(_) | Phase::Closed => None,
+        }
+    }
+
+    /// True while its partition is held for a handover.
+    pub(crate) fn is_offered(&self) -> bool {
+        self.hosted.tenure.get() == Tenure::Offered
     }
 
     pub(crate) fn is_loading(&self) -> bool {

@@ -37,6 +37,12 @@ impl Handovers {
                 self.answer(offer.handover);
             }
             Step::Ask(offer) => self.waiting.push_back(offer),
+            Step::Withdraw(from) => {
+                let place = self.waiting.iter().position(|it| it.handover.from == from);
+                if let Some(offer) = place.and_then(|it| self.waiting.remove(it)) {
+                    self.answer(offer.handover);
+                }
+            }
             Step::End => {
                 if let Some(ended) = self.under_way.take() {
                     self.answer(ended);

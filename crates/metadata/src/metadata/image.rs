@@ -10,6 +10,7 @@ use super::config::{
     TopicConfig,
 };
 use super::deleted_topics::DeletedTopics;
+use super::handovers::HandoverHistory;
 use super::resource;
 use super::spread::{Spread, spread};
 use super::tokens::Tokens;
@@ -111,6 +112,7 @@ pub struct ClusterImage {
     /// The id of its data directory as a voter, if the metadata log names it.
     pub(super) voter_directory: TopicId,
     pub(super) spread: Spread,
+    pub(super) handovers: HandoverHistory,
 }
 
 impl ClusterImage {
@@ -143,6 +145,7 @@ impl ClusterImage {
             epoch: LeaderEpoch(0),
             voter_directory: TopicId::ZERO,
             spread: Spread::over(1),
+            handovers: HandoverHistory::default(),
         }
     }
 

@@ -239,6 +239,7 @@ impl ClusterImage {
             log_dirs: self.log_dirs.clone(),
             avoided_log_dirs: self.avoided_log_dirs.clone(),
             spread: Spread::over(self.spread.shards()),
+            handovers: self.handovers.clone(),
             ..empty
         }
     }
@@ -285,7 +286,28 @@ impl ClusterImage {
             image.topics.remove(topic.id);
             image.topics.insert(Arc::new(topic));
         }
+        image.handovers.add(ids, &self.topics);
         Some(image)
+    }
+
+    /// The number of handovers between shards since the start of this node.
+    #[doc(hidden)]
+    #[inline]
+    pub fn handover_count(&self) -> u64 {
+        self.handovers.count
+    }
+
+    /// The shard to ask again after `asked` has refused a partition. `None` unless a handover explains the refusal.
+    /// `since` is the [count](Self::handover_count) from before the call.
+    #[doc(hidden)]
+    pub fn owner_after_handover(
+        &self,
+        id: TopicPartition,
+        asked: ShardId,
+        since: u64,
+    ) -> Option<ShardId> {
+        let owner = self.partition(id.topic, id.partition)?.shard;
+        (owner != asked || self.handovers.has_moved_since(id, since)).then_some(owner)
     }
 
     fn change_partitions(&mut self, change: impl Fn(TopicPartition, &mut PartitionInfo)) {

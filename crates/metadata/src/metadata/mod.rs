@@ -16,6 +16,7 @@ mod directory_users;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;
+mod handovers;
 mod image;
 mod log_end;
 mod membership;

@@ -1,10 +1,11 @@
 //! The messages with which partitions move to another shard while the broker runs.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use ringlog_metadata::metrics::Timeline;
 
-use crate::base::{Offset, ShardId, TopicPartition};
+use crate::base::{NodeId, Offset, ShardId, TopicPartition};
 use crate::calls::Message;
 use crate::io::chunk::ChunkSlice;
 use crate::log_dirs::LogDir;
@@ -39,6 +40,8 @@ pub enum IfBusy {
 pub enum Step {
     /// To the control thread.
     Ask(Offer),
+    /// To the control thread: the offer of this shard has waited too long. It is refused unless its handover has begun.
+    Withdraw(ShardId),
     /// To all shards: the image with the new owner.
     Begin(Handover, ImageUpdate),
     /// From each shard to both owners: its earlier calls follow the old image, and its later ones the new one.
@@ -49,7 +52,7 @@ pub enum Step {
     End,
     /// To the shard that has asked: the handover has ended, or is refused.
     Answer,
-    /// To the old owner: the result of a produce that waited in the parcel.
+    /// To the old owner: the result of a produce or a share acknowledgement that waited in the parcel.
     Acknowledge {
         token: u64,
         result: Result<(), ErrorCode>,
@@ -78,6 +81,10 @@ pub struct Parcel {
     pub load: u64,
     /// The shard that the partition returns to when all shards are active. `None` if that is the new owner.
     pub home: Option<ShardId>,
+    /// The last leader that it has followed, and that leader's core for the partition.
+    pub leader_core: Option<(NodeId, ShardId)>,
+    /// Its share-partitions. Only the shards know their type.
+    pub shares: Vec<Box<dyn Any + Send>>,
 }
 
 /// The end of a segment.

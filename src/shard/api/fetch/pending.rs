@@ -178,8 +178,9 @@ impl PendingFetch {
         let mut owners = self.by_owner();
         loop {
             let deadline = (owners.len() <= 1).then_some(self.deadline);
+            let since = shard.partitions.handover_count();
             self.read(shard, &owners, deadline).await;
-            if self.follow_handovers(shard) {
+            if self.follow_handovers(shard, since) {
                 owners = self.by_owner();
                 continue;
             }
@@ -202,8 +203,9 @@ impl PendingFetch {
         let mut gathered = Gathered::default();
         loop {
             let is_whole = gathered.is_empty();
+            let since = shard.partitions.handover_count();
             self.read(shard, &self.by_owner(), None).await;
-            if self.follow_handovers(shard) {
+            if self.follow_handovers(shard, since) {
                 continue;
             }
             // As in Kafka, a fetch does not wait if all its partitions are refused.
@@ -276,14 +278,15 @@ impl PendingFetch {
     }
 
     /// Finds the new owners of partitions that have moved during the read. True if there are any.
-    fn follow_handovers(&mut self, shard: &Shard) -> bool {
+    fn follow_handovers(&mut self, shard: &Shard, since: u64) -> bool {
         let mut has_moved = false;
         for Part { place, answer, .. } in &mut self.parts {
             if let (Ok(place), Some(answer)) = (place, answer)
                 && answer.error == ErrorCode::NotLeaderOrFollower
-                && let Some(owner) = shard.partitions.owner(place.partition)
+                && let Some(owner) =
+                    (shard.image()).owner_after_handover(place.partition, place.owner, since)
             {
-                has_moved |= std::mem::replace(&mut place.owner, owner) != owner;
+                (place.owner, has_moved) = (owner, true);
             }
         }
         has_moved

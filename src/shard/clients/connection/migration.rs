@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::Connection;
 use crate::access::Principal;
+use crate::base::defects::{Defect, has};
 use crate::base::{MonoMs, ShardId};
 use crate::fetch_session::MovedSession;
 use crate::io::recv_buffer::RecvBuffer;
@@ -68,7 +69,11 @@ impl Connection {
         (traffic.requests, traffic.set_size) = (0, set.size());
         (self.entry.busy.borrow_mut())
             .get_or_insert_with(|| BusyConnection::new(set, self.shard.id));
-        self.destination().is_some()
+        let should_move = self.destination().is_some();
+        if should_move && has(Defect::ConnectionMovesMidRequest) {
+            self.in_flight.clear();
+        }
+        should_move
     }
 
     fn destination(&self) -> Option<ShardId> {
@@ -122,6 +127,9 @@ impl Connection {
         if let Some(client) = peer.client.get() {
             self.shard.metrics.library_went(&client.library());
         }
+        if has(Defect::ConnectionLeavesUnreadBytes) {
+            self.received = RecvBuffer::new();
+        }
         let mut sessions = self.shard.clients.sessions.borrow_mut();
         Moving {
             channel,
@@ -158,7 +166,9 @@ pub(in crate::shard) fn arrive(shard: &Rc<Shard>, state: Box<dyn Any + Send>) {
         shard.metrics.library_came(client.library());
         peer.client.get_or_init(|| client);
     }
-    if let Some(session) = moving.fetch_session {
+    if let Some(session) = moving.fetch_session
+        && !has(Defect::ConnectionLeavesFetchSession)
+    {
         let id = clients.sessions.borrow_mut().attach(session);
         peer.fetch_session.set(id);
     }

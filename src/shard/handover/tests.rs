@@ -1,0 +1,369 @@
+//! Two real shards on one thread. The test plays the control thread, so it can act in the middle of a handover.
+
+use std::collections::VecDeque;
+use std::pin::pin;
+use std::sync::Arc;
+
+use futures_lite::future::poll_once;
+use ringlog_control::control::handovers::Handovers;
+
+use super::*;
+use crate::base::defects::switch_on;
+use crate::base::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::control::controller::Controller;
+use crate::io::executor::testing::run_on_shard;
+use crate::io::executor::{Task, yield_to_io};
+use crate::io::timer;
+use crate::mesh::{MeshBounds, Receiver, connect};
+use crate::metadata::config::BrokerConfig;
+use crate::metadata::topic_name::SHARE_GROUP_STATE;
+use crate::metadata::{ClusterImage, testing};
+use crate::node::calls::Message;
+use crate::node::calls::shard::DeleteRecords;
+use crate::node::calls::share::{Acknowledge, AcquireJob, Budget, Member};
+use crate::node::log_dirs::LogDirs;
+use crate::protocol::messages::metadata_records::PartitionChangeRecord;
+use crate::protocol::records::BatchBuilder;
+use crate::shard::clients::Clients;
+use crate::shard::coordinators::share_state;
+use crate::shard::hub::produce::{Naming, Produce};
+use crate::shard::hub::scatter::Scatter;
+use crate::shard::metrics::Metrics;
+use crate::shard::partitions::Partitions;
+use crate::shard::start::ShardStart;
+use crate::share_partition::{Acknowledgement, AcquireMode, Span, Wish};
+use crate::share_state::Operation;
+
+const TOPIC: TopicId = TopicId([1; 16]);
+/// Each begins on the shard with its index.
+pub(crate) const PARTITIONS: [TopicPartition; 2] = [partition(0), partition(1)];
+const FIRST: TopicPartition = PARTITIONS[0];
+
+const fn partition(index: i32) -> TopicPartition {
+    TopicPartition {
+        topic: TOPIC,
+        partition: PartitionIndex(index),
+    }
+}
+
+pub(crate) struct TwoShards {
+    pub shards: Vec<Rc<Shard>>,
+    controller: Controller,
+    handovers: Handovers,
+    inbox: Receiver<Message>,
+    steps: VecDeque<Step>,
+}
+
+/// Runs a test with one record in each partition.
+pub(crate) fn on_two_shards(test: impl AsyncFnOnce(&mut TwoShards) + Send + 'static) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().to_owned();
+    run_on_shard(move || async move {
+        executor::spawn(timer::start()).detach();
+        let mut node = TwoShards::start(&path);
+        for id in PARTITIONS {
+            node.produce(id).await;
+        }
+        in_time(60_000, test(&mut node))
+            .await
+            .expect("the test ends");
+    });
+}
+
+fn first_image() -> ClusterImage {
+    let (settings, _) = BrokerConfig::parse(&[("ringlog.placement", "adaptive")]).unwrap();
+    let (image, states) = (ClusterImage::empty(Arc::new(settings)), TopicId([2; 16]));
+    let image = image.on_node("cluster", testing::broker("localhost"), TopicId([3; 16]), 2);
+    let records = [
+        testing::topic(TOPIC, "t"),
+        testing::partition(TOPIC, 0, -1),
+        testing::partition(TOPIC, 1, -1),
+        testing::topic(states, SHARE_GROUP_STATE),
+        testing::partition(states, 0, -1),
+    ];
+    image.apply(&records).unwrap()
+}
+
+fn start_shard(start: ShardStart) -> Rc<Shard> {
+    let partitions = Partitions::new(&start, Metrics::new(start.metrics.clone(), start.id));
+    let clients = Clients::new(&start);
+    let (mesh, mut inbox) = start.mesh.open_on_shard().unwrap();
+    let shard = Shard::new(start.id, partitions, clients, mesh);
+    let nothing = ClusterImage::empty(start.image.settings().clone());
+    shard.reconcile(&ImageUpdate::between(&nothing, start.image));
+    shard.partitions.storage.start();
+    shard.maintenance.knows_damages.set(true);
+    let served = shard.clone();
+    shard.spawn(async move {
+        loop {
+            let mut batch = Vec::new();
+            inbox.recv_batch(&mut batch).await;
+            batch.into_iter().for_each(|it| served.take_message(it));
+        }
+    });
+    shard
+}
+
+impl TwoShards {
+    fn start(path: &std::path::Path) -> TwoShards {
+        let (image, log_dirs) = (first_image(), Arc::new(LogDirs::one(path, false)));
+        let mesh = connect(2, MeshBounds::for_shards(2)).unwrap();
+        let starts = (0..).zip(mesh.shards).map(|(id, mesh)| ShardStart {
+            id: ShardId(id),
+            shards: 2,
+            mesh,
+            log_dirs: log_dirs.clone(),
+            metrics: Arc::from([Default::default(), Default::default()]),
+            ..ShardStart::alone(path, image.clone())
+        });
+        let (sender, inbox) = mesh.control.open_on_shard().unwrap();
+        TwoShards {
+            shards: starts.map(start_shard).collect(),
+            controller: Controller::new(Arc::new(image), 2),
+            handovers: Handovers::new(sender, 2),
+            inbox,
+            steps: VecDeque::new(),
+        }
+    }
+
+    pub(crate) fn owner(&self, id: TopicPartition) -> Rc<Shard> {
+        let owner = self
+            .shards
+            .iter()
+            .find(|it| it.partitions.get(id).is_some());
+        owner.expect("no handover is under way").clone()
+    }
+
+    pub(crate) fn hosted(&self, id: TopicPartition) -> Rc<Hosted> {
+        self.owner(id).partitions.get(id).unwrap()
+    }
+
+    async fn produce(&self, id: TopicPartition) {
+        let (shard, mut batch) = (&self.shards[0], BatchBuilder::new());
+        batch.push(shard.now().wall, None, Some(b"value"), &[]);
+        let image = shard.image();
+        let produce = Produce {
+            topic: image.topic_by_id(TOPIC).unwrap(),
+            partition: id.partition,
+            batch: batch.build().unwrap(),
+            timeout_ms: 60_000,
+            naming: Naming::ById,
+            links: &shard.links,
+        };
+        assert_eq!(produce.send(shard).await.unwrap().error, ErrorCode::None);
+    }
+
+    /// Makes another broker the leader of a partition.
+    pub(crate) fn follow(&mut self, id: TopicPartition) {
+        let change = PartitionChangeRecord {
+            topic_id: id.topic,
+            partition_id: id.partition.get(),
+            replicas: Some(vec![1, 2]),
+            isr: Some(vec![1, 2]),
+            leader: 2,
+            ..Default::default()
+        };
+        let old = self.controller.image().clone();
+        (self.controller).amend(|it| Some(it.apply(&[change.into()]).unwrap()));
+        let update = ImageUpdate::between(&old, self.controller.image().clone());
+        for shard in &self.shards {
+            shard.reconcile(&update);
+        }
+    }
+
+    /// The next step of this kind that has reached the control thread. Other steps keep waiting.
+    pub(crate) async fn step(&mut self, is_wanted: fn(&Step) -> bool) -> Step {
+        loop {
+            if let Some(place) = self.steps.iter().position(is_wanted) {
+                return self.steps.remove(place).unwrap();
+            }
+            let mut batch = Vec::new();
+            self.inbox.recv_batch(&mut batch).await;
+            for message in batch {
+                if let Message::Handover(step) = message {
+                    self.steps.push_back(*step);
+                }
+            }
+        }
+    }
+
+    fn take(&mut self, step: Step) {
+        self.handovers.take(step, &mut self.controller);
+    }
+
+    /// Offers a partition to the other shard until it has moved. Returns while it is held.
+    async fn offer(&mut self, id: TopicPartition, if_busy: IfBusy) -> (Step, Task<()>) {
+        let (shard, all) = (self.owner(id), [self.hosted(id)]);
+        let task = executor::spawn(async move {
+            shard.prepare_handovers(&all).await;
+            let to = ShardId(1 - shard.id.0);
+            while !shard.hand_over(&all, to, if_busy).await.is_empty() {
+                yield_to_io().await;
+            }
+        });
+        (self.step(|it| matches!(it, Step::Ask(_))).await, task)
+    }
+
+    pub(crate) async fn allow(&mut self, ask: Step) {
+        self.take(ask);
+        let end = self.step(|it| matches!(it, Step::End)).await;
+        self.take(end);
+    }
+
+    async fn hand_over(&mut self, id: TopicPartition) {
+        let (ask, task) = self.offer(id, IfBusy::Refuse).await;
+        self.allow(ask).await;
+        task.await;
+    }
+}
+
+fn member() -> Arc<Member> {
+    Arc::new(Member {
+        group: "g".into(),
+        id: "a".into(),
+        session: (ShardId(0), 1),
+    })
+}
+
+/// Has a member acquire the first three records.
+async fn acquire_three(node: &TwoShards) {
+    node.produce(FIRST).await;
+    node.produce(FIRST).await;
+    let create = Operation::Initialize {
+        state_epoch: 1,
+        start_offset: Offset::ZERO,
+    };
+    let shard = node.owner(FIRST);
+    let created = share_state::operate(&shard, None, &member().group, &[(FIRST, create)]).await;
+    assert!(created[0].is_ok(), "{created:?}");
+    let mut budget = Budget {
+        wish: Wish {
+            mode: AcquireMode::RecordLimit,
+            records_max: 3,
+            batch_size: 3,
+        },
+        bytes_max: 1 << 20,
+        is_untouched: true,
+    };
+    while !budget.is_spent() {
+        let job = AcquireJob {
+            member: member(),
+            partitions: vec![FIRST],
+            budget,
+            only_counts: false,
+        };
+        let results = shard.ask(shard.id, Box::new(job)).await.unwrap();
+        budget.spend(results[0].as_ref().unwrap());
+        yield_to_io().await;
+    }
+}
+
+/// The owner has the acknowledgement when this returns.
+fn accept(node: &TwoShards, offset: i64) -> impl Future<Output = bool> + use<> {
+    let (shard, span) = (node.owner(FIRST), Span::new(Offset(offset), Offset(offset)));
+    let types = vec![1];
+    let job = Acknowledge {
+        member: member(),
+        partition: FIRST,
+        acknowledgements: vec![Acknowledgement { span, types }],
+    };
+    let call = shard.ask(shard.id, vec![job]);
+    async move { call.await == Some(vec![Ok(())]) }
+}
+
+/// Accepts one record before, one during and one after a handover. Returns which of them have succeeded.
+async fn accept_around_handover(node: &mut TwoShards) -> [bool; 3] {
+    acquire_three(node).await;
+    node.owner(FIRST)
+        .prepare_handovers([&node.hosted(FIRST)])
+        .await;
+    let before = accept(node, 0);
+    yield_to_io().await;
+    let (ask, task) = node.offer(FIRST, IfBusy::Refuse).await;
+    let during = accept(node, 1);
+    node.allow(ask).await;
+    task.await;
+    [before.await, during.await, accept(node, 2).await]
+}
+
+#[test]
+fn locks_and_acknowledgements_survive_a_handover() {
+    on_two_shards(async |node| {
+        assert_eq!(accept_around_handover(node).await, [true; 3]);
+        let summary = [(FIRST, Operation::Summary)];
+        let stored = share_state::operate(&node.shards[0], None, &member().group, &summary).await;
+        assert_eq!(stored[0].as_ref().unwrap().start_offset, Offset(3));
+    });
+    on_two_shards(async |node| {
+        switch_on(Defect::HandoverDropsShareLocks);
+        let has_succeeded = accept_around_handover(node).await == [true; 3];
+        assert_ne!(has_succeeded, has(Defect::HandoverDropsShareLocks));
+    });
+}
+
+#[test]
+fn acknowledgements_are_written_after_a_refused_offer() {
+    on_two_shards(async |node| {
+        acquire_three(node).await;
+        let (_ask, task) = node.offer(FIRST, IfBusy::Refuse).await;
+        task.cancel().await;
+        let mut accepted = pin!(accept(node, 0));
+        assert_eq!(in_time(50, &mut accepted).await, None, "the keeper pauses");
+        node.owner(FIRST).release(&node.hosted(FIRST));
+        assert!(accepted.await);
+    });
+}
+
+#[test]
+fn a_request_follows_a_partition_that_has_left_and_returned() {
+    on_two_shards(async |node| {
+        let (ask, task) = node.offer(FIRST, IfBusy::Refuse).await;
+        let (shard, mut scatter) = (node.owner(FIRST), Scatter::default());
+        let delete = DeleteRecords {
+            partition: FIRST,
+            deadline: shard.now().mono.plus_ms(60_000),
+            before: None,
+        };
+        scatter.push(Ok((shard.id, delete)));
+        let error = |it: &Result<Offset, ErrorCode>| it.err().unwrap_or(ErrorCode::None);
+        let mut answers =
+            pin!(scatter.gather_after_handovers(&shard, Err, |it| it.partition, error));
+        assert_eq!(poll_once(&mut answers).await, None);
+        node.allow(ask).await;
+        task.await;
+        node.hand_over(FIRST).await;
+        assert_eq!(answers.await, [Ok(Offset(1))]);
+        // Other refusals reach the client.
+        let image = shard.image();
+        assert_eq!(image.owner_after_handover(FIRST, shard.id, 2), None);
+        assert_eq!(
+            image.owner_after_handover(PARTITIONS[1], ShardId(1), 0),
+            None
+        );
+    });
+}
+
+#[test]
+fn an_offer_is_withdrawn_while_another_handover_hangs() {
+    on_two_shards(async |node| {
+        let (hanging, _task) = node.offer(FIRST, IfBusy::Refuse).await;
+        node.take(hanging);
+        let (queued, _task) = node.offer(PARTITIONS[1], IfBusy::Wait).await;
+        node.take(queued);
+        let withdrawal = node.step(|it| matches!(it, Step::Withdraw(_))).await;
+        node.take(withdrawal);
+        // The shard offers it again only after it has released it.
+        node.step(|it| matches!(it, Step::Ask(_))).await;
+    });
+}
+
+#[test]
+fn a_follower_remembers_the_core_of_its_leader() {
+    on_two_shards(async |node| {
+        node.follow(FIRST);
+        node.hand_over(FIRST).await;
+        node.shards[1].replication.stop_fetching(FIRST);
+        let known = node.hosted(FIRST).health.leader_core.get();
+        assert_eq!(known, Some((NodeId(2), ShardId(0))));
+    });
+}

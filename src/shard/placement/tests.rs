@@ -1,0 +1,67 @@
+//! Placement on real shards, with the test as the control thread.
+
+use super::*;
+use crate::base::{LeaderEpoch, Offset};
+use crate::node::calls::handover::Step;
+use crate::protocol::records::BatchBuilder;
+use crate::shard::handover::tests::{PARTITIONS, on_two_shards};
+
+fn placement_of(shard: &Rc<Shard>, open_files: usize) -> Rc<Placement> {
+    Placement::new(shard, ActiveSet::of(&shard.image()).unwrap(), open_files)
+}
+
+#[test]
+fn a_refused_move_is_retried_after_growing_pauses() {
+    on_two_shards(async |node| {
+        let (shard, hosted) = (node.owner(PARTITIONS[0]), node.hosted(PARTITIONS[0]));
+        hosted.load.home.set(Some(ShardId(1)));
+        hosted.load.measure(1 << 20);
+        let placement = placement_of(&shard, 64);
+        shard.spawn(placement.clone().run_moves());
+        let ticked = placement.clone();
+        shard.spawn(async move {
+            loop {
+                ticked.move_bell.ring();
+                sleep(Duration::from_millis(10)).await;
+            }
+        });
+        let mut ask = node.step(|it| matches!(it, Step::Ask(_))).await;
+        for pause_ms in [PLACEMENT_RETRY_MS, 2 * PLACEMENT_RETRY_MS] {
+            let earliest = shard.now().mono.plus_ms(pause_ms);
+            shard.take_step(Step::Answer);
+            ask = node.step(|it| matches!(it, Step::Ask(_))).await;
+            assert!(shard.now().mono >= earliest);
+            assert!(placement.is_spreading());
+        }
+        node.allow(ask).await;
+        assert_eq!(node.owner(hosted.id).id, ShardId(1));
+    });
+}
+
+#[test]
+fn gathered_partitions_leave_files_for_the_journal() {
+    on_two_shards(async |node| {
+        assert_eq!(placement_of(&node.shards[0], 64).partitions_max, 48);
+    });
+}
+
+#[test]
+fn the_bytes_of_followers_count_as_load() {
+    on_two_shards(async |node| {
+        node.follow(PARTITIONS[0]);
+        let (shard, hosted) = (node.owner(PARTITIONS[0]), node.hosted(PARTITIONS[0]));
+        let mut batch = BatchBuilder::new()
+            .base_offset(Offset(1))
+            .leader_epoch(LeaderEpoch(1));
+        batch.push(shard.now().wall, None, Some(b"value"), &[]);
+        let (batch, before) = (batch.build().unwrap(), Usage::of(&shard).appended_bytes);
+        let fetched = hosted
+            .check_fetched(&batch, Offset(1), Offset::ZERO)
+            .unwrap();
+        assert!(hosted.copy_from_leader(&shard.partitions, &fetched).is_ok());
+        assert_eq!(
+            Usage::of(&shard).appended_bytes - before,
+            batch.len() as u64
+        );
+    });
+}
