@@ -61,6 +61,15 @@ tier_proofs=(
     HeirsLackProducers:42
     FailedCopiesCount:1
 )
+# The same for adaptive placement.
+adaptive_proofs=(
+    ConnectionMovesMidRequest:1
+    ConnectionLeavesUnreadBytes:1
+    ConnectionLeavesFetchSession:1
+    CallsOvertakeHandover:1
+    HandoverDropsShareLocks:1
+    HandoverIgnoresShareWrites:1
+)
 # The same for the mistakes of an operator.
 mistake_proofs=(
     DivergedLogsFollow:30
@@ -136,6 +145,7 @@ runs() {
     proof_runs "--hours 0.1" "${proofs[@]}"
     proof_runs "--hours 0.02" "${storm_proofs[@]}"
     proof_runs "--tiers --hours 0.1" "${tier_proofs[@]}"
+    proof_runs "--adaptive --hours 0.1" "${adaptive_proofs[@]}"
     proof_runs --mistakes "${mistake_proofs[@]}"
 }
 
@@ -163,7 +173,7 @@ for defect in UnsentRecordsRest CommitsAreNoNews; do
 done
 
 # A search for a later seed can take longer than all other runs together.
-for proof in "${proofs[@]}" "${storm_proofs[@]}" "${tier_proofs[@]}" "${mistake_proofs[@]}"; do
+for proof in "${proofs[@]}" "${storm_proofs[@]}" "${tier_proofs[@]}" "${adaptive_proofs[@]}" "${mistake_proofs[@]}"; do
     found=$(sed -n "s/^${proof%:*} was found by seed \([0-9]*\):.*/\1/p" "$log")
     [[ $found == "${proof#*:}" ]] || echo "OUTDATED: replace $proof with ${proof%:*}:$found in scripts/simulate.sh"
 done

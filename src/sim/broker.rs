@@ -71,6 +71,7 @@ pub(super) fn start_on(
         ("num.partitions", "3"),
         ("offsets.topic.num.partitions", "3"),
         ("transaction.state.log.num.partitions", "2"),
+        ("share.coordinator.state.topic.num.partitions", "2"),
         ("log.segment.bytes", "1048576"),
         ("log.roll.ms", roll_ms),
         ("log.cleaner.min.cleanable.ratio", "0.01"),

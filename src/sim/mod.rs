@@ -7,7 +7,7 @@
 //! | what happens to the broker: kills, power cuts, disk troubles | [`run`] |
 //! | what happens to its files after a crash | `mishaps` |
 //! | how the broker is put together | [`broker`] |
-//! | what clients do | [`client`], [`producer`], [`consumer`], [`churn`], [`keeper`], [`member`], `mover` |
+//! | what clients do | [`client`], [`producer`], [`consumer`], [`churn`], [`keeper`], [`member`], `mover`, `share_consumer` |
 //! | exactly-once pipelines | [`transactions`] |
 //! | topics with keys, whose replicas are compared with a model | `tables` |
 //! | a cluster of several brokers | [`cluster`] |
@@ -37,6 +37,8 @@ mod mover;
 pub mod producer;
 #[cfg(feature = "sim")]
 pub mod run;
+#[cfg(feature = "sim")]
+mod share_consumer;
 #[cfg(feature = "sim")]
 pub(crate) mod tables;
 #[cfg(feature = "sim")]

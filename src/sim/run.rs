@@ -18,6 +18,7 @@ use crate::sim::member::Member;
 use crate::sim::mishaps::{self, Mishap};
 use crate::sim::mover;
 use crate::sim::producer::Producer;
+use crate::sim::share_consumer::ShareConsumer;
 use crate::sim::transactions::{self, ledger::Counts};
 use crate::sim::world::{SECOND_US, World};
 
@@ -124,7 +125,7 @@ fn live(world: &World, process: Process, mut end: End) -> End {
     let until_us = clock::mono_us() + random::below(random::between(1, 200) * SECOND_US);
     if let Some(running) = start(world, process) {
         (world.data_dirs.iter()).for_each(|it| check_deleted(world, it));
-        let is_broken = disturb(process);
+        let is_broken = disturb(world, process);
         if is_broken {
             // Reboot a host after a disk error, because its page cache may have bytes that are not on the disk.
             end = End::PowerCut;
@@ -192,7 +193,7 @@ fn check_deleted(world: &World, data_dir: &Path) {
 }
 
 /// Creates some problems for a process and its disk. Returns true if some writes and syncs will fail.
-fn disturb(process: Process) -> bool {
+fn disturb(world: &World, process: Process) -> bool {
     let until = |odds| match random::one_in(odds) {
         true => clock::mono_us() + random::below(100 * SECOND_US),
         false => 0,
@@ -203,6 +204,7 @@ fn disturb(process: Process) -> bool {
         broken_until_us: until(10),
     };
     fs::trouble(trouble);
+    (world.has_disk_errors).set(trouble.full_until_us > 0 || trouble.broken_until_us > 0);
     if random::one_in(3) {
         // During the pause, group sessions end. The process should then run for a while before it ends.
         let pause_us = random::below(30 * SECOND_US);
@@ -280,5 +282,9 @@ fn join(world: &Rc<World>, topic: TopicId) {
     for _ in 0..consumers {
         let consumer = Consumer::new(world.clone(), topic, partitions, 0);
         executor::start(OUTSIDE, consumer.run());
+    }
+    if broker::IS_ADAPTIVE.get() {
+        let consumer = ShareConsumer::new(world.clone(), topic, partitions);
+        executor::start(OUTSIDE, consumer.run("topic"));
     }
 }

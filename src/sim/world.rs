@@ -40,6 +40,8 @@ pub struct World {
     pub(crate) deleted: RefCell<BTreeSet<TopicId>>,
     /// True while a client may choose the moment of the broker's crash.
     pub(crate) may_crash: Cell<bool>,
+    /// True if the disk of a single node is full or broken at some time in its current process.
+    pub(crate) has_disk_errors: Cell<bool>,
     /// The data directories of a single node.
     pub(crate) data_dirs: Vec<PathBuf>,
 }
@@ -62,6 +64,7 @@ impl World {
             audits: Cell::new(0),
             deleted: RefCell::default(),
             may_crash: Cell::new(false),
+            has_disk_errors: Cell::new(false),
             data_dirs: Vec::new(),
         }
     }
