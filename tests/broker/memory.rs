@@ -3,9 +3,9 @@
 use std::fs;
 use std::time::Duration;
 
-use kafka_protocol::messages::OffsetFetchRequest;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use kafka_protocol::messages::{DescribeLogDirsRequest, FetchRequest, MetadataRequest};
+use kafka_protocol::messages::{ListGroupsRequest, OffsetFetchRequest};
 use kafka_protocol::records::Compression;
 use serde_json::{Value, json};
 
@@ -477,4 +477,38 @@ fn a_client_that_leaves_after_an_invalid_frame_ends_its_waiting_fetch() {
     wait_until("no connections", LIMIT, || {
         broker.metric("ringlog_connections") == 0
     });
+}
+
+#[test]
+fn list_groups_does_not_wait_for_offset_fetches_on_a_hanging_disk() {
+    let test = "list_groups_does_not_wait_for_offset_fetches_on_a_hanging_disk";
+    let options = Options::default().one_shard();
+    let options = options.set("offsets.topic.num.partitions", 1);
+    let Some((broker, mount)) = mount::broker_on(test, mount::Kind::Ext4(64), options) else {
+        return;
+    };
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    await_coordinator(&mut connection, "g0", 0);
+    let mut request = OffsetFetchRequest::default().with_require_stable(true);
+    for group in 0..5 {
+        let commit = commit_request(&format!("g{group}"), "t", 0, "");
+        await_commit(&mut connection, 7, &commit);
+        let all = OffsetFetchRequestGroup::default().with_topics(None);
+        request.groups.push(all.with_group_id(commit.group_id));
+    }
+    let [mut monitor, fetchers @ ..] = [(); 7].map(|()| broker.connect());
+    let _frozen = mount.freeze();
+    connection.send(7, &commit_request("g0", "t", 1, ""));
+    // Each of these six fetches holds its turn for five seconds.
+    let _waiting = fetchers.map(|mut fetcher| {
+        wait_until("a fetch that waits for the commit", LIMIT, || {
+            fetcher.send(8, &request);
+            fetcher.hear(Duration::from_millis(300)) == Heard::Silence
+        });
+        fetcher
+    });
+    monitor.send(4, &ListGroupsRequest::default());
+    let listed = monitor.answer::<ListGroupsRequest>(4, Duration::from_secs(10));
+    assert_eq!((listed.error_code, listed.groups.len()), (0, 5));
 }

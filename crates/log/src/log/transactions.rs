@@ -132,6 +132,7 @@ impl Transactions {
     pub(crate) fn forget_deleted(&mut self, log: &Log) {
         let first = log.first_base();
         self.aborted.retain(|txn| txn.last_offset >= first);
+        self.aborted.shrink_to(2 * self.aborted.len());
         self.ending.retain(|(_, marker)| *marker >= first);
     }
 
@@ -192,6 +193,7 @@ pub fn end_of_transaction(batch: &BatchInfo, bytes: &[u8]) -> Option<EndTxnMarke
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::{MonoMs, Now, TimestampMs};
 
     fn txn(producer: i64, first: i64, last: i64) -> AbortedTxn {
         AbortedTxn {
@@ -200,6 +202,21 @@ mod tests {
             last_offset: Offset(last),
             last_stable_offset: Offset(last + 1),
         }
+    }
+
+    #[test]
+    fn retention_frees_the_memory_of_aborted_transactions() {
+        let mut transactions = Transactions {
+            aborted: (0..1000).map(|at| txn(1, at, at)).collect(),
+            ..Transactions::default()
+        };
+        let now = Now {
+            wall: TimestampMs(0),
+            mono: MonoMs(0),
+        };
+        transactions.forget_deleted(&Log::new(now, Default::default(), Offset(990)));
+        assert_eq!(transactions.aborted.len(), 10);
+        assert!(transactions.aborted.capacity() <= 20);
     }
 
     #[test]
