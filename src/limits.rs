@@ -169,8 +169,26 @@ pub(crate) const IDLE_RESERVED_BYTES: u64 = 16 << 10;
 /// The partitions of a shard that release space in one pass. New reservations wait behind them, for some milliseconds in all.
 pub(crate) const RELEASES_PER_UPKEEP: usize = 64;
 
+/// A sync counts as a write-back if the page cache holds this many unsynced bytes of its segment.
+pub(crate) const WRITE_BACK_BYTES_MIN: u32 = 64 << 10;
+
+/// The unsynced records of a data directory in the page cache. A volume with 125 MB/s writes them in half the time that a shutdown has.
+pub(crate) const DIRECTORY_BUFFERED_BYTES_MAX: u64 = 1 << 30;
+
+/// Beyond that, a write checks at this interval whether other shards have made room. After the longest wait, it bypasses the page cache.
+pub(crate) const BUFFERED_RETRY_MS: u64 = 20;
+pub(crate) const BUFFERED_WAIT_MS_MAX: u64 = 2_000;
+
+/// The write-backs of a shard in one data directory. Each occupies a worker of the ring, which has four for each core of the host.
+/// Writes need these workers, too.
+pub(crate) const WRITE_BACKS_AT_ONCE: usize = 3;
+
 /// The synced bytes that a start after a crash may have to scan for one shard. That takes a fraction of a second.
 pub(crate) const RESCAN_BYTES: usize = if cfg!(feature = "sim") { 0 } else { 128 << 20 };
+
+/// The largest distance of two waypoints with `ringlog.durability=write`. Many disks accept no writes while they flush their cache, so
+/// rare syncs would raise the tail latency.
+pub(crate) const UNSYNCED_DISTANCE_MAX: usize = 4 << 20;
 
 /// The least distance of two waypoints, whatever the number of partitions. Storing one then costs little beside its records.
 pub(crate) const WAYPOINT_DISTANCE_MIN: u32 = if cfg!(feature = "sim") {

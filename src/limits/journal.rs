@@ -18,6 +18,18 @@ pub(crate) const JOURNAL_UNSYNCED_BYTES_MAX: u32 = if IS_SIMULATED { 40 << 10 } 
 /// The time in its client after which a record may wait for others. Clients linger for 5 ms by default, and clocks differ a little.
 pub(crate) const JOURNAL_LINGERED_MS_MIN: i64 = if IS_SIMULATED { 1 } else { 4 };
 
+/// The longest wait for a shared wake-up. It must be too short to make a fresh record look as if it had lingered.
+pub(crate) const COALESCED_DELAY_US_MAX: u64 = 1_000;
+
+/// Older records come from a backlog or a replay, and their client may be waiting for each response.
+pub(crate) const COALESCED_AGE_MS_MAX: i64 = 250;
+
+/// A larger request costs more than its wake-up, and its client may need all the throughput that it can get.
+pub(crate) const COALESCED_REQUEST_BYTES_MAX: usize = 8 << 10;
+
+/// The lingering requests in a row after which a connection's wake-ups may be coalesced. Each change costs a few system calls.
+pub(crate) const COALESCED_REQUESTS_MIN: u8 = 16;
+
 /// A block with this many entries waits for no more. Each has only a small share of its cost.
 pub(crate) const JOURNAL_PACED_ENTRIES_MAX: usize = 16;
 

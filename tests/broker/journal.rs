@@ -2,6 +2,7 @@
 
 mod by_hand;
 mod first_records;
+mod page_cache;
 mod power_cuts;
 
 use std::fs;

@@ -90,6 +90,19 @@ impl Mount {
         run("mount", loops.into_iter().chain(place))
     }
 
+    /// Zeros the first sector with these bytes and leaves the page cache as it is, like a write-back that has failed.
+    pub fn lose_sector(&self, bytes: &[u8; 512]) {
+        run("sync", [OsStr::new("-f"), self.at.as_os_str()]).unwrap();
+        let image = self.image.as_ref().expect("the file system is in a file");
+        let disk = std::fs::read(image.path()).unwrap();
+        let sector = disk
+            .chunks(512)
+            .position(|it| it == bytes)
+            .expect("the bytes on the disk");
+        std::os::unix::fs::FileExt::write_all_at(image.as_file(), &[0; 512], 512 * sector as u64)
+            .unwrap();
+    }
+
     /// Cuts the power. Bytes that are not on the disk are lost, and all operations fail.
     pub fn cut_power(&self) {
         let program = ["-c", SHUT_DOWN].map(OsStr::new);

@@ -71,3 +71,16 @@ pub(crate) const DEFERRED_BYTES_MAX: u32 = 256 << 10;
 
 /// After so many small writes in a row, a partition syncs its segment, so that it can use the journal again.
 pub(crate) const SMALL_WRITES_MAX: u32 = 16;
+
+/// With `ringlog.durability=write`, a batch of this size is worth a write of its own to the page cache. Smaller ones share the journal.
+pub(crate) const BUFFERED_BATCH_BYTES_MIN: u32 = 2 << 10;
+
+/// Larger batches bypass the page cache. With them, a cloud volume runs out of bandwidth before it runs out of operations.
+pub(crate) const BUFFERED_BATCH_BYTES_MAX: u32 = 48 << 10;
+
+/// So does a larger write of many batches. That is worth the extra disk operation of a direct write after a buffered one.
+pub(crate) const BUFFERED_WRITE_BYTES_MAX: u32 = 256 << 10;
+
+/// With this many unsynced bytes in the page cache, a partition's writes wait for the disk again. A seal would otherwise have to
+/// write back a whole segment.
+pub(crate) const BUFFERED_BYTES_MAX: u32 = 16 << 20;

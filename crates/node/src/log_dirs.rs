@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf, absolute};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
@@ -30,6 +30,9 @@ pub struct LogDir {
     pub checkpoints: Checkpoints,
     #[doc(hidden)]
     pub journal_folder: JournalFolder,
+    /// The records of all shards that may be only in the page cache.
+    #[doc(hidden)]
+    pub buffered_bytes: AtomicU64,
     unreplayed: Mutex<BTreeSet<TopicPartition>>,
     leftovers: Mutex<Vec<PathBuf>>,
     spare_turn: Mutex<Option<(TopicPartition, MonoMs)>>,
@@ -61,6 +64,7 @@ impl LogDir {
             checkpoints: Checkpoints::read(path, was_clean),
             unreplayed: Mutex::new(journal_folder::left(path)),
             journal_folder: JournalFolder::of(path),
+            buffered_bytes: AtomicU64::default(),
             leftovers: Mutex::default(),
             spare_turn: Mutex::default(),
             producer_ids: UsedProducerIds::read(path),

@@ -110,7 +110,7 @@ fn read_header(
         header,
         body_at,
         lossy: LossyStrings::default(),
-        access: peer.access(&shard.image(), api),
+        access: peer.access(&shard.partitions.borrow_image(), api),
         peer: peer.clone(),
         frame,
         held,

@@ -22,7 +22,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::access::Operation;
-use crate::base::{PartitionIndex, ShardId, TopicId};
+use crate::base::{PartitionIndex, ShardId, TimestampMs, TopicId};
 use crate::log::Writer;
 use crate::metadata::{ClusterImage, Route, Topic};
 use crate::node::calls::shard::{ProduceItem, ProduceJob, ProduceResult};
@@ -157,8 +157,10 @@ impl Plan {
             is_exclusive: false,
         };
         let topics = named_once(&produce.topic_data);
-        let image = shard.image();
-        let is_transactional = has_transactional_records(produce);
+        let image = shard.partitions.borrow_image();
+        let (is_transactional, oldest) = summarize_batches(produce);
+        let age_ms = oldest.map(|it| shard.now().wall.0.saturating_sub(it.0));
+        request.peer.batch_age_ms.set(age_ms);
         let writes = |id| {
             request
                 .access
@@ -449,14 +451,19 @@ fn check(
     Ok(route)
 }
 
-/// True if any batch is part of a transaction.
-fn has_transactional_records(produce: &ProduceRequest<'_>) -> bool {
+/// Whether any batch is part of a transaction, and the earliest timestamp at which one begins.
+fn summarize_batches(produce: &ProduceRequest<'_>) -> (bool, Option<TimestampMs>) {
     let partitions = produce
         .topic_data
         .iter()
         .flat_map(|topic| &topic.partition_data);
-    let mut records = partitions.map(partition_records);
-    records.any(|records| transactional_header(records).is_some())
+    let mut is_transactional = false;
+    let oldest = partitions
+        .filter_map(|it| BatchHeader::parse(partition_records(it)).ok())
+        .inspect(|header| is_transactional |= header.attributes.is_transactional())
+        .map(|header| header.base_timestamp)
+        .min();
+    (is_transactional, oldest)
 }
 
 fn is_idempotent(records: &[u8]) -> bool {

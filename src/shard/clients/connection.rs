@@ -5,6 +5,7 @@
 //! complete, which fixes its place in the log. It is *completed* later, so that several requests share one sync. If too
 //! many requests or bytes are in flight, the socket is not read.
 
+mod lingering;
 mod login;
 pub(in crate::shard) mod migration;
 mod sending;
@@ -30,8 +31,9 @@ use crate::io::socket::Socket;
 use crate::io::timer::{Sleep, sleep};
 use crate::io::tls::Channel;
 use crate::limits::{
-    CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX, CONNECTION_TURN_US_MAX,
-    CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX, FAREWELL_MS_MAX, LOGIN_MS_MAX,
+    COALESCED_REQUEST_BYTES_MAX, CONNECTION_IN_FLIGHT_BYTES_MAX, CONNECTION_IN_FLIGHT_MAX,
+    CONNECTION_TURN_US_MAX, CONNECTION_TURNS_PER_POLL, CONNECTION_UNSENT_BYTES_MAX,
+    FAREWELL_MS_MAX, LOGIN_MS_MAX,
 };
 use crate::metrics::Cause;
 #[doc(inline)]
@@ -137,6 +139,7 @@ struct Connection {
     turn_end_us: u64,
     timings: Timings,
     traffic: migration::Traffic,
+    lingering: lingering::Lingering,
     /// Its place in the limits on connections.
     counted: Option<Box<Counted>>,
 }
@@ -233,6 +236,7 @@ impl Connection {
             turn_end_us: 0,
             timings: Timings::default(),
             traffic: migration::Traffic::default(),
+            lingering: lingering::Lingering::default(),
             counted,
         }
     }
@@ -506,7 +510,8 @@ impl Connection {
         }
         let waits = dispatch::waits(&frame);
         let api = dispatch::api_of(&self.peer, &frame);
-        let held = Held::new(&self.shard, &self.peer, frame.len());
+        let frame_bytes = frame.len();
+        let held = Held::new(&self.shard, &self.peer, frame_bytes);
         let state = State::start(&self.shard, &self.peer, frame, held, cx);
         let timing = self.timings.handled(api, self.peer.is_follower.get());
         self.in_flight.push_back(InFlight {
@@ -514,6 +519,7 @@ impl Connection {
             state,
             timing,
         });
+        self.note_lingering(frame_bytes, timing.handled_us);
         if self.should_move_after(api) {
             self.ending = Some(End::Move);
         }
@@ -522,6 +528,9 @@ impl Connection {
 
     /// A request has begun to arrive. Updates its length, if that is known, and the memory of its buffer.
     fn note_begun(&mut self) {
+        if self.received.expected_bytes() > Some(COALESCED_REQUEST_BYTES_MAX) {
+            self.socket.allow_delay(0);
+        }
         let (arrivals, arrival) = (&self.shard.clients.arrivals, &mut self.arrival);
         arrivals.expect(arrival, self.received.expected_bytes());
         arrivals.hold(arrival, self.received.held_bytes());

@@ -16,7 +16,7 @@ pub(super) struct Timing {
     pub api: Option<ApiKey>,
     is_of_follower: bool,
     began_us: u64,
-    handled_us: u64,
+    pub handled_us: u64,
 }
 
 /// A response that the kernel does not have completely yet.

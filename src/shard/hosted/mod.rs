@@ -1,5 +1,6 @@
 //! A partition on the shard that owns it: the pure state machine, the tail of its log in memory, and its files.
 
+mod buffered;
 pub(super) mod damages;
 pub(super) mod health;
 pub(super) mod load;
@@ -79,6 +80,9 @@ pub struct Hosted {
     pub epoch_file: Cell<EpochFile>,
     /// True if the recovery point is queued for writing.
     pub point_moved: Cell<bool>,
+    /// True while a write-back of its pages is queued or running.
+    pub(crate) awaits_write_back: Cell<bool>,
+    buffered: RefCell<Option<buffered::BufferedCharge>>,
     /// True while a job appends to the index files of the active segment.
     pub(crate) is_appending_index: Cell<bool>,
     /// The end of the log for which all files are complete, if the last shutdown was clean.
@@ -233,6 +237,8 @@ impl Hosted {
             last_append: Cell::default(),
             epoch_file: Cell::default(),
             point_moved: Cell::default(),
+            awaits_write_back: Cell::default(),
+            buffered: RefCell::default(),
             is_appending_index: Cell::default(),
             closed_at: Cell::default(),
             jobs: Cell::default(),
@@ -316,6 +322,11 @@ impl Hosted {
     /// The data directory with its files. It may be another one after a wait.
     pub fn log_dir(&self) -> Arc<LogDir> {
         self.place.borrow().log_dir.clone()
+    }
+
+    /// The same without touching a reference count that all cores share. Do not keep this while you wait.
+    pub(crate) fn borrow_log_dir(&self) -> Ref<'_, Arc<LogDir>> {
+        Ref::map(self.place.borrow(), |place| &place.log_dir)
     }
 
     /// The directory of its files. Do not keep this while you wait.

@@ -117,7 +117,7 @@ fn append_item(
     let hosted = partitions
         .get(item.partition)
         .ok_or_else(|| ProduceResult::failed(partitions.not_hosted(item.partition)))?;
-    let topic = hosted.topic.borrow().clone();
+    let topic = hosted.topic.borrow();
     if topic.internal && !job.internal_allowed {
         return Err(ProduceResult::failed(ErrorCode::InvalidTopicException));
     }
@@ -132,6 +132,7 @@ fn append_item(
         || check(&topic, partition, now.wall, job.version, &item.records),
         |checked| *checked,
     );
+    drop(topic);
     let (mut batch, bytes) = checked.map_err(|error| refused(&hosted, error))?;
     batch.appended_at(now.wall);
     // With acks=0, the client gets no response. But its request stays in flight until the batch is written, which

@@ -73,6 +73,11 @@ impl Partitions {
         self.image.borrow().clone()
     }
 
+    /// The same without touching a reference count that all cores share. Do not keep this while you wait.
+    pub(crate) fn borrow_image(&self) -> Ref<'_, Arc<ClusterImage>> {
+        self.image.borrow()
+    }
+
     /// The broker's settings, which are part of the image.
     pub fn config(&self) -> Ref<'_, BrokerConfig> {
         Ref::map(self.image.borrow(), |image| &**image.settings())

@@ -45,6 +45,8 @@ pub struct Peer {
     /// True while later requests must wait for the last started one. Its place in the log is not fixed yet, for instance
     /// because its batches are being decompressed. Or it must be answered first, because Kafka has a replica.
     pub is_exclusive: Cell<bool>,
+    /// The age of the oldest batch, if the request that has just started is a produce.
+    pub(crate) batch_age_ms: Cell<Option<i64>>,
     /// The id of the connection's newest fetch session, or 0. The session ends with the connection.
     pub fetch_session: Cell<i32>,
     /// True if its last Fetch was that of a follower.
@@ -90,6 +92,7 @@ impl Peer {
             client: OnceCell::new(),
             in_flight_bytes: Cell::new(0),
             is_exclusive: Cell::new(false),
+            batch_age_ms: Cell::new(None),
             fetch_session: Cell::new(0),
             is_follower: Cell::new(false),
             share_sessions: Default::default(),

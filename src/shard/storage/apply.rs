@@ -24,6 +24,7 @@ use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
 use crate::shard::storage::files::{create_segment, cut, write_indexes, write_snapshot};
 use crate::shard::storage::journal::{self, EntriesKept};
+use crate::shard::storage::write_backs::{has_buffer_room, needs_write_back};
 use crate::shard::storage::{reservations, spare};
 
 /// Operators set levels by this released name.
@@ -53,9 +54,9 @@ struct Begun {
 pub(crate) enum DiskOp {
     Write,
     DurableWrite,
-    /// The sync belongs to a round of this directory.
     Sync {
-        log_dir: TopicId,
+        /// The directory whose round it belongs to. A write-back belongs to none.
+        round: Option<TopicId>,
     },
 }
 
@@ -97,6 +98,7 @@ impl Storage {
                 Effect::Reserve(op) => self.reserve(hosted, op),
                 Effect::Write(op) => self.write(hosted, op),
                 Effect::Journal => self.journal(hosted),
+                Effect::Sync(op) if needs_write_back(hosted) => self.begin_sync(hosted, op, None),
                 Effect::Sync(op) => self.sync(hosted, op),
                 Effect::Seal(seal) => self.seal(hosted, *seal),
                 Effect::Delete(segment) => self.delete(hosted, segment),
@@ -229,13 +231,17 @@ impl Storage {
                 hosted.state.borrow_mut().on_written(result, effects);
                 self.count_unwritten(hosted);
             }
-            DiskOp::Sync { log_dir } => {
-                self.sync_ended(log_dir);
+            DiskOp::Sync { round } => {
+                self.sync_ended(round);
                 hosted.state.borrow_mut().on_synced(result, effects);
             }
         }
         if !matches!(op, DiskOp::Write) {
             self.recovery_point_moved(hosted);
+        }
+        if hosted.count_buffered() {
+            self.apply(hosted, effects);
+            return self.write_back_if_due(hosted);
         }
         // Also after a sync, because a burst may have ended during it.
         if self.recovery_points.lacks_sync(&hosted.state.borrow()) {
@@ -245,13 +251,18 @@ impl Storage {
     }
 
     fn write(self: &Rc<Self>, hosted: &Rc<Hosted>, op: WriteOp) {
+        let mut is_buffered = hosted.state.borrow().writes().is_write_buffered();
+        let lacks_room = is_buffered && !has_buffer_room(hosted);
         match self.files.get((hosted.id, op.segment)) {
-            Some(file) => self.submit_write(hosted, &file, op),
-            None => {
+            Some(file) if !lacks_room => self.submit_write(hosted, &file, op, is_buffered),
+            _ => {
                 let (storage, hosted) = (self.clone(), hosted.clone());
                 spawn(async move {
+                    if lacks_room {
+                        is_buffered = storage.await_buffer_room(&hosted).await;
+                    }
                     match storage.file_in_the_end(&hosted, op.segment).await {
-                        Ok(file) => storage.submit_write(&hosted, &file, op),
+                        Ok(file) => storage.submit_write(&hosted, &file, op, is_buffered),
                         Err(error) => storage.not_begun(&hosted, DiskOp::Write, &error),
                     }
                 });
@@ -259,7 +270,13 @@ impl Storage {
         }
     }
 
-    fn submit_write(self: &Rc<Self>, hosted: &Rc<Hosted>, file: &Arc<SegmentFile>, op: WriteOp) {
+    fn submit_write(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        file: &Arc<SegmentFile>,
+        op: WriteOp,
+        is_buffered: bool,
+    ) {
         let Some(pages) = hosted.pages(&op) else {
             unreachable!("what is not written yet is in memory");
         };
@@ -269,6 +286,9 @@ impl Storage {
             self.metrics.disk_syncs.increment();
             let id = self.disk.submit_durable_write(file, pages, op.file_from);
             (id, DiskOp::DurableWrite)
+        } else if is_buffered {
+            let id = self.disk.submit_buffered_write(file, pages, op.file_from);
+            (id, DiskOp::Write)
         } else {
             let id = self.disk.submit_write(file, pages, op.file_from);
             (id, DiskOp::Write)

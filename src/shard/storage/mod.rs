@@ -33,6 +33,7 @@ mod syncs;
 mod truncation;
 mod unwritten;
 pub(crate) mod watchers;
+mod write_backs;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -65,6 +66,7 @@ pub struct Storage {
     disk: DiskRing,
     disk_ops: apply::DiskOps,
     syncs: syncs::SyncRounds,
+    write_backs: write_backs::WriteBacks,
     /// One for each data directory, so that none has to wait for another disk.
     founding: Vec<Rc<founding::Founding>>,
     journals: Vec<Rc<journal::Journal>>,
@@ -103,6 +105,7 @@ impl Storage {
             disk: DiskRing::new(DISK_RING_ENTRIES),
             disk_ops: Default::default(),
             syncs: Default::default(),
+            write_backs: Default::default(),
             founding: start
                 .log_dirs
                 .iter()
@@ -161,7 +164,7 @@ impl Storage {
         if before == 0 && now > 0 && self.journals.len() > 1 {
             hosted
                 .unwritten_directory
-                .set(self.directory_index(&hosted.log_dir()));
+                .set(self.directory_index(&hosted.borrow_log_dir()));
         }
         self.unwritten
             .count(hosted.unwritten_directory.get(), before, now);

@@ -21,12 +21,12 @@ use crate::io::fs::WriteFile;
 use crate::io::timer::{TaskBell, sleep};
 use crate::limits::{
     INDEX_ENTRIES_IN_MEMORY_MAX, RECOVERY_POINT_PAUSE_MS, RECOVERY_POINTS_PER_ROUND, RESCAN_BYTES,
-    WAYPOINT_BYTES_PER_ROUND, WAYPOINT_DISK_DISTANCE, WAYPOINT_DISTANCE_MIN,
+    UNSYNCED_DISTANCE_MAX, WAYPOINT_BYTES_PER_ROUND, WAYPOINT_DISK_DISTANCE, WAYPOINT_DISTANCE_MIN,
     WAYPOINT_DISTANCE_PER_PRODUCER,
 };
-use crate::log::SparseIndex;
 use crate::log::files::{RECOVERY_POINT, WAYPOINTS, format_recovery_point};
 use crate::log::waypoints::WaypointWrite;
+use crate::log::{Durability, SparseIndex};
 use crate::partition::Partition;
 use crate::shard::hosted::{FileJob, Hosted};
 use crate::shard::storage::{Storage, active_index};
@@ -53,7 +53,10 @@ struct Points {
 impl RecoveryPoints {
     /// The distance of two waypoints of a partition.
     fn distance(&self, state: &Partition) -> u32 {
-        let share = RESCAN_BYTES / self.partitions.get().max(1);
+        let mut share = RESCAN_BYTES / self.partitions.get().max(1);
+        if state.log().config().durability == Durability::Write {
+            share = share.min(UNSYNCED_DISTANCE_MAX);
+        }
         let for_producers = state.log().producers().len() * WAYPOINT_DISTANCE_PER_PRODUCER;
         let distance = u32::try_from(share.max(for_producers)).unwrap_or(u32::MAX);
         distance.max(WAYPOINT_DISTANCE_MIN)
@@ -149,6 +152,10 @@ impl Storage {
     /// Syncs a partition that has become idle long after its last waypoint. Syncs that complete while an earlier waypoint waits for its
     /// round get no waypoint of their own, and the records after them may be too few to cause another sync.
     pub(crate) fn catch_up_waypoints(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        // Its pages would otherwise count towards the limit of the page cache for ever.
+        if hosted.count_buffered() {
+            return self.queue_write_back(hosted);
+        }
         let state = hosted.state.borrow();
         if state.recovery_point() == state.log().log_end_offset() {
             return;

@@ -85,20 +85,25 @@ impl Storage {
             self.syncs.bell.rung().await;
             let begun = self.syncs.rounds.borrow_mut().begin();
             for (log_dir, (hosted, op)) in begun {
-                self.begin_sync(&hosted, op, log_dir);
+                self.begin_sync(&hosted, op, Some(log_dir));
             }
         }
     }
 
-    fn begin_sync(self: &Rc<Self>, hosted: &Rc<Hosted>, op: SyncOp, log_dir: TopicId) {
+    pub(super) fn begin_sync(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        op: SyncOp,
+        round: Option<TopicId>,
+    ) {
         if let Some(file) = self.files.get((hosted.id, op.segment)) {
-            return self.submit_sync(hosted, &file, log_dir);
+            return self.submit_sync(hosted, &file, round);
         }
         let (storage, hosted) = (self.clone(), hosted.clone());
         spawn(async move {
             match storage.file_in_the_end(&hosted, op.segment).await {
-                Ok(file) => storage.submit_sync(&hosted, &file, log_dir),
-                Err(error) => storage.not_begun(&hosted, DiskOp::Sync { log_dir }, &error),
+                Ok(file) => storage.submit_sync(&hosted, &file, round),
+                Err(error) => storage.not_begun(&hosted, DiskOp::Sync { round }, &error),
             }
         });
     }
@@ -107,17 +112,17 @@ impl Storage {
         self: &Rc<Self>,
         hosted: &Rc<Hosted>,
         file: &Arc<SegmentFile>,
-        log_dir: TopicId,
+        round: Option<TopicId>,
     ) {
         self.metrics.disk_syncs.increment();
         hosted.state.borrow_mut().sync_begins();
         let id = self.disk.submit_fdatasync(file);
-        self.disk_ops.open(id, hosted, DiskOp::Sync { log_dir });
+        self.disk_ops.open(id, hosted, DiskOp::Sync { round });
     }
 
-    /// A sync in this directory has ended, with or without an error.
-    pub(crate) fn sync_ended(&self, log_dir: TopicId) {
-        if self.syncs.rounds.borrow_mut().end(log_dir) {
+    /// A sync has ended, with or without an error.
+    pub(crate) fn sync_ended(&self, round: Option<TopicId>) {
+        if round.is_some_and(|it| self.syncs.rounds.borrow_mut().end(it)) {
             self.syncs.bell.ring();
         }
     }

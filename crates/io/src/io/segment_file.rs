@@ -1,5 +1,5 @@
-//! A segment file. It is opened for direct writes where the file system supports them, and for cached reads, which
-//! sendfile needs.
+//! A segment file. It is opened for direct writes where the file system supports them, and a second time for sendfile and
+//! for writes through the page cache.
 //!
 //! Most functions here block, except for simple getters like [`SegmentFile::is_direct`]. Call them from
 //! [`blocking::run`](super::blocking::run). Writes go through [`disk`](super::disk).
@@ -36,7 +36,7 @@ impl SegmentFile {
     pub fn open_for_append(path: &Path) -> io::Result<SegmentFile> {
         Ok(SegmentFile {
             path: path.to_owned(),
-            cached: File::open(path)?,
+            cached: File::options().read(true).write(true).open(path)?,
             writer: Some(WriteFile::open_direct(path)?),
         })
     }
@@ -93,6 +93,13 @@ impl SegmentFile {
         unsafe { libc::posix_fadvise(fd, from, 0, libc::POSIX_FADV_DONTNEED) };
     }
 
+    /// Makes reads from `position` on see what the disk has or will get. After a failed write-back, the kernel keeps the lost pages
+    /// in its cache as clean ones.
+    #[doc(hidden)]
+    pub fn drop_clean_pages(&self, position: u64) {
+        self.evict_from(position - position % FOLIO_BYTES_MAX);
+    }
+
     fn seek_data(&self, position: u64) -> io::Result<Option<u64>> {
         let from = i64::try_from(position).map_err(|_| io::ErrorKind::InvalidInput)?;
         // SAFETY: lseek takes no pointers, and the descriptor is open.
@@ -108,7 +115,7 @@ impl SegmentFile {
     }
 
     #[cfg(not(feature = "sim"))]
-    pub(super) fn read_fd(&self) -> std::os::fd::RawFd {
+    pub(super) fn cached_fd(&self) -> std::os::fd::RawFd {
         self.cached.as_raw_fd()
     }
 }
@@ -136,7 +143,7 @@ impl ReadAt for SegmentFile {
         match self.seek_data(position)? {
             // A folio that begins before the position has stayed whole. Its records are worth keeping in any other case.
             Some(found) if found == position && !position.is_multiple_of(FOLIO_BYTES_MAX) => {
-                self.evict_from(position - position % FOLIO_BYTES_MAX);
+                self.drop_clean_pages(position);
                 self.seek_data(position)
             }
             found => Ok(found),

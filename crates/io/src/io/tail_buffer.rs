@@ -163,7 +163,11 @@ impl TailBuffer {
     }
 
     fn overlapping(&self, from: u64, to: u64) -> impl Iterator<Item = &Held> {
-        let first = self.chunks.partition_point(|chunk| chunk.end() <= from);
+        let first = match self.chunks.back() {
+            // The usual case needs no search.
+            Some(last) if (last.base..last.end()).contains(&from) => self.chunks.len() - 1,
+            _ => self.chunks.partition_point(|chunk| chunk.end() <= from),
+        };
         let rest = self.chunks.range(first..);
         rest.take_while(move |chunk| chunk.base < to)
     }

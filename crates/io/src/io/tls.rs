@@ -165,6 +165,15 @@ impl Channel {
         }
     }
 
+    /// Allows the shard to notice new data up to `delay_us` late, if that saves many wake-ups. Call it after each request.
+    #[doc(hidden)]
+    pub fn allow_delay(&mut self, delay_us: u64) {
+        match self {
+            Channel::Plain(socket) => socket.allow_delay(delay_us),
+            Channel::Tls(tls) => tls.socket.allow_delay(delay_us),
+        }
+    }
+
     /// Signals to the peer that nothing more will be sent. Receiving goes on.
     pub fn end_sending(&mut self) {
         match self {

@@ -16,12 +16,12 @@
 
 use std::ops::Deref;
 
-use crate::protocol::crc::{crc32c, crc32c_append};
 use thiserror::Error;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::limits::PAGE_BYTES;
+use crate::protocol::crc::{crc32c, crc32c_append};
 
 const MAGIC: [u8; 8] = *b"RLJOURNL";
 const VERSION: u32 = 1;

@@ -45,7 +45,7 @@ impl RecentBatches {
         if offset < first.base_offset {
             return None;
         }
-        let at = self.batches.partition_point(|b| b.last_offset < offset);
+        let at = self.partition_point(|b| b.last_offset < offset);
         (at < self.batches.len()).then_some(at)
     }
 
@@ -55,7 +55,16 @@ impl RecentBatches {
 
     /// The number of batches from `from` on that satisfy `inside`. These must be consecutive.
     pub(crate) fn end_of(&self, from: usize, inside: impl Fn(&RecentBatch) -> bool) -> usize {
-        self.batches.partition_point(inside).max(from)
+        self.partition_point(inside).max(from)
+    }
+
+    /// Most readers want the newest batches, and each step of a binary search would miss the processor's cache.
+    fn partition_point(&self, is_before: impl Fn(&RecentBatch) -> bool) -> usize {
+        const NEWEST: usize = 4;
+        match self.batches.iter().rev().take(NEWEST).position(&is_before) {
+            Some(after) => self.batches.len() - after,
+            None => self.batches.partition_point(is_before),
+        }
     }
 
     /// Forgets batches that are no longer in memory according to `gone`, oldest first.

@@ -17,8 +17,6 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::protocol::crc::{crc32c, crc32c_append};
-
 use super::files::{format_leader_epochs, parse_leader_epochs};
 use super::index::{self, encode_offsets, encode_times};
 use super::journal::take;
@@ -28,6 +26,7 @@ use super::transactions::{AbortedTxn, Transactions, decode_aborted, encode_abort
 use super::{ActiveSegment, BatchInfo, LeaderEpochs, Log, Producers, Segment};
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TimestampMs};
+use crate::protocol::crc::{crc32c, crc32c_append};
 use crate::protocol::records::NO_TIMESTAMP;
 
 /// The checksums begin with these bytes, so a file of another version has no intact waypoint.

@@ -7,8 +7,9 @@
 //! of the log, and a sync of the current segment covers everything before it.
 //!
 //! Small appends may go to a journal first, and to the segment later; see [`journaling`]. Some writes need no sync; see
-//! [`durable_writes`].
+//! [`durable_writes`]. Others go through the page cache; see [`buffered_writes`].
 
+mod buffered_writes;
 mod durable_writes;
 mod journaling;
 mod space;
@@ -21,6 +22,7 @@ use thiserror::Error;
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
 use crate::limits::{PAGE_BYTES, RESERVE_STEP_MAX_BYTES};
+use buffered_writes::Buffering;
 use journaling::Journaling;
 #[doc(hidden)]
 pub use journaling::{FilesNote, JournalOp, Journaled};
@@ -144,6 +146,7 @@ pub struct WriteQueue {
     /// The place of the synced offset: a segment, and a position in its file.
     synced_place: (Offset, u32),
     journal: Journaling,
+    buffering: Buffering,
 }
 
 impl WriteQueue {
@@ -169,6 +172,7 @@ impl WriteQueue {
             synced_offset: end_offset,
             synced_place: (segment, position),
             journal: Journaling::new(end_offset, (segment, position)),
+            buffering: Buffering::default(),
         };
         queue.lanes.push_back(Lane {
             written: position,
@@ -190,6 +194,7 @@ impl WriteQueue {
     pub fn appended(&mut self, end_position: u32, end_offset: Offset) {
         if let Some(lane) = self.lanes.back_mut() {
             debug_assert!(end_position > lane.appended && end_offset > lane.end_offset);
+            self.buffering.last_batch_bytes = end_position - lane.appended;
             lane.appended = end_position;
             lane.end_offset = end_offset;
             lane.ends.push_back((end_position, end_offset));
@@ -241,7 +246,9 @@ impl WriteQueue {
             file_to,
             data_end,
         });
-        self.note_write(data_end - lane.written);
+        let bytes = data_end - lane.written;
+        self.note_write(bytes);
+        self.plan_buffering(bytes);
         self.write
     }
 

@@ -180,6 +180,8 @@ impl Partition {
         let config = self.log.config();
         self.writes
             .set_segment_size(config.segment_bytes, config.preallocate);
+        self.writes
+            .allow_buffered_writes(config.durability == Durability::Write);
         self.role.set_limits(roles::limits(config));
         self.admit_to_journal();
     }

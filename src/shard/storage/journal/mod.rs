@@ -286,13 +286,19 @@ impl Storage {
         });
     }
 
+    /// The time for which records that have lingered may wait for others. It is 0 without journals.
+    pub(crate) fn journal_interval_us(&self) -> u64 {
+        let journal = self.journals.first().filter(|it| it.files_max > 0);
+        journal.map_or(0, |it| it.interval_us)
+    }
+
     fn journal_in(&self, log_dir: &Arc<LogDir>) -> &Journal {
         &self.journals[self.directory_index(log_dir)]
     }
 
     /// Gives a partition a place in the next block.
     pub(super) fn journal(&self, hosted: &Rc<Hosted>) {
-        let journal = self.journal_in(&hosted.log_dir());
+        let journal = self.journal_in(&hosted.borrow_log_dir());
         journal.waiting.borrow_mut().push_back(hosted.clone());
         journal.round_bell.ring();
     }

@@ -18,10 +18,11 @@ use crate::io::chunk::ChunkSlice;
 use crate::io::clock::{self, mono_us};
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
+use crate::io::socket::is_coalescing;
 use crate::io::timer::in_time;
 use crate::limits::{
-    JOURNAL_BLOCK_BYTES_MAX, JOURNAL_DEMAND_MIN, JOURNAL_ENTRY_BYTES_MAX, JOURNAL_FILE_BYTES,
-    JOURNAL_UNSYNCED_BYTES_MAX, JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
+    COALESCED_DELAY_US_MAX, JOURNAL_BLOCK_BYTES_MAX, JOURNAL_DEMAND_MIN, JOURNAL_ENTRY_BYTES_MAX,
+    JOURNAL_FILE_BYTES, JOURNAL_UNSYNCED_BYTES_MAX, JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
 };
 use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target};
 use crate::log::write_plan::{FilesNote, JournalOp, Journaled};
@@ -108,6 +109,10 @@ impl Writer {
     fn pause(&self) -> Option<Duration> {
         let waiting = self.journal.waiting.borrow();
         let us = Some(self.pace.pause_us(waiting.len(), mono_us)).filter(|us| *us > 0)?;
+        // Coalesced requests arrive together, once per interval. So no more would come during the rest of this one.
+        if is_coalescing() && us < self.journal.interval_us.min(COALESCED_DELAY_US_MAX) / 2 {
+            return None;
+        }
         let now = clock::now().wall;
         let may_wait = |hosted: &Rc<Hosted>| has_lingered(hosted.batch_began.get(), now);
         (waiting.iter().all(may_wait)).then(|| Duration::from_micros(us))

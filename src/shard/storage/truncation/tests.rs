@@ -1,4 +1,5 @@
 mod deletions;
+mod page_cache;
 
 use std::path::PathBuf;
 use std::sync::Arc;

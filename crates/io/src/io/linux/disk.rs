@@ -60,7 +60,7 @@ impl DiskRing {
         pieces: Vec<WritePiece>,
         position: u64,
     ) -> OpId {
-        self.write(file, pieces, position, 0)
+        self.write(file, pieces, position, Mode::Direct)
     }
 
     /// The same for a write that is durable when it completes. It does nothing for earlier writes.
@@ -71,7 +71,18 @@ impl DiskRing {
         pieces: Vec<WritePiece>,
         position: u64,
     ) -> OpId {
-        self.write(file, pieces, position, libc::RWF_DSYNC)
+        self.write(file, pieces, position, Mode::Durable)
+    }
+
+    /// The same for a write that completes once the page cache has it.
+    #[doc(hidden)]
+    pub fn submit_buffered_write(
+        &self,
+        file: &Arc<SegmentFile>,
+        pieces: Vec<WritePiece>,
+        position: u64,
+    ) -> OpId {
+        self.write(file, pieces, position, Mode::Buffered)
     }
 
     fn write(
@@ -79,7 +90,7 @@ impl DiskRing {
         file: &Arc<SegmentFile>,
         pieces: Vec<WritePiece>,
         position: u64,
-        flags: i32,
+        mode: Mode,
     ) -> OpId {
         let total = pieces.iter().map(WritePiece::len_bytes).sum();
         self.enqueue(
@@ -87,7 +98,7 @@ impl DiskRing {
             Work::Write(Write {
                 pieces,
                 position,
-                flags,
+                mode,
                 total,
                 written: 0,
                 stalled: 0,
@@ -154,11 +165,17 @@ enum Work {
     Sync,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Direct,
+    Durable,
+    Buffered,
+}
+
 struct Write {
     pieces: Vec<WritePiece>,
     position: u64,
-    /// The flags of pwritev2(2).
-    flags: i32,
+    mode: Mode,
     total: usize,
     written: usize,
     /// The number of consecutive short writes that did not complete a page.
@@ -170,7 +187,10 @@ struct Write {
 impl Op {
     fn call(&mut self) -> io::Result<FileCall<'_>> {
         Ok(FileCall {
-            fd: self.file.writer()?.fd(),
+            fd: match &self.work {
+                Work::Write(write) if write.mode == Mode::Buffered => self.file.cached_fd(),
+                _ => self.file.writer()?.fd(),
+            },
             path: self.file.path(),
             kind: match &mut self.work {
                 Work::Write(write) => write.rest(),
@@ -212,7 +232,10 @@ impl Write {
         FileCallKind::Write {
             vectors: &self.vectors,
             position: self.position + self.written as u64,
-            flags: self.flags,
+            flags: match self.mode {
+                Mode::Durable => libc::RWF_DSYNC,
+                Mode::Direct | Mode::Buffered => 0,
+            },
         }
     }
 

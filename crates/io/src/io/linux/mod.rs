@@ -12,6 +12,7 @@
 pub mod alarm;
 pub mod blocking;
 pub mod clock;
+mod coalescing;
 pub mod connect;
 pub mod disk;
 mod epoll;

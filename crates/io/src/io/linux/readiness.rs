@@ -6,9 +6,10 @@
 use std::cell::{Cell, RefCell};
 use std::io;
 use std::os::fd::RawFd;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::task::{Context, Poll, Waker};
 
+use super::coalescing::{self, Coalescer};
 use super::executor::give_way;
 use super::operation::{Sink, WatchKey};
 use super::reactor::{self, Reactor};
@@ -27,6 +28,10 @@ struct Watch {
     fd: RawFd,
     events: u32,
     key: Cell<Option<WatchKey>>,
+    /// Reports the events instead of the reactor, for as long as it exists.
+    coalescer: RefCell<Weak<Coalescer>>,
+    /// True if an event has arrived since the last request for coalescing.
+    has_woken: Cell<bool>,
     /// Events that have arrived but were not handled yet.
     told: Cell<u32>,
     /// True if the peer has closed its side, or the connection is broken.
@@ -49,17 +54,7 @@ impl Readiness {
     }
 
     fn new(fd: RawFd, events: u32) -> Readiness {
-        let watch = Rc::new(Watch {
-            reactor: reactor::current(),
-            fd,
-            events,
-            key: Cell::new(None),
-            told: Cell::new(0),
-            ended: Cell::new(false),
-            failed: Cell::new(None),
-            dropped: Cell::new(false),
-            waiting: RefCell::new(None),
-        });
+        let watch = Watch::new(fd, events);
         watch.arm();
         Readiness { watch }
     }
@@ -79,6 +74,33 @@ impl Readiness {
         self.watch.ended.get()
     }
 
+    /// Allows events to be [reported](coalescing) up to `interval_us` late.
+    pub(super) fn coalesce(&mut self, interval_us: u64) {
+        let old = &self.watch;
+        if old.is_coalesced() || !old.has_woken.take() {
+            return;
+        }
+        let Some(coalescer) = coalescing::count_wake_up(interval_us) else {
+            return;
+        };
+        // The old watch still gets the result of its cancellation. No event is lost, because a new one reports the current state.
+        let watch = Watch::new(old.fd, old.events);
+        if coalescer.watch(old.fd, old.events, watch.clone()).is_ok() {
+            watch.coalescer.replace(Rc::downgrade(&coalescer));
+            watch.told.set(old.told.get());
+            watch.ended.set(old.ended.get());
+            watch.waiting.swap(&old.waiting);
+            *self = Readiness { watch };
+        }
+    }
+
+    /// Reports events at once again.
+    pub(super) fn end_coalescing(&self) {
+        if self.watch.leave_coalescer() {
+            self.watch.arm();
+        }
+    }
+
     fn poll(&self, cx: &mut Context<'_>, events: u32) -> Poll<io::Result<()>> {
         let watch = &*self.watch;
         if let Some(code) = watch.failed.take() {
@@ -89,7 +111,7 @@ impl Readiness {
             watch.told.set(told & !events);
             return Poll::Ready(Ok(()));
         }
-        if watch.key.get().is_none() {
+        if watch.key.get().is_none() && !watch.is_coalesced() {
             self.watch.arm();
             if watch.failed.get().is_some() {
                 // Callers retry in a loop, which must not keep the other tasks from running.
@@ -109,6 +131,7 @@ impl Drop for Readiness {
     fn drop(&mut self) {
         self.watch.dropped.set(true);
         self.watch.waiting.take();
+        self.watch.leave_coalescer();
         if let Some(key) = self.watch.key.get() {
             self.watch.reactor.unwatch(self.watch.fd, key);
         }
@@ -116,6 +139,32 @@ impl Drop for Readiness {
 }
 
 impl Watch {
+    fn new(fd: RawFd, events: u32) -> Rc<Watch> {
+        Rc::new(Watch {
+            reactor: reactor::current(),
+            fd,
+            events,
+            key: Cell::new(None),
+            coalescer: RefCell::default(),
+            has_woken: Cell::new(false),
+            told: Cell::new(0),
+            ended: Cell::new(false),
+            failed: Cell::new(None),
+            dropped: Cell::new(false),
+            waiting: RefCell::new(None),
+        })
+    }
+
+    fn is_coalesced(&self) -> bool {
+        self.coalescer.borrow().strong_count() > 0
+    }
+
+    /// Returns false if the watch was not coalesced.
+    fn leave_coalescer(&self) -> bool {
+        let coalescer = self.coalescer.take().upgrade();
+        coalescer.inspect(|it| it.unwatch(self.fd)).is_some()
+    }
+
     fn arm(self: &Rc<Self>) {
         match self.reactor.watch(self.fd, self.events, self.clone()) {
             Ok(key) => self.key.set(Some(key)),
@@ -145,6 +194,7 @@ impl Sink for Watch {
         match u32::try_from(result) {
             Ok(events) => {
                 self.tell(events);
+                self.has_woken.set(true);
                 if !more {
                     self.arm();
                 }

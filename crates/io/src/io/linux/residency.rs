@@ -40,7 +40,7 @@ pub fn is_resident(file: &SegmentFile, position: u64, len: u64) -> bool {
     if len == 0 {
         return true;
     }
-    let fd = file.read_fd();
+    let fd = file.cached_fd();
     let cached = cached_pages(fd, position, len);
     cached.is_none_or(|cached| cached >= pages_of(position, len))
         && [position, position + len / 2, position + len - 1]
@@ -103,12 +103,13 @@ pub fn warm(file: &SegmentFile, position: u64, len: u64) -> io::Result<()> {
     let offset = |value| i64::try_from(value).map_err(|_| io::ErrorKind::InvalidInput);
     let (mut at, end) = (offset(position)?, offset(position.saturating_add(len))?);
     // SAFETY: fadvise takes no pointers. It starts the reads. If it fails, the code below is only slower.
-    unsafe { libc::posix_fadvise(file.read_fd(), at, end - at, libc::POSIX_FADV_WILLNEED) };
+    unsafe { libc::posix_fadvise(file.cached_fd(), at, end - at, libc::POSIX_FADV_WILLNEED) };
     let sink = null_device()?;
     while at < end {
         let count = usize::try_from(end - at).unwrap_or(usize::MAX);
         // SAFETY: both descriptors are open, and the offset is a live local.
-        let moved = unsafe { libc::sendfile(sink.as_raw_fd(), file.read_fd(), &raw mut at, count) };
+        let moved =
+            unsafe { libc::sendfile(sink.as_raw_fd(), file.cached_fd(), &raw mut at, count) };
         match moved {
             0 => return Err(io::ErrorKind::UnexpectedEof.into()),
             1.. => {}

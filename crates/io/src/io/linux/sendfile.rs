@@ -91,7 +91,7 @@ fn send_file(fd: RawFd, file: &SegmentFile, offset: u64, len: u64) -> io::Result
     let offered = len.min(SENDFILE_BYTES);
     let mut from = i64::try_from(offset).map_err(|_| io::ErrorKind::InvalidInput)?;
     // SAFETY: both descriptors are open, and the offset is a live local.
-    let sent = unsafe { libc::sendfile(fd, file.read_fd(), &raw mut from, offered as usize) };
+    let sent = unsafe { libc::sendfile(fd, file.cached_fd(), &raw mut from, offered as usize) };
     if sent == 0 {
         // The file is shorter than the frame's length says, so the connection must end.
         return Err(io::ErrorKind::UnexpectedEof.into());

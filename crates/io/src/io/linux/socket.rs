@@ -10,6 +10,8 @@ use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::task::{Context, Poll, ready};
 
+#[doc(hidden)]
+pub use super::coalescing::is_coalescing;
 use super::executor::give_way;
 use super::listener::RawConnection;
 use super::readiness::Readiness;
@@ -197,6 +199,13 @@ impl Socket {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 result => return Poll::Ready(result),
             }
+        }
+    }
+
+    pub(in crate::io) fn allow_delay(&mut self, delay_us: u64) {
+        match delay_us {
+            0 => self.readiness.end_coalescing(),
+            _ => self.readiness.coalesce(delay_us),
         }
     }
 

@@ -70,6 +70,17 @@ impl DiskRing {
         self.write(file, pieces, position, true)
     }
 
+    /// A power cut may lose any part of it, as of any write that is not synced. Failed write-backs are not simulated.
+    #[doc(hidden)]
+    pub fn submit_buffered_write(
+        &self,
+        file: &Arc<SegmentFile>,
+        pieces: Vec<WritePiece>,
+        position: u64,
+    ) -> OpId {
+        self.write(file, pieces, position, false)
+    }
+
     fn write(
         &self,
         file: &Arc<SegmentFile>,

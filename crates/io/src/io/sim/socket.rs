@@ -117,6 +117,14 @@ impl Socket {
 
     /// The simulated network has no memory to free.
     pub(in crate::io) fn discard_on_close(&self) {}
+
+    /// Simulated wake-ups cost nothing, and the network has delays of its own.
+    pub(in crate::io) fn allow_delay(&mut self, _delay_us: u64) {}
+}
+
+#[doc(hidden)]
+pub fn is_coalescing() -> bool {
+    false
 }
 
 /// The next bytes to send. Bytes of a file are read only now, as by sendfile.

@@ -265,6 +265,9 @@ impl WriteQueue {
         if self.journal.bytes_max == 0 || lane.complete || self.is_out_of_space() {
             return false;
         }
+        if self.buffering.bypasses_journal() && !self.journal.may_precede_files {
+            return false;
+        }
         let from = self.next_entry_from(lane);
         lane.appended - from <= self.journal.bytes_max
             && lane.position_of(self.journal.in_memory) <= from
@@ -287,7 +290,7 @@ impl WriteQueue {
         self.lanes.front().map_or(0, unsynced)
     }
 
-    pub(crate) fn is_segment_sync_wanted(&self) -> bool {
+    pub fn is_segment_sync_wanted(&self) -> bool {
         self.synced_offset < self.journal.sync_wanted
     }
 
@@ -303,7 +306,8 @@ impl WriteQueue {
             .front()
             .is_some_and(|it| !self.is_for_journal(it));
         let journal = &mut self.journal;
-        journal.small_writes = match is_excluded && bytes <= journal.bytes_max {
+        let is_small = bytes <= journal.bytes_max && !self.buffering.bypasses_journal();
+        journal.small_writes = match is_excluded && is_small {
             true => journal.small_writes + 1,
             false => 0,
         };

@@ -5,66 +5,42 @@
 
 use std::cell::RefCell;
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
-use std::ptr;
+use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use rustc_hash::FxHashMap;
 
+use super::instance::Epoll;
 use super::writers::{Ended, Writers};
 use crate::io::linux::operation::{FileCall, Sink, Wait, WatchKey};
 use crate::io::linux::threads::Employer;
 
-/// The events of one turn. The kernel keeps further ones, and reports them first in the next turn.
-const EVENTS_MAX: usize = 1024;
 /// The key of the writers' doorbell, which only ends the wait.
 const DOORBELL: u64 = 0;
-
-// So the events need no translation.
-const _: () = assert!(
-    libc::EPOLLIN == libc::POLLIN as i32
-        && libc::EPOLLOUT == libc::POLLOUT as i32
-        && libc::EPOLLERR == libc::POLLERR as i32
-        && libc::EPOLLHUP == libc::POLLHUP as i32
-        && libc::EPOLLRDHUP == libc::POLLRDHUP as i32
-);
 
 pub(in crate::io::linux) struct Poller(RefCell<State>);
 
 struct State {
-    epoll: OwnedFd,
+    epoll: Epoll,
     /// The receivers of watches and calls, with their tokens. No key is used twice, so a late event finds nobody.
     sinks: FxHashMap<u64, (Rc<dyn Sink>, usize)>,
     last_key: u64,
     writers: Writers,
-    events: Box<[libc::epoll_event]>,
     ended: Vec<Ended>,
-    /// False once the kernel has refused epoll_pwait2 (Linux 5.11). Waits are then rounded up to milliseconds.
-    has_exact_waits: bool,
 }
 
 impl Poller {
     pub(in crate::io::linux) fn new(employer: Employer) -> io::Result<Poller> {
-        // SAFETY: epoll_create1 takes no pointers, and its new descriptor has no other owner.
-        let epoll =
-            unsafe { OwnedFd::from_raw_fd(checked(libc::epoll_create1(libc::EPOLL_CLOEXEC))?) };
         let state = State {
-            epoll,
+            epoll: Epoll::new()?,
             sinks: FxHashMap::default(),
             last_key: DOORBELL,
             writers: Writers::new(employer)?,
-            events: vec![libc::epoll_event { events: 0, u64: 0 }; EVENTS_MAX].into(),
             ended: Vec::new(),
-            has_exact_waits: true,
         };
         let doorbell = state.writers.doorbell().as_raw_fd();
-        state.control(
-            libc::EPOLL_CTL_ADD,
-            doorbell,
-            libc::EPOLLIN as u32,
-            DOORBELL,
-        )?;
+        state.epoll.add(doorbell, libc::EPOLLIN as u32, DOORBELL)?;
         Ok(Poller(RefCell::new(state)))
     }
 
@@ -76,7 +52,7 @@ impl Poller {
     ) -> io::Result<WatchKey> {
         let mut state = self.0.borrow_mut();
         let key = state.new_key();
-        state.control(libc::EPOLL_CTL_ADD, fd, events, key)?;
+        state.epoll.add(fd, events, key)?;
         state.sinks.insert(key, (sink, 0));
         Ok(WatchKey(key))
     }
@@ -85,7 +61,7 @@ impl Poller {
     pub(in crate::io::linux) fn unwatch(&self, fd: RawFd, key: WatchKey) {
         let mut state = self.0.borrow_mut();
         // If this fails, the events find no sink.
-        let _ = state.control(libc::EPOLL_CTL_DEL, fd, 0, key.0);
+        let _ = state.epoll.remove(fd);
         state.sinks.remove(&key.0);
     }
 
@@ -117,7 +93,7 @@ impl Poller {
         }
         self.0.borrow_mut().ended = ended;
         for index in 0..waited? {
-            let libc::epoll_event { events, u64: key } = self.0.borrow().events[index];
+            let (key, events) = self.0.borrow().epoll.event(index);
             let sink = self.0.borrow().sinks.get(&key).cloned();
             if let Some((sink, token)) = sink {
                 sink.complete(token, events.cast_signed(), true);
@@ -131,14 +107,6 @@ impl State {
     fn new_key(&mut self) -> u64 {
         self.last_key += 1;
         self.last_key
-    }
-
-    fn control(&self, operation: i32, fd: RawFd, events: u32, key: u64) -> io::Result<()> {
-        let events = events | libc::EPOLLET.cast_unsigned();
-        let mut event = libc::epoll_event { events, u64: key };
-        // SAFETY: the kernel reads a live local.
-        checked(unsafe { libc::epoll_ctl(self.epoll.as_raw_fd(), operation, fd, &raw mut event) })
-            .map(drop)
     }
 
     fn take_ended(&mut self) -> Vec<Ended> {
@@ -157,65 +125,6 @@ impl State {
             }
             _ => Some(Duration::ZERO),
         };
-        let exact = timeout.filter(|it| self.has_exact_waits && !it.is_zero());
-        let found = match exact {
-            Some(timeout) => self.wait_exactly(timeout),
-            None => self.wait_in_milliseconds(timeout),
-        };
-        match found {
-            Ok(found) => Ok(found as usize),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(0),
-            // Old kernels lack the call, and old seccomp profiles refuse it with any code.
-            Err(_) if exact.is_some() => {
-                self.has_exact_waits = false;
-                Ok(0)
-            }
-            Err(error) => Err(error),
-        }
-    }
-
-    fn wait_exactly(&mut self, timeout: Duration) -> io::Result<i32> {
-        // The kernel's timespec, which has 64 bits for each part on every architecture.
-        let span = [
-            timeout.as_secs().cast_signed(),
-            timeout.subsec_nanos().into(),
-        ];
-        let (epoll, events) = (self.epoll.as_raw_fd(), self.events.as_mut_ptr());
-        let no_signals = ptr::null::<libc::sigset_t>();
-        // SAFETY: the kernel reads a live local, and writes at most `EVENTS_MAX` events. Not every libc has the call.
-        let found = unsafe {
-            libc::syscall(
-                libc::SYS_epoll_pwait2,
-                epoll,
-                events,
-                EVENTS_MAX,
-                span.as_ptr(),
-                no_signals,
-                0_usize,
-            )
-        };
-        checked(found as i32)
-    }
-
-    fn wait_in_milliseconds(&mut self, timeout: Option<Duration>) -> io::Result<i32> {
-        let round_up =
-            |it: Duration| i32::try_from(it.as_nanos().div_ceil(1_000_000)).unwrap_or(i32::MAX);
-        let (epoll, events) = (self.epoll.as_raw_fd(), self.events.as_mut_ptr());
-        // SAFETY: the kernel writes at most `EVENTS_MAX` events.
-        checked(unsafe {
-            libc::epoll_wait(
-                epoll,
-                events,
-                EVENTS_MAX as i32,
-                timeout.map_or(-1, round_up),
-            )
-        })
-    }
-}
-
-fn checked(returned: i32) -> io::Result<i32> {
-    match returned {
-        0.. => Ok(returned),
-        _ => Err(io::Error::last_os_error()),
+        self.epoll.wait(timeout)
     }
 }

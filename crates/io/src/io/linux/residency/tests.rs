@@ -8,7 +8,7 @@ fn a_warmed_range_is_resident_and_a_dropped_one_is_not() {
     File::open(&path).unwrap().sync_all().unwrap();
     let file = SegmentFile::open(&path).unwrap();
     // SAFETY: fadvise takes no pointers.
-    unsafe { libc::posix_fadvise(file.read_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
+    unsafe { libc::posix_fadvise(file.cached_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
     assert!(!is_resident(&file, 0, 1 << 20));
     warm(&file, 100_000, 500_000).unwrap();
     assert!(is_resident(&file, 100_000, 500_000));

@@ -1,0 +1,94 @@
+//! Bounds the unsynced pages in the page cache, and paces the syncs of segments that have many of them.
+//!
+//! Such a write-back takes long, so it stays out of the [rounds](super::syncs). Partitions whose sync nobody waits for take turns.
+//! They request the sync only when their turn comes, so a seal, a checkpoint or a handover never waits in that queue.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use tokio::sync::Semaphore;
+
+use crate::base::TopicId;
+use crate::io::timer::in_time;
+use crate::limits::{
+    BUFFERED_RETRY_MS, BUFFERED_WAIT_MS_MAX, DIRECTORY_BUFFERED_BYTES_MAX, WRITE_BACK_BYTES_MIN,
+    WRITE_BACKS_AT_ONCE,
+};
+use crate::partition::Partition;
+use crate::shard::calls::spawn;
+use crate::shard::hosted::{Hosted, Tenure};
+use crate::shard::storage::Storage;
+
+/// The turns of each data directory, by its id.
+#[derive(Default)]
+pub(super) struct WriteBacks(RefCell<BTreeMap<TopicId, Rc<Semaphore>>>);
+
+impl WriteBacks {
+    fn turns(&self, log_dir: TopicId) -> Rc<Semaphore> {
+        let new = || Rc::new(Semaphore::new(WRITE_BACKS_AT_ONCE));
+        self.0
+            .borrow_mut()
+            .entry(log_dir)
+            .or_insert_with(new)
+            .clone()
+    }
+}
+
+pub(super) fn needs_write_back(hosted: &Hosted) -> bool {
+    hosted.state.borrow().writes().buffered_bytes() >= WRITE_BACK_BYTES_MIN
+}
+
+/// True if the partition's next write may use the page cache now. The write before a sync always may, because that sync makes room.
+pub(super) fn has_buffer_room(hosted: &Hosted) -> bool {
+    hosted.buffered_in_directory() < DIRECTORY_BUFFERED_BYTES_MAX
+        || hosted.state.borrow().writes().is_segment_sync_wanted()
+}
+
+impl Storage {
+    /// Slows a partition's producers down to the speed of the disk. Direct writes would do that too, but use up its operations. Returns
+    /// false if the wait times out.
+    pub(super) async fn await_buffer_room(self: &Rc<Self>, hosted: &Rc<Hosted>) -> bool {
+        self.queue_write_back(hosted);
+        for _ in 0..BUFFERED_WAIT_MS_MAX / BUFFERED_RETRY_MS {
+            let room = hosted
+                .progress
+                .until(|| has_buffer_room(hosted) || hosted.is_closed());
+            if in_time(BUFFERED_RETRY_MS, room).await.is_some() {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Syncs a partition if its waypoints need that, or if the page cache is filling up.
+    pub(super) fn write_back_if_due(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        let is_filling = hosted.buffered_in_directory() >= DIRECTORY_BUFFERED_BYTES_MAX / 2;
+        if is_filling || self.recovery_points.lacks_sync(&hosted.state.borrow()) {
+            self.queue_write_back(hosted);
+        }
+    }
+
+    /// Syncs a partition once it has its turn.
+    pub(super) fn queue_write_back(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+        if needs_write_back(hosted) && !hosted.awaits_write_back.replace(true) {
+            spawn(self.clone().write_back(hosted.clone()));
+        }
+    }
+
+    async fn write_back(self: Rc<Self>, hosted: Rc<Hosted>) {
+        let turns = self.write_backs.turns(hosted.log_dir().id);
+        let _turn = turns.acquire().await;
+        if hosted.tenure.get() == Tenure::Own && needs_write_back(&hosted) {
+            self.change(&hosted, Partition::sync_for_waypoint);
+            let is_over = || {
+                let state = hosted.state.borrow();
+                let writes = state.writes();
+                !writes.is_segment_sync_wanted() || writes.is_out_of_space() || hosted.is_closed()
+            };
+            hosted.progress.until(is_over).await;
+        }
+        hosted.count_buffered();
+        hosted.awaits_write_back.set(false);
+    }
+}
