@@ -231,6 +231,44 @@ fn members_keep_their_locks_and_their_waits_when_a_partition_moves() {
 }
 
 #[test]
+fn dead_letters_that_wait_for_their_topic_move_with_their_partition() {
+    const BUSY: [i32; 2] = [0, 2];
+    let options = Options::default().set("ringlog.balance.bytes.per.second", 1);
+    let Some(mut queue) = Queue::start_with(options) else {
+        return;
+    };
+    let is_enabled = [("errors.deadletterqueue.group.enable", "true")];
+    queue.admin.create_topic("dlq.t", 1, &is_enabled);
+    (queue.admin).configure(32, "g", "errors.deadletterqueue.topic.name", Some("dlq.t"));
+    // The partition cannot create its directory while a file has that name.
+    let obstacle = queue.broker.data_dir().join("dlq.t-0");
+    std::fs::write(&obstacle, "").unwrap();
+    let mut member = queue.idle_member("a");
+    let large = |partition| produce_request("t", partition, -1, batch(&[&[b'x'; 50_000]]));
+    assert_ne!(queue.admin.produce("dlq.t", 0, batch(&[&[0; 50_000]])).0, 0);
+    for partition in BUSY {
+        queue.produce(partition, -1);
+        assert_eq!(member.fetch(1, true), [(partition, 0, Some(1))]);
+        let verdict = AcknowledgementBatch::default().with_acknowledge_types(vec![REJECT]);
+        let named = FetchPartition::default()
+            .with_partition_index(partition)
+            .with_acknowledgement_batches(vec![verdict]);
+        member.request.topics = vec![queue.topic.clone().with_partitions(vec![named])];
+        member.fetch(1, false);
+    }
+    wait_until("a handover", Duration::from_secs(50), || {
+        for partition in BUSY {
+            queue.admin.call(7, &large(partition));
+        }
+        queue.broker.metric("ringlog_partition_handovers_total") > 0
+    });
+    let letters = || queue.broker.metric("ringlog_dead_letters_total");
+    assert_eq!(letters(), 0);
+    std::fs::remove_file(obstacle).unwrap();
+    wait_until("the dead letters", LIMIT, || letters() == 2);
+}
+
+#[test]
 fn the_deletion_of_its_topic_ends_the_wait() {
     let Some(mut queue) = Queue::start() else {
         return;

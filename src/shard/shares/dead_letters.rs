@@ -96,7 +96,9 @@ pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox
                 if backoff.is_at_limit() {
                     tracing::warn!(group, %partition, "dead letters wait for their topic: {why}");
                 }
-                backoff.pause().await;
+                // Producers wait while their partition is held.
+                let is_offered = served.hosted.progress.until(|| served.is_offered());
+                futures_lite::future::or(backoff.pause(), is_offered).await;
                 continue;
             }
         };

@@ -41,7 +41,10 @@ impl Shares {
     /// Tells the keepers of a partition that it was held or released.
     pub(crate) fn wake_keepers(&self, partition: TopicPartition) {
         if let Some(groups) = self.served.borrow().get(&partition) {
-            groups.values().for_each(|it| it.keeper.ring());
+            for served in groups.values() {
+                served.keeper.ring();
+                served.hosted.progress.notify();
+            }
         }
     }
 
