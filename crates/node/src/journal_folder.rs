@@ -40,8 +40,8 @@ fn mark() -> String {
 #[derive(Debug)]
 pub struct JournalFolder {
     data_dir: PathBuf,
-    /// Held during each change of `meta.properties`.
-    changing: Mutex<()>,
+    /// Held during each change of `meta.properties`. True after a failed replacement, which a power cut may still undo.
+    changing: Mutex<bool>,
     /// The size of the files that the running shards have created and not removed.
     #[doc(hidden)]
     pub bytes: AtomicU64,
@@ -73,20 +73,27 @@ impl JournalFolder {
 
     /// Notes a file of the folder as needed. Call this before its first entry.
     pub fn add(&self, file: &Path) -> io::Result<()> {
-        let (_held, meta, text) = self.begin_change()?;
+        let (mut is_unsynced, meta, text) = self.begin_change()?;
         // An editor may have dropped the end of the last line.
         let gap = if text.ends_with('\n') { "" } else { "\n" };
         let name = file.file_name().unwrap_or_default().display();
-        replace(&meta, format!("{text}{gap}{NEEDED}{name}\n").as_bytes())
+        let replaced = replace(&meta, format!("{text}{gap}{NEEDED}{name}\n").as_bytes());
+        *is_unsynced = replaced.is_err();
+        replaced
     }
 
     /// Notes that a start may do without these files. This works on a full disk.
     pub fn release(&self, files: &[PathBuf]) -> io::Result<()> {
-        let (_held, meta, text) = self.begin_change()?;
+        let (mut is_unsynced, meta, text) = self.begin_change()?;
+        if *is_unsynced {
+            sync_directory(&self.data_dir)?;
+            *is_unsynced = false;
+        }
         let is_released = |name: &str| files.iter().any(|file| file.ends_with(name));
         let lines = needed_in(&text).filter(|(_, name)| is_released(name));
         let positions: Vec<usize> = lines.map(|(at, _)| at).collect();
-        if positions.is_empty() {
+        // An earlier call may have ended before its sync.
+        if positions.is_empty() && !text.contains(RELEASED) {
             return Ok(());
         }
         // A torn write leaves a comment, too.
@@ -104,7 +111,7 @@ impl JournalFolder {
         remove_file(file)
     }
 
-    fn begin_change(&self) -> io::Result<(MutexGuard<'_, ()>, PathBuf, String)> {
+    fn begin_change(&self) -> io::Result<(MutexGuard<'_, bool>, PathBuf, String)> {
         let held = self.changing.lock().unwrap_or_else(PoisonError::into_inner);
         let meta = self.data_dir.join(META_PROPERTIES);
         let text = std::fs::read_to_string(&meta)?;

@@ -7,12 +7,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use kafka_protocol::messages::{FetchRequest, FetchResponse, ProduceRequest};
 
-use crate::common::journal::warm_up;
+use crate::common::broker::Kind;
+use crate::common::journal::{files, warm_up};
 use crate::common::mount::{self, broker_on};
 use crate::common::wire::{
     Connection, Heard, batch, decode_answer, decode_records, fetch_request, produce_to_all,
 };
-use crate::common::{Options, announce, deps};
+use crate::common::{Broker, Options, announce, deps};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
@@ -29,6 +30,22 @@ fn power_cuts_under_a_thousand_partitions_lose_nothing_on_ext4() {
 fn power_cuts_under_a_thousand_partitions_lose_nothing_on_xfs() {
     let test = "power_cuts_under_a_thousand_partitions_lose_nothing_on_xfs";
     cut_power(test, mount::Kind::Xfs);
+}
+
+/// A power cut could bring back an earlier `meta.properties`, and a start would then miss the files that it names.
+#[test]
+fn no_file_is_removed_while_the_list_of_files_is_not_durable() {
+    let home = tempfile::tempdir().unwrap();
+    let library = deps::preload_library("tests/broker/journal/failing_syncs.c", home.path());
+    let options = Options::default().one_shard();
+    let options = options.started_by(&["env", &format!("LD_PRELOAD={library}")]);
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    super::produce(&mut connection, 1, -1, 0..100);
+    broker.await_log(&["cannot create a file for the journal"]);
+    broker.kill();
+    assert_eq!(files(&broker.data_dir()).len(), 1);
 }
 
 /// `RINGLOG_POWER_CUTS` sets the number of cuts.
