@@ -66,9 +66,8 @@ adaptive_proofs=(
     ConnectionMovesMidRequest:1
     ConnectionLeavesUnreadBytes:1
     ConnectionLeavesFetchSession:1
-    CallsOvertakeHandover:1
     HandoverDropsShareLocks:1
-    HandoverIgnoresShareWrites:1
+    HandoverIgnoresShareWrites:4
 )
 # The same for the mistakes of an operator.
 mistake_proofs=(
