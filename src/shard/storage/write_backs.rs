@@ -39,10 +39,13 @@ pub(super) fn needs_write_back(hosted: &Hosted) -> bool {
     hosted.state.borrow().writes().buffered_bytes() >= WRITE_BACK_BYTES_MIN
 }
 
-/// True if the partition's next write may use the page cache now. The write before a sync always may, because that sync makes room.
+/// True if the partition's next write may use the page cache now. It always may if more than its producers wait for it.
 pub(super) fn has_buffer_room(hosted: &Hosted) -> bool {
+    let state = hosted.state.borrow();
     hosted.buffered_in_directory() < DIRECTORY_BUFFERED_BYTES_MAX
-        || hosted.state.borrow().writes().is_segment_sync_wanted()
+        || state.writes().is_write_urgent()
+        || state.is_truncating()
+        || hosted.tenure.get() != Tenure::Own
 }
 
 impl Storage {
@@ -81,10 +84,15 @@ impl Storage {
         let _turn = turns.acquire().await;
         if hosted.tenure.get() == Tenure::Own && needs_write_back(&hosted) {
             self.change(&hosted, Partition::sync_for_waypoint);
+            // Under load, the next sync may be wanted as soon as this one ends.
+            let (_, end) = hosted.end();
             let is_over = || {
                 let state = hosted.state.borrow();
                 let writes = state.writes();
-                !writes.is_segment_sync_wanted() || writes.is_out_of_space() || hosted.is_closed()
+                writes.synced_offset() >= end
+                    || !writes.is_segment_sync_wanted()
+                    || writes.is_out_of_space()
+                    || hosted.is_closed()
             };
             hosted.progress.until(is_over).await;
         }

@@ -12,7 +12,7 @@ use crate::limits::{
 pub(super) struct Lingering {
     /// The requests in a row that have lingered.
     lingered: u8,
-    /// The requests in a row that came right after the previous response. A delay would limit the rate of such a client.
+    /// The requests in a row that came quickly, each after the previous response. A delay would limit the rate of such a client.
     in_lockstep: u8,
     last_us: u64,
 }

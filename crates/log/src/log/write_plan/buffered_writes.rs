@@ -39,6 +39,12 @@ impl WriteQueue {
         self.buffering.is_write_buffered
     }
 
+    /// True if a sync or a seal waits for records that are not written yet.
+    pub fn is_write_urgent(&self) -> bool {
+        let sync_end = self.segment_sync_end().max(self.wanted.back().copied());
+        sync_end > Some(self.written_offset) || self.lanes.len() > 1
+    }
+
     /// The most bytes that a sync has to write back.
     pub fn buffered_bytes(&self) -> u32 {
         match self.buffering.end > Some(self.synced_place) {
@@ -117,6 +123,17 @@ mod tests {
         }
         assert!(tiny.next_entry() && tiny.next_write(1 << 20).is_none());
         assert!(!larger.next_entry() && larger.next_sync().is_none());
+    }
+
+    #[test]
+    fn writes_are_urgent_before_a_sync_or_a_seal_but_not_during_a_sync() {
+        let mut queue = queue(true);
+        queue.want_segment_sync(Offset(1));
+        assert!(queue.is_write_urgent());
+        write(&mut queue, 4_000);
+        assert!(queue.is_segment_sync_wanted() && !queue.is_write_urgent());
+        queue.rolled(Offset(1));
+        assert!(queue.is_write_urgent());
     }
 
     #[test]
