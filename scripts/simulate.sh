@@ -139,6 +139,9 @@ runs() {
     echo --tiers --seeds 4 --hours 0.1
     echo --adaptive --cluster --seeds 4 --hours 0.05
     echo --adaptive --seeds 4 --hours 0.05
+    echo --evict-aborts --cluster --seeds 4 --hours 0.1
+    echo --evict-aborts --tiers --seeds 2 --hours 0.1
+    echo --evict-aborts --seeds 4 --hours 0.1
     # A voter returns with its real disk just before the leader would replace it.
     echo --mistakes --seed 3469
     proof_runs "--hours 0.1" "${proofs[@]}"

@@ -209,6 +209,9 @@ pub(crate) const WAYPOINT_DISK_DISTANCE: u32 = 1 << 20;
 /// cover at least 1 MiB of records, so the two small writes cost little.
 pub(crate) const INDEX_ENTRIES_IN_MEMORY_MAX: usize = if cfg!(feature = "sim") { 1 } else { 256 };
 
+/// A sealed segment with more aborted transactions keeps them only in its `.txnindex`. Fewer take too little memory to be worth a read.
+pub(crate) const SEALED_ABORTS_IN_MEMORY_MAX: usize = 8;
+
 /// A round takes no further waypoints after this many bytes. The first one after a truncation has the whole index.
 pub(crate) const WAYPOINT_BYTES_PER_ROUND: usize = 1 << 20;
 

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use clap::Args;
@@ -12,6 +13,7 @@ use tracing_subscriber::prelude::*;
 
 use crate::base::defects::{self, Defect};
 use crate::io::{clock, executor};
+use crate::shard::hosted::aborts::SIMULATION_EVICTS;
 use crate::sim::cluster::mistakes::{self, MistakePlan};
 use crate::sim::cluster::mix::Mix;
 use crate::sim::{broker, cluster, run};
@@ -46,6 +48,9 @@ pub(super) struct SimArgs {
     /// Give the brokers more shards, and an active set whose size changes every few seconds.
     #[arg(long)]
     adaptive: bool,
+    /// Keep the aborted transactions of sealed segments only in their files.
+    #[arg(long)]
+    evict_aborts: bool,
     /// A defect that the simulation should find, such as AckBeforeSync.
     #[arg(long, value_name = "NAME", value_parser = parse_defect)]
     defect: Option<Defect>,
@@ -84,6 +89,7 @@ impl SimArgs {
             .or(self.cluster.then_some("--cluster"))
             .into_iter()
             .chain(self.adaptive.then_some("--adaptive"))
+            .chain(self.evict_aborts.then_some("--evict-aborts"))
     }
 }
 
@@ -135,6 +141,7 @@ fn one(args: &SimArgs) -> ExitCode {
             .init();
     }
     broker::IS_ADAPTIVE.set(args.adaptive);
+    SIMULATION_EVICTS.store(args.evict_aborts, Relaxed);
     let kind: String = args.kind().map(|it| format!(" {it}")).collect();
     let title = match args.mix(seed) {
         _ if args.mistakes => format!("seed {seed} with {:?}", MistakePlan::draw(seed)),

@@ -39,7 +39,7 @@ pub mod clients;
 mod coordinators;
 mod drain;
 mod handover;
-mod hosted;
+pub(crate) mod hosted;
 mod hub;
 mod images;
 mod limits;

@@ -62,6 +62,8 @@ defects! {
     ReplayPassesHoles: "A replay takes blocks after one that a power cut has lost.";
     ReplayIsNotSynced: "A replay removes the journal before the segments are synced.";
     ReplayIntoSealed: "A replay also writes to segments that are sealed, and may be compacted.";
+    EvictedAbortsAreSkipped: "A search for aborted transactions leaves out those that only the files have.";
+    TruncationLosesEvictedAborts: "A truncation makes a sealed segment the active one without loading its aborted transactions.";
     WaypointsLackAborts: "A waypoint leaves out the transactions that were aborted before it.";
     ReplayCreatesNoFiles: "A replay leaves out the records of a partition that had no files yet.";
     ReplayRestoresRemoved: "A replay creates the files of a partition although it had some.";

@@ -84,3 +84,6 @@ pub(crate) const BUFFERED_WRITE_BYTES_MAX: u32 = 256 << 10;
 /// With this many unsynced bytes in the page cache, a partition's writes wait for the disk again. A seal would otherwise have to
 /// write back a whole segment.
 pub(crate) const BUFFERED_BYTES_MAX: u32 = 16 << 20;
+
+/// The entries of a `.txnindex` that are read and verified together. They take 34 KiB on disk, and their summary takes 48 bytes of memory.
+pub(crate) const ABORTS_PER_BLOCK: usize = 1024;

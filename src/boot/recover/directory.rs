@@ -37,6 +37,13 @@ pub(super) struct Directory<'a> {
     leftovers: Vec<PathBuf>,
 }
 
+/// The plausible entries of a `.txnindex` file.
+pub(super) struct TxnIndex {
+    pub entries: Vec<AbortedTxn>,
+    /// True if they are sorted, and none was skipped.
+    pub is_regular: bool,
+}
+
 impl<'a> Directory<'a> {
     /// Reads the names. Before that, completes or removes deletions, replacements and compactions that a crash has
     /// interrupted.
@@ -195,21 +202,30 @@ impl<'a> Directory<'a> {
         Producers::decode_snapshot(&fs::read(self.file(base, FileKind::Snapshot)).ok()?).ok()
     }
 
-    /// The aborted transactions of all segments, by the offset of their marker.
-    pub(super) fn aborted(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
+    /// The aborted transactions of the newest segment and of lost ones, by the offset of their marker.
+    pub(super) fn unsealed_aborts(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
+        let is_older = |base| self.segments.contains(base) && self.segments.last() != Some(base);
         let mut all = BTreeMap::new();
-        for base in self.txn_indexes.iter().filter(|it| !self.is_orphan(it)) {
-            let bytes = fs::read(self.file(*base, FileKind::TxnIndex))?;
-            // The zeros that a power cut can leave look like a transaction without records, or like one of an older segment.
-            let is_possible =
-                |it: &AbortedTxn| it.first_offset < it.last_offset && *base <= it.last_offset;
-            all.extend(
-                decode_aborted(&bytes)
-                    .filter(is_possible)
-                    .map(|txn| (txn.last_offset, txn)),
-            );
+        for base in &self.txn_indexes {
+            if !is_older(base) && !self.is_orphan(base) {
+                let entries = self.txn_index(*base)?.entries.into_iter();
+                all.extend(entries.map(|txn| (txn.last_offset, txn)));
+            }
         }
         Ok(all)
+    }
+
+    pub(super) fn txn_index(&self, base: Offset) -> io::Result<TxnIndex> {
+        let bytes = fs::read(self.file(base, FileKind::TxnIndex))?;
+        let mut entries = Vec::from_iter(decode_aborted(&bytes));
+        let count = entries.len();
+        // The zeros that a power cut can leave look like a transaction without records, or like one of an older segment.
+        entries.retain(|it| it.first_offset < it.last_offset && base <= it.last_offset);
+        let is_sorted = entries.is_sorted_by(|a, b| a.last_offset < b.last_offset);
+        Ok(TxnIndex {
+            is_regular: is_sorted && entries.len() == count,
+            entries,
+        })
     }
 
     /// Writes the aborted transactions of a segment, unless its file has them.

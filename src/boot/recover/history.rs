@@ -1,14 +1,17 @@
 //! The state that spans the segments of a log: leader epochs, producers and aborted transactions.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::{io, mem};
 
-use super::directory::Directory;
+use super::directory::{Directory, TxnIndex};
 use crate::base::Offset;
+use crate::log::evicted_aborts::EvictedAborts;
 use crate::log::transactions::AbortedTxn;
 use crate::log::waypoints::Waypoint;
 use crate::log::{LeaderEpochs, Producers};
 use crate::protocol::records::BatchHeader;
+use crate::shard::hosted::aborts::should_evict;
 
 pub(super) struct History {
     pub epochs: LeaderEpochs,
@@ -18,10 +21,12 @@ pub(super) struct History {
     pub snapshot: Offset,
     /// Aborted transactions by the offset of their marker.
     pub aborted: BTreeMap<Offset, AbortedTxn>,
+    /// The aborted transactions that stay in their files instead.
+    pub evicted: EvictedAborts,
 }
 
 impl History {
-    /// The state that the files of a directory have.
+    /// The state that the files of a directory have. The aborts of older segments follow one file at a time, to bound the memory.
     pub(super) fn stored(directory: &Directory<'_>) -> io::Result<History> {
         let epochs = directory.leader_epochs();
         let (snapshot, producers) = directory.producers();
@@ -30,8 +35,36 @@ impl History {
             epochs: epochs.unwrap_or_default(),
             producers,
             snapshot,
-            aborted: directory.aborted()?,
+            aborted: directory.unsealed_aborts()?,
+            evicted: EvictedAborts::default(),
         })
+    }
+
+    /// Adds the `.txnindex` of a segment that ends at `end`. Entries beyond that never replace those of later segments.
+    pub(super) fn load_aborts(&mut self, index: &TxnIndex, end: Offset) {
+        for txn in &index.entries {
+            if txn.last_offset < end || !self.aborted.contains_key(&txn.last_offset) {
+                self.aborted.insert(txn.last_offset, *txn);
+            }
+        }
+    }
+
+    /// Leaves the aborts of a sealed segment in its `.txnindex`. Returns false if that is small or irregular.
+    pub(super) fn evict_aborts(&mut self, index: &TxnIndex, segment: Range<Offset>) -> bool {
+        let last = index.entries.last();
+        let fits = index.is_regular && last.is_some_and(|it| it.last_offset < segment.end);
+        if !fits || !should_evict(index.entries.len()) {
+            return false;
+        }
+        self.evicted.insert(segment.start, &index.entries);
+        if self.aborted.range(segment).next().is_some() {
+            for txn in &index.entries {
+                if self.aborted.get(&txn.last_offset) == Some(txn) {
+                    self.aborted.remove(&txn.last_offset);
+                }
+            }
+        }
+        true
     }
 
     /// Adds all batches of a segment up to its waypoint. Returns the producers there, if the history has those of a later offset.

@@ -368,6 +368,7 @@ impl Recovery<'_> {
                 let mut state =
                     Partition::recovered(self.now, *log, job.leader_epoch, tail.reserved);
                 state.set_transactions(tail.transactions);
+                state.set_evicted_aborts(tail.evicted_aborts);
                 if !tail.damages.is_empty() {
                     self.withhold(job);
                 }

@@ -15,6 +15,7 @@ use crate::io::files::is_full;
 use crate::io::segment_file::SegmentFile;
 use crate::io::spare_space::{SpareShare, with_spare};
 use crate::limits::INDEX_ENTRIES_IN_MEMORY_MAX;
+use crate::log::evicted_aborts::EvictedAborts;
 use crate::log::files::{FileKind, PARTITION_METADATA};
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::recovery::Cut;
@@ -44,6 +45,7 @@ pub(super) struct Tail {
     /// The end of the allocated space in the newest segment's file.
     pub reserved: u64,
     pub transactions: Transactions,
+    pub evicted_aborts: EvictedAborts,
     /// True if all files are complete, as after a clean shutdown.
     pub is_closed: bool,
     /// The segments that were read or cut. They must be synced, because after a crash they may be only in the page
@@ -164,7 +166,10 @@ impl<'a> Work<'a> {
                 continue;
             }
             let opened = self.open(*base)?;
-            if let Some(segment) = self.sealed(&opened, *base, *next_base) {
+            let sealed = self.sealed(&opened, *base, *next_base);
+            let is_final = sealed.is_some() && !self.history.lacks(*next_base);
+            self.read_aborts(*base..*next_base, is_final)?;
+            if let Some(segment) = sealed {
                 if self.history.lacks(*next_base) {
                     walk(&opened, &segment, |header, bytes| {
                         self.history.note(header, bytes)
@@ -173,6 +178,7 @@ impl<'a> Work<'a> {
                     if !self.directory.txn_indexes.contains(base) {
                         self.store_aborts(*base..*next_base)?;
                     }
+                    self.evict_aborts(*base..*next_base);
                 }
                 self.closed.push(segment);
                 let sealed = (&opened, &segment);
@@ -191,8 +197,30 @@ impl<'a> Work<'a> {
                 check_end(&sound, *next_base)?;
             }
             self.close(&sound)?;
+            self.evict_aborts(*base..*next_base);
         }
         Ok(())
+    }
+
+    /// Adds the `.txnindex` of an older segment to the history. It `is_final` if no scan of the segment follows.
+    fn read_aborts(&mut self, segment: Range<Offset>, is_final: bool) -> Result<(), Refusal> {
+        if self.directory.txn_indexes.contains(&segment.start) {
+            let index = self.directory.txn_index(segment.start);
+            let index = index.map_err(|why| Refusal::io(&self.job.directory, why))?;
+            if !(is_final && self.history.evict_aborts(&index, segment.clone())) {
+                self.history.load_aborts(&index, segment.end);
+            }
+        }
+        Ok(())
+    }
+
+    /// Frees the aborts of an older segment after its scan. They stay in memory if a full disk has left it without a file.
+    fn evict_aborts(&mut self, segment: Range<Offset>) {
+        if self.history.aborted.range(segment.clone()).next().is_some()
+            && let Ok(index) = self.directory.txn_index(segment.start)
+        {
+            self.history.evict_aborts(&index, segment);
+        }
     }
 
     fn lose(&mut self, lost: Segment, next_base: Offset) {
@@ -420,6 +448,7 @@ impl<'a> Work<'a> {
             page,
             reserved,
             transactions,
+            evicted_aborts: self.history.evicted,
             is_closed,
             unsynced: self.scanned,
         };

@@ -14,6 +14,7 @@ use crate::log::BatchInfo;
 use crate::log::transactions::{Fate, end_of_transaction};
 use crate::protocol::records::{BatchHeader, BatchView, Batches};
 use crate::shard::coordinators::host::{Host, Stage};
+use crate::shard::hosted::aborts::LoadedAborts;
 use crate::shard::hub::Hub;
 use crate::shard::partitions::watch::Watch;
 
@@ -102,11 +103,18 @@ impl<M: Machine> Host<M> {
             .partition
             .read_bytes(&hub.partitions, progress.next, STEP_BYTES);
         let bytes = read.await?;
+        let changes = self.partition.changes();
+        let headers = Batches::new(&bytes).map_while(|batch| Some(*batch.ok()?.header()));
+        let aborts = hub.partitions.load_aborts(&self.partition, headers).await?;
+        // A compaction may have removed aborted transactions of these batches from the log's list.
+        if self.partition.changes() != changes {
+            return Ok(false);
+        }
         if self.stage.get() == Stage::Closed {
             return Ok(false);
         }
         if !bytes.is_empty() {
-            self.replay_bytes(hub, progress, &bytes)?;
+            self.replay_bytes(hub, progress, &bytes, &aborts)?;
         } else if high_watermark < end {
             let seen = (self.partition.id, high_watermark);
             let watch = Watch::register(&hub.partitions, std::iter::once(seen));
@@ -119,11 +127,17 @@ impl<M: Machine> Host<M> {
         Ok(progress.next >= end && !progress.is_full)
     }
 
-    fn replay_bytes(&self, hub: &Hub, progress: &mut Progress, bytes: &[u8]) -> io::Result<()> {
+    fn replay_bytes(
+        &self,
+        hub: &Hub,
+        progress: &mut Progress,
+        bytes: &[u8],
+        aborts: &LoadedAborts,
+    ) -> io::Result<()> {
         let image = hub.image();
         let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
         let machine = &mut *self.machine.borrow_mut();
-        let fate = |batch: &BatchHeader| self.fate(batch);
+        let fate = |batch: &BatchHeader| self.fate(batch, aborts);
         replay(
             machine,
             bytes,
@@ -159,9 +173,9 @@ impl<M: Machine> Host<M> {
 
     /// The outcome of a batch's transaction. If the transaction has ended since the load read its first records, the
     /// others stay with them until [`end_while_loading`](Self::end_while_loading), so that the last offsets win.
-    fn fate(&self, batch: &BatchHeader) -> Fate {
+    fn fate(&self, batch: &BatchHeader, aborts: &LoadedAborts) -> Fate {
         let mut open = self.open_while_loading.borrow_mut();
-        let fate = self.partition.fate(batch);
+        let fate = self.partition.fate(batch, aborts);
         if fate == Fate::Open {
             open.insert(batch.producer_id);
         }

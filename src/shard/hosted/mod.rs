@@ -1,5 +1,6 @@
 //! A partition on the shard that owns it: the pure state machine, the tail of its log in memory, and its files.
 
+pub(crate) mod aborts;
 mod buffered;
 pub(super) mod damages;
 pub(super) mod health;
@@ -29,13 +30,11 @@ use crate::limits::WRITE_BYTES_MAX;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
 use crate::log::journal::{Lap, NameHash};
-use crate::log::transactions::Fate;
 use crate::metadata::Topic;
 use crate::node::checkpoints::PartitionCheckpoint;
 use crate::node::log_dirs::LogDir;
 use crate::partition::{Effects, Partition};
 use crate::protocol::ErrorCode;
-use crate::protocol::records::BatchHeader;
 use crate::shard::hosted::damages::{Damages, Suspects};
 use crate::shard::hosted::health::Health;
 use crate::shard::hosted::load::Load;
@@ -282,12 +281,6 @@ impl Hosted {
     /// The same, if the file lacks some of it.
     pub fn unwritten_epochs(&self) -> Option<String> {
         (self.epoch_file.get() != EpochFile::Current).then(|| self.epochs_text())
-    }
-
-    /// The outcome of a batch's transaction.
-    pub fn fate(&self, batch: &BatchHeader) -> Fate {
-        let state = self.state.borrow();
-        state.transactions().fate(batch, state.log())
     }
 
     /// The newest segment, and the end of the log.

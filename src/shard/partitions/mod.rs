@@ -1,5 +1,6 @@
 //! The partitions that a shard owns, and the requests to them: appends, reads and lookups.
 
+mod aborts;
 pub(crate) mod append;
 mod changes;
 mod closest;

@@ -11,11 +11,11 @@ use crate::base::{LeaderEpoch, Offset};
 use crate::io::segment_file::SegmentFile;
 use crate::io::send_queue::Piece;
 use crate::io::{blocking, residency};
+use crate::log::evicted_aborts::AbortLookup;
 use crate::log::files::FileKind;
 use crate::log::index::OffsetIndexFile;
 use crate::log::locate::{ColdFound, Extent, ReadAt, end_offset, find_range, find_range_to_copy};
 use crate::log::scrub::{Damaged, around, search_start};
-use crate::log::transactions::AbortedTxn;
 use crate::log::{ColdRead, ReadPlan, ReadStep, ScanFrom};
 use crate::metadata::config::FetchZeroCopy;
 use crate::partition::{Isolation, Offsets, Partition};
@@ -46,7 +46,7 @@ pub(super) struct Found {
     pub offsets: Offsets,
     pub rest: Rest,
     /// Set for records from remote storage, whose aborted transactions the log does not know.
-    pub remote_aborts: Option<Vec<AbortedTxn>>,
+    pub remote_aborts: Option<Box<AbortLookup>>,
 }
 
 /// The readable records after those of a read. A fetch does not wait for more if waiting cannot make its response larger, as
@@ -229,7 +229,7 @@ fn from_remote(
     };
     let (pieces, end, aborted, rest) = match remote.read(hosted, &read) {
         Ok(RemoteFound::Records { bytes, end, .. }) if bytes.is_empty() => {
-            (Vec::new(), end, Vec::new(), Rest::BeyondLimit)
+            (Vec::new(), end, AbortLookup::EMPTY, Rest::BeyondLimit)
         }
         Ok(RemoteFound::Records {
             bytes,
@@ -242,7 +242,7 @@ fn from_remote(
             Rest::InLaterSegments,
         ),
         Ok(RemoteFound::Gap(next)) => return Ok(ControlFlow::Continue(next)),
-        Err(Miss::Pending) => (Vec::new(), from, Vec::new(), Rest::Loading),
+        Err(Miss::Pending) => (Vec::new(), from, AbortLookup::EMPTY, Rest::Loading),
         Err(Miss::Failed(error)) => return Err(error),
     };
     Ok(ControlFlow::Break(Found {
@@ -250,7 +250,7 @@ fn from_remote(
         end,
         offsets: hosted.state.borrow().offsets(),
         rest,
-        remote_aborts: Some(aborted),
+        remote_aborts: Some(Box::new(aborted)),
     }))
 }
 
@@ -264,13 +264,8 @@ async fn end_of(
     bound: Bound,
 ) -> Offset {
     let end_max = Offset(i64::MAX);
-    let is_needed = bound.isolation == Isolation::ReadCommitted
-        && !hosted
-            .state
-            .borrow()
-            .transactions()
-            .aborted_from(from)
-            .is_empty();
+    let is_needed =
+        bound.isolation == Isolation::ReadCommitted && hosted.state.borrow().has_aborts_from(from);
     if !is_needed {
         return end_max;
     }

@@ -18,6 +18,7 @@ use crate::quota::Copies;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::subscribers::Audience;
 use crate::shard::partitions::Partitions;
+use crate::shard::partitions::aborts::aborts_of_read;
 use crate::shard::partitions::closest::closest;
 use crate::shard::partitions::pieces::{Bound, Rest, read_pieces};
 use crate::shard::partitions::watch::{Watch, await_records, until_readable};
@@ -183,12 +184,21 @@ async fn read_one(
         copied_bytes,
     };
     let epoch = known(item.current_leader_epoch);
-    let found = match read_pieces(partitions, &hosted, item.offset, epoch, bound).await {
-        // Kafka's followers take the log start offset from this answer.
-        Err(error @ ErrorCode::OffsetMovedToTieredStorage) => {
-            return Ok(Read::without_records(FetchPart { error, ..part }, item));
+    let found = loop {
+        let mut found = match read_pieces(partitions, &hosted, item.offset, epoch, bound).await {
+            // Kafka's followers take the log start offset from this answer.
+            Err(error @ ErrorCode::OffsetMovedToTieredStorage) => {
+                return Ok(Read::without_records(FetchPart { error, ..part }, item));
+            }
+            found => found?,
+        };
+        if isolation != Isolation::ReadCommitted {
+            break found;
         }
-        found => found?,
+        if let Some(aborted) = aborts_of_read(&hosted, item.offset, &mut found).await? {
+            part.aborted = aborted;
+            break found;
+        }
     };
     part.high_watermark = found.offsets.high_watermark.get();
     part.last_stable_offset = found.offsets.last_stable.get();
@@ -210,15 +220,6 @@ async fn read_one(
     if is_copied && partitions.is_limited(&hosted, Copies::ToFollowers) {
         partitions.count_copied(&hosted, Copies::ToFollowers, part.record_bytes as u64);
         available_bytes = usize::MAX; // The read after a wait would count them again.
-    }
-    if let Some(aborted) = &found.remote_aborts {
-        part.aborted = aborted
-            .iter()
-            .map(|it| (it.producer_id, it.first_offset))
-            .collect();
-    } else if job.read_committed {
-        let state = hosted.state.borrow();
-        part.aborted = state.aborted_between(item.offset, found.end)?;
     }
     let is_loading = matches!(found.rest, Rest::Loading);
     let is_behind = part.record_bytes > 0 && !matches!(found.rest, Rest::None) || is_loading;

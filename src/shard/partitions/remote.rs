@@ -1,36 +1,19 @@
 //! The part of remote storage in requests to a partition.
 
-use std::ops::Range;
 use std::rc::Rc;
 
 use crate::base::{Offset, TimestampMs};
 use crate::log::locate::RecordAt;
-use crate::log::transactions::AbortedTxn;
 use crate::protocol::ErrorCode;
-use crate::protocol::records::BatchHeader;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::remote::Remote;
 use crate::shard::remote::read::Read;
 use crate::tier::segment::Lineage;
 
-/// The transactions that are aborted in remote records. The log remembers only those with local markers.
-#[derive(Default)]
-pub(crate) struct RemoteAborts(Vec<AbortedTxn>);
-
-impl RemoteAborts {
-    pub(crate) fn has(&self, batch: &BatchHeader) -> bool {
-        let is_its = |it: &AbortedTxn| {
-            it.producer_id == batch.producer_id
-                && (it.first_offset..it.last_offset).contains(&batch.base_offset)
-        };
-        batch.attributes.is_transactional() && self.0.iter().any(is_its)
-    }
-}
-
 impl Partitions {
     /// Remote storage, if only that has the offset.
-    fn remote_at(&self, hosted: &Hosted, offset: Offset) -> Option<&Rc<Remote>> {
+    pub(super) fn remote_at(&self, hosted: &Hosted, offset: Offset) -> Option<&Rc<Remote>> {
         self.remote
             .get()
             .filter(|_| hosted.state.borrow().log().is_remote(offset))
@@ -67,32 +50,6 @@ impl Partitions {
         let _ = remote
             .patiently(hosted, wait_ms, || remote.read(hosted, &read))
             .await;
-    }
-
-    /// The aborted transactions of batches that were just read.
-    pub(crate) async fn remote_aborts<'a>(
-        &self,
-        hosted: &Rc<Hosted>,
-        batches: impl Iterator<Item = &'a BatchHeader>,
-    ) -> Result<RemoteAborts, ErrorCode> {
-        let span = |all: Option<Range<Offset>>, it: &BatchHeader| {
-            Some(all.map_or(it.base_offset, |all| all.start)..it.next_offset())
-        };
-        let mut of_transactions = batches.filter(|it| it.attributes.is_transactional());
-        let offsets = self
-            .remote
-            .get()
-            .and_then(|_| of_transactions.by_ref().fold(None, span));
-        // DeleteRecords may have moved the start into the first batch.
-        let offsets = offsets.map(|it| it.start.max(Offset(hosted.log_start()))..it.end);
-        let Some((remote, offsets)) =
-            offsets.and_then(|it| Some((self.remote_at(hosted, it.start)?, it)))
-        else {
-            return Ok(RemoteAborts::default());
-        };
-        let wait_ms = remote.limits.get().search_wait_ms;
-        let found = remote.patiently(hosted, wait_ms, || remote.aborted(hosted, offsets.clone()));
-        found.await.map(RemoteAborts)
     }
 
     /// The first record with this time or a later one, if only remote storage has it.

@@ -14,8 +14,8 @@ use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TimestampMs};
 use crate::io::{blocking, clock};
 use crate::limits::SEARCH_BYTES_MAX;
+use crate::log::evicted_aborts::AbortLookup;
 use crate::log::locate::{RecordAt, find_record_at};
-use crate::log::transactions::AbortedTxn;
 use crate::log::{ScanFrom, TimeSearch};
 use crate::protocol::ErrorCode;
 use crate::shard::hosted::Hosted;
@@ -39,7 +39,7 @@ pub(crate) enum Found {
         /// A copy, so that a slow client keeps no window from other readers.
         bytes: Bytes,
         end: Offset,
-        aborted: Vec<AbortedTxn>,
+        aborted: AbortLookup,
     },
     /// Compaction has left no record before this offset.
     Gap(Offset),
@@ -88,12 +88,12 @@ impl Remote {
                 let mut seen = window.aborts().iter();
                 let is_read =
                     |it: &SeenAbort| it.first < end && (from..place.end).contains(&it.marker);
-                if let Some(abort) = seen.find(|it| is_read(it) && !it.is_in(&aborted)) {
+                if let Some(abort) = seen.find(|it| is_read(it) && !it.is_in(&aborted.found)) {
                     return Err(self.unlisted_abort(hosted, &place, abort.marker));
                 }
                 aborted
             } else {
-                Vec::new()
+                AbortLookup::EMPTY
             };
             self.note_read(hosted, from..end, bytes.len(), (place.segment.id, index));
             return Ok(Found::Records {
@@ -188,7 +188,7 @@ impl Remote {
         self: &Rc<Self>,
         hosted: &Rc<Hosted>,
         offsets: Range<Offset>,
-    ) -> Result<Vec<AbortedTxn>, Miss> {
+    ) -> Result<AbortLookup, Miss> {
         if offsets.start.get() < hosted.log_start() {
             return Err(Miss::Failed(ErrorCode::OffsetOutOfRange));
         }
@@ -199,7 +199,7 @@ impl Remote {
             if layout.collect_aborted(at..place.end, offsets.end, &mut found)
                 || has(Defect::LaterAbortsAreMissed)
             {
-                return Ok(found);
+                return Ok(AbortLookup::EMPTY.after(found));
             }
             at = place.end;
         }
@@ -207,8 +207,7 @@ impl Remote {
             return Err(Miss::Failed(ErrorCode::KafkaStorageError));
         }
         let state = hosted.state.borrow();
-        found.extend(state.transactions().aborted_between(at, offsets.end));
-        Ok(found)
+        Ok(state.look_up_aborts(at..offsets.end).after(found))
     }
 
     /// The first remote record with this time or a later one.

@@ -15,9 +15,9 @@ use crate::log::transactions::Fate;
 use crate::node::calls::shard::{FetchJob, FetchPart, Reply, Subscription};
 use crate::node::calls::share::{AcquireJob, Budget, Seen, SharePart, ShareResult, ShareWatchJob};
 use crate::protocol::ErrorCode;
+use crate::shard::hosted::aborts::LoadedAborts;
 use crate::shard::hosted::subscribers::Audience;
 use crate::shard::hosted::{Hosted, Tenure};
-use crate::shard::partitions::remote::RemoteAborts;
 use crate::shard::partitions::watch::{Watch, await_records};
 use crate::shard::shares::Shares;
 use crate::shard::shares::served::Served;
@@ -184,7 +184,7 @@ async fn acquire_one(
         let found = delays::find((&read.pieces, &batches), unseen, now, rules).await;
         delays = found.map_err(failed)?;
     }
-    let aborts = remote_aborts(shares, hosted, &batches, settings).await;
+    let aborts = load_aborts(shares, hosted, &batches, settings).await;
     // Like a read that has no records yet.
     let Some(aborts) = aborts else {
         return Ok(part);
@@ -261,38 +261,43 @@ pub(super) async fn read(
     }
 }
 
-/// `None` if remote storage does not tell them now.
-pub(super) async fn remote_aborts(
+/// `None` if they cannot be loaded now.
+pub(super) async fn load_aborts(
     shares: &Shares,
     hosted: &Rc<Hosted>,
     batches: &[BatchAt],
     settings: &Settings,
-) -> Option<RemoteAborts> {
+) -> Option<LoadedAborts> {
     let batches = if settings.group.read_committed {
         batches
     } else {
         &[]
     };
-    let headers = batches.iter().map(|it| &it.header);
-    shares
+    let mut headers = batches.iter().map(|it| it.header);
+    let aborts = shares
         .hub
         .partitions
-        .remote_aborts(hosted, headers)
+        .load_aborts(hosted, headers.clone())
         .await
-        .ok()
+        .ok()?;
+    // The log forgets the aborted transactions of batches that retention has deleted meanwhile.
+    let first = headers.find(|it| it.attributes.is_transactional());
+    first
+        .is_none_or(|it| it.last_offset().get() >= hosted.log_start())
+        .then_some(aborts)
 }
 
 pub(super) fn log_batches(
     hosted: &Hosted,
     batches: &[BatchAt],
-    remote: &RemoteAborts,
+    aborts: &LoadedAborts,
     settings: &Settings,
 ) -> Vec<LogBatch> {
     let log_batch = |BatchAt { header, .. }: &BatchAt| LogBatch {
         span: Span::new(header.base_offset, header.last_offset()),
         is_skipped: settings.group.read_committed
             && !header.attributes.is_control()
-            && (hosted.fate(header) == Fate::Aborted || remote.has(header)),
+            && hosted.fate(header, aborts) == Fate::Aborted,
     };
     batches.iter().map(log_batch).collect()
 }

@@ -24,7 +24,7 @@ use crate::protocol::messages::describe_share_group_offsets::{
 use crate::shard::calls::spawn;
 use crate::shard::coordinators::route::{ask, find_coordinator};
 use crate::shard::shares::Shares;
-use crate::shard::shares::acquire::{await_checks, log_batches, look, read, remote_aborts};
+use crate::shard::shares::acquire::{await_checks, load_aborts, log_batches, look, read};
 use crate::shard::shares::overdue::{Overdue, own};
 use crate::shard::shares::served::Served;
 use crate::shard::shares::{dead_letters, delays, keeper, pieces};
@@ -184,7 +184,7 @@ async fn give_up_some(
         let found = delays::find((&read.pieces, &batches), from, since, rules).await;
         delays = found.ok()?;
     }
-    let aborts = remote_aborts(shares, hosted, &batches, &settings).await?;
+    let aborts = load_aborts(shares, hosted, &batches, &settings).await?;
     if batches.is_empty() || hosted.changes() != changes {
         return None;
     }

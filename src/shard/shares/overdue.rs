@@ -316,17 +316,15 @@ async fn letters(
     let changes = hosted.changes();
     let log = originals::read(shares, hosted, group, old.first).await?;
     let headers = Vec::from_iter(Batches::new(&log).flatten().map(|batch| *batch.header()));
-    let remote = shares
-        .hub
-        .partitions
-        .remote_aborts(hosted, headers.iter())
-        .await;
-    let remote = remote.map_err(|error| io::Error::other(error.name()))?;
+    let partitions = &shares.hub.partitions;
+    let aborts = partitions
+        .load_aborts(hosted, headers.iter().copied())
+        .await?;
     // The log may have forgotten the aborted transactions of these batches.
     if hosted.changes() != changes || old.first.get() < hosted.log_start() {
         return Ok((BatchBuilder::new(), Offset::ZERO));
     }
-    let is_aborted = |it: &&BatchHeader| hosted.fate(it) == Fate::Aborted || remote.has(it);
+    let is_aborted = |it: &&BatchHeader| hosted.fate(it, &aborts) == Fate::Aborted;
     let aborted = headers
         .iter()
         .filter(|it| !it.attributes.is_control())

@@ -459,6 +459,9 @@ impl Storage {
                 }
             }
             drop(state);
+            if matches!(result, Ok(None)) && !seal.condemned {
+                hosted.on_aborts_stored(seal.op.segment, &seal.sealed.aborted);
+            }
             if let Ok(Some(shortage)) = &result {
                 storage.look_for_space(&hosted, was_full, Some(shortage));
             }

@@ -48,6 +48,19 @@ struct Truncated {
     tail_page: Vec<u8>,
 }
 
+/// Repeats a step for as long as it fails for lack of disk space or file descriptors.
+async fn despite_shortage(
+    hosted: &Hosted,
+    step: impl AsyncFn() -> io::Result<()>,
+) -> io::Result<()> {
+    loop {
+        match step().await {
+            Err(error) if is_shortage(&error) && !hosted.is_closed() => sleep(SPACE_RETRY).await,
+            done => return done,
+        }
+    }
+}
+
 impl Storage {
     pub(crate) fn truncate(self: &Rc<Self>, hosted: &Rc<Hosted>, truncate: Truncate) {
         let (storage, hosted) = (self.clone(), hosted.clone());
@@ -101,12 +114,7 @@ impl Storage {
         truncate: Truncate,
     ) -> io::Result<Truncated> {
         if !has(Defect::TruncationKeepsEntries) {
-            while let Err(error) = self.forget_entries(hosted.id).await {
-                if !is_shortage(&error) || hosted.is_closed() {
-                    return Err(error);
-                }
-                sleep(SPACE_RETRY).await;
-            }
+            despite_shortage(hosted, async || self.forget_entries(hosted.id).await).await?;
         }
         // A job that began earlier may still write an old recovery point.
         hosted.progress.until(|| !hosted.has_jobs()).await;
@@ -130,12 +138,10 @@ impl Storage {
         // Records that come after a truncation were never compacted. After a gap, they begin before its target.
         let kept = op.segment.map_or(op.target, |it| it.base_offset);
         if hosted.compacted.get() > Some(kept) {
-            while let Err(error) = hosted.note_compacted(kept).await {
-                if !is_shortage(&error) || hosted.is_closed() {
-                    return Err(error);
-                }
-                sleep(SPACE_RETRY).await;
-            }
+            despite_shortage(hosted, async || hosted.note_compacted(kept).await).await?;
+        }
+        if kept < op.target && !has(Defect::TruncationLosesEvictedAborts) {
+            despite_shortage(hosted, async || hosted.restore_aborts(kept).await).await?;
         }
         let recovery_point = hosted.state.borrow().recovery_point();
         loop {

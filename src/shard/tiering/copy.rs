@@ -224,6 +224,8 @@ impl Tiering {
             ))
         });
         let opened = opened.await;
+        let lookup = hosted.state.borrow().look_up_aborts_in(base);
+        let aborted = hosted.complete_lookup(lookup).await;
         if hosted.changes() != changes
             || hosted.check_directory().is_err()
             || end.get() <= hosted.log_start()
@@ -231,6 +233,9 @@ impl Tiering {
             return Ok(None);
         }
         let (file, producers) = opened.map_err(|why| Failure::Source(why.to_string()))?;
+        let Some(aborted) = aborted.map_err(|why| Failure::Source(why.to_string()))? else {
+            return Ok(None);
+        };
         let state = hosted.state.borrow();
         let mut history = state.log().epochs().clone();
         history.truncate_from_end(end);
@@ -243,8 +248,6 @@ impl Tiering {
             let why = format!("the segment at offset {base} has records without a leader epoch");
             return Err(Trouble::Local(why));
         }
-        let aborted = state.transactions().aborted_from(base).iter();
-        let aborted = Vec::from_iter(aborted.copied().take_while(|it| it.last_offset < end));
         let segment = Arc::new(RemoteSegment {
             id: SegmentId(fresh_id()),
             topic: hosted.topic.borrow().name.clone(),

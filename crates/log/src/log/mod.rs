@@ -18,6 +18,8 @@ mod config;
 mod crowding;
 mod dating;
 #[doc(hidden)]
+pub mod evicted_aborts;
+#[doc(hidden)]
 pub mod fetched;
 pub mod files;
 #[cfg(any(test, fuzzing))]

@@ -44,7 +44,7 @@ impl Log {
     }
 
     /// Closes the active segment and opens a new one at the end of the log.
-    pub(super) fn roll_to_new(&mut self, now: TimestampMs) -> RollPlan {
+    pub(crate) fn roll_to_new(&mut self, now: TimestampMs) -> RollPlan {
         let new_base = self.log_end_offset;
         let ended = std::mem::replace(&mut self.active, ActiveSegment::empty(new_base, now));
         let mut index = ended.index;

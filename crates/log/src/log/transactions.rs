@@ -11,7 +11,7 @@ use crate::base::{Offset, ProducerId};
 use crate::protocol::records::{BatchHeader, BatchView, EndTxnMarker};
 
 const VERSION: [u8; 2] = [0; 2];
-const ENTRY_BYTES: usize = 34;
+pub(super) const ENTRY_BYTES: usize = 34;
 
 /// Control batches are smaller than this. They have one record of a few bytes.
 const MARKER_BYTES_MAX: usize = 512;
@@ -71,7 +71,7 @@ pub enum Fate {
 /// The transactions of a log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Transactions {
-    /// The aborted transactions, in the order of their markers.
+    /// The aborted transactions, in the order of their markers. The broker evicts those of sealed segments.
     pub aborted: Vec<AbortedTxn>,
     /// The start of the oldest open transaction.
     pub first_unstable: Option<Offset>,

@@ -40,6 +40,7 @@ impl Partition {
         let from = aborted.partition_point(place(replaced.start));
         let to = aborted.partition_point(place(replaced.end));
         aborted.splice(from..to, new.aborted.iter().copied());
+        self.evicted_aborts.remove(replaced.clone());
         let place = self.high_watermark_place;
         self.high_watermark_place = place.filter(|(segment, _)| !replaced.contains(segment));
         self.replacing = Some((new.segment.base_offset, new.index.clone()));

@@ -114,6 +114,7 @@ impl Partition {
         }
         if !deleted.is_empty() {
             self.transactions.forget_deleted(&self.log);
+            self.trim_evicted_aborts();
         }
         for segment in deleted {
             if self.writes.is_unsealed(segment.segment) {

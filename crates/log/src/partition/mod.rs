@@ -16,6 +16,7 @@
 //!
 //! The driver copies an appended batch into its tail buffer before it calls `pump`.
 
+mod aborts;
 mod append;
 mod compaction;
 mod completion;
@@ -43,6 +44,7 @@ pub use offsets::{EpochCheck, Isolation, Offsets};
 
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset};
+use crate::log::evicted_aborts::EvictedAborts;
 use crate::log::transactions::Transactions;
 use crate::log::write_plan::WriteQueue;
 use crate::log::{Durability, Log, LogConfig, SealedSegment, SegmentToDelete, SparseIndex};
@@ -72,6 +74,7 @@ pub struct Partition {
     /// The place of the high watermark: a segment, and a position in its file. `None` if a search has to find it.
     high_watermark_place: Option<(Offset, u32)>,
     transactions: Transactions,
+    evicted_aborts: EvictedAborts,
     postponed: Postponed,
     wait_written: ParkedAcks,
     wait_committed: ParkedAcks,
@@ -126,6 +129,7 @@ impl Partition {
             earlier_high_watermark: None,
             high_watermark_place: Some((active.base_offset, active.size_bytes)),
             transactions: Transactions::default(),
+            evicted_aborts: EvictedAborts::default(),
             postponed: Postponed::default(),
             wait_written: ParkedAcks::default(),
             wait_committed: ParkedAcks::default(),

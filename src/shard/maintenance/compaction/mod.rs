@@ -224,7 +224,7 @@ impl Maintenance {
 
     /// Compacts a log; the offset up to which that was done.
     async fn compacted(self: &Rc<Self>, hosted: &Rc<Hosted>, dirt: Dirt) -> Result<Offset, Halt> {
-        let mut pass = self.pass(hosted, dirt);
+        let mut pass = self.pass(hosted, dirt).await?;
         let mut step_bytes = COMPACTION_SMALL_STEP_BYTES;
         let result = loop {
             let begun_us = mono_us();
@@ -258,21 +258,26 @@ impl Maintenance {
         result
     }
 
-    fn pass(&self, hosted: &Hosted, dirt: Dirt) -> Pass {
+    async fn pass(&self, hosted: &Hosted, dirt: Dirt) -> Result<Pass, Halt> {
+        let lookup = hosted
+            .state
+            .borrow()
+            .look_up_aborts(Offset::ZERO..Offset(i64::MAX));
+        let aborted = hosted.complete_lookup(lookup).await?;
         let state = hosted.state.borrow();
         let keys_bytes =
             usize::try_from(self.hub.config().log_cleaner_dedupe_buffer_size).unwrap_or(0);
-        Pass::new(Task {
+        Ok(Pass::new(Task {
             directory: hosted.directory().to_owned(),
             config: state.log().config().clone(),
             from: dirt.from,
             sources: dirt.sources,
-            aborted: state.transactions().aborted.clone(),
+            aborted: aborted.ok_or(Halt::Interrupted)?,
             producers: state.last_of_producers(),
             keys_bytes: keys_bytes.max(COMPACTION_KEYS_BYTES_MIN),
             now: clock::now().wall,
             delete_retention_ms: hosted.topic.borrow().config.delete_retention_ms,
-        })
+        }))
     }
 
     /// Waits after a step, as long as `log.cleaner.io.max.bytes.per.second` demands. Without that limit, the producers set the
@@ -339,6 +344,7 @@ impl Maintenance {
         hosted.end_swap();
         self.storage.mark_dirty(hosted); // Something may have waited for it.
         swapped.map_err(|_| Halt::Interrupted)?;
+        hosted.on_aborts_stored(new.segment.base_offset, &new.aborted);
         self.storage.remove_later(hosted, retired);
         Ok(())
     }
