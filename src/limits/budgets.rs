@@ -20,5 +20,32 @@ pub(crate) const LIMIT_PEAK_WINDOW_MS: i64 = 600_000;
 /// The share-partitions with delayed records that are counted before other tasks get their turn. Each takes up to 0.1 ms.
 pub(crate) const DELAYS_COUNTED_PER_TURN: usize = 8;
 
-/// The time between two such checks. Each visits all partitions.
+/// The time between two checks of the producers and the aborted transactions. Each visits all partitions.
 pub(crate) const PRODUCERS_CHECK_INTERVAL_MS: i64 = 5_000;
+
+/// The producers and the list of remote segments may each use this part of the memory. Other uses can reduce it to the second part.
+pub(crate) const TABLE_MEMORY_DIVISOR: usize = 3;
+pub(crate) const TABLE_MEMORY_MIN_DIVISOR: usize = 16;
+
+/// The memory of one producer in one partition, and of one remote segment, including their shares of the search trees.
+pub(crate) const PRODUCER_BYTES: usize = 256;
+pub(crate) const REMOTE_SEGMENT_BYTES: usize = 400;
+
+/// From this use of their budget on, idle producers expire early. The warning comes before that.
+pub(crate) const IDLE_PRODUCERS_PERCENT: usize = 75;
+
+/// The budget never takes a partition below this number of active producers.
+pub(crate) const PRODUCERS_KEPT_MIN: usize = 16;
+
+/// The aborted transactions of all active segments may use this part of the memory, up to two million of them.
+pub(crate) const ACTIVE_ABORTS_MEMORY_DIVISOR: usize = 64;
+pub(crate) const ACTIVE_ABORTS_BYTES_MAX: usize = 64 << 20;
+
+/// A segment with fewer aborted transactions is never rolled for them, so that the budget cannot cause tiny segments.
+pub(crate) const SEGMENT_ABORTS_MIN: usize = 256;
+
+/// A segment with more is always rolled, because a roll copies them on the core.
+pub(crate) const SEGMENT_ABORTS_MAX: usize = 65_536;
+
+/// The segments that a shard rolls for that in one check. Each roll needs several syncs.
+pub(crate) const ABORT_ROLLS_PER_CHECK: usize = 32;

@@ -11,8 +11,7 @@ use crate::io::memory;
 use crate::io::timer::sleep;
 use crate::limits::{
     DELAYS_COUNTED_PER_TURN, LARGE_LOGINS_BYTES_MAX, LIMIT_PEAK_WINDOW_MS, LIMIT_REFUSAL_WINDOW_MS,
-    LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, PRODUCERS_CHECK_INTERVAL_MS, SURVEY_STEP,
-    UPKEEP_INTERVAL_MS,
+    LIMIT_WARNING_PERCENT, LIMIT_WARNING_WINDOW_MS, UPKEEP_INTERVAL_MS,
 };
 use crate::protocol::records::allow_stored_bytes;
 use crate::quota::Strangers;
@@ -20,12 +19,14 @@ use crate::quota::budget::{Budget, Pool};
 use crate::quota::limit::{Limit, Usage};
 use crate::shard::Shard;
 use crate::shard::memory_watch::MemoryWatch;
+use crate::shard::partition_memory::{PartitionMemory, producer_budget};
 use crate::share_state::unfinished_max;
 
 pub(crate) async fn run_limits(shard: Rc<Shard>) {
     let mut logs: [Log; Limit::ALL.len()] = Default::default();
-    let (mut producers_due, mut aging_due) = (shard.now().mono, shard.now().mono);
-    let mut memory = MemoryWatch::new(producers_due);
+    let mut aging_due = shard.now().mono;
+    let mut memory = MemoryWatch::new(aging_due);
+    let mut partitions = PartitionMemory::new(aging_due);
     loop {
         if shard.now().mono >= aging_due {
             aging_due = shard.now().mono.plus_ms(LIMIT_PEAK_WINDOW_MS);
@@ -37,14 +38,9 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
         allow_stored_bytes(shard.config().limit(Limit::DecompressedBatch));
         let pool = size_budgets(&shard);
         memory.tick(&shard, pool.used);
+        partitions.tick(&shard).await;
         for (&limit, log) in Limit::ALL.iter().zip(&mut logs) {
-            if limit == Limit::Producers {
-                if shard.now().mono < producers_due {
-                    continue;
-                }
-                producers_due = shard.now().mono.plus_ms(PRODUCERS_CHECK_INTERVAL_MS);
-            }
-            if let Some(usage) = read(&shard, limit, pool).await {
+            if let Some(usage) = read(&shard, limit, pool, &partitions).await {
                 let cells = shard.metrics.limits.of(limit);
                 cells.used.set(usage.used as u64);
                 cells.max.set(usage.max as u64);
@@ -98,13 +94,19 @@ fn size_budgets(shard: &Shard) -> Pool {
 }
 
 /// Reads the use of a limit. `None` if the first shard does that for the whole broker.
-async fn read(shard: &Shard, limit: Limit, pool: Pool) -> Option<Usage> {
+async fn read(
+    shard: &Shard,
+    limit: Limit,
+    pool: Pool,
+    partitions: &PartitionMemory,
+) -> Option<Usage> {
     let (max, is_first) = (shard.config().limit(limit), shard.id.index() == 0);
     let (groups, counts) = (
         &shard.coordinators.shared.group_memory,
         &shard.clients.counts,
     );
     let plain = |used, max| shard.refusals.usage(limit, used, max, String::new());
+    let of_broker = |(used, max)| Some(plain(used, max)).filter(|it| is_first || it.refusals > 0);
     let memory_max = shard.partitions.memory.limit();
     let connections = &shard.clients.connections;
     let logins = |strangers: &RefCell<Strangers>, max| {
@@ -128,7 +130,12 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool) -> Option<Usage> {
             ..counts.share_sessions()
         }),
         Limit::FetchSessions => Some(shard.clients.sessions.borrow().slot_usage()),
-        Limit::Producers => Some(producers(shard, max).await),
+        Limit::Producers => {
+            let (used, largest) = partitions.most_producers.clone();
+            Some(shard.refusals.usage(limit, used, max, largest))
+        }
+        Limit::ProducerMemory => of_broker(producer_budget(shard)),
+        Limit::RemoteSegments => of_broker(shard.partitions.remote_segment_budget()?),
         Limit::Connections => {
             let max = connections.descriptors;
             let largest = connections.by_principal.usage().largest;
@@ -143,8 +150,7 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool) -> Option<Usage> {
         Limit::DelayedRecords => Some(delayed_records(shard).await),
         Limit::DelegationTokens => {
             let image = shard.image();
-            let usage = plain(image.tokens().iter().len(), max);
-            (image.is_alone() && (is_first || usage.refusals > 0)).then_some(usage)
+            of_broker((image.tokens().iter().len(), max)).filter(|_| image.is_alone())
         }
         Limit::Subscriptions => {
             let image = shard.image();
@@ -154,25 +160,6 @@ async fn read(shard: &Shard, limit: Limit, pool: Pool) -> Option<Usage> {
         Limit::DecompressedBatch => Some(shard.refusals.batches.borrow().usage(max)),
         Limit::Response => Some(shard.refusals.responses.borrow().usage(max)),
     }
-}
-
-/// Makes partitions forget the producers beyond the limit, which counts as a refusal. Returns the use of the fullest one.
-async fn producers(shard: &Shard, max: usize) -> Usage {
-    let (limit, mut most) = (Limit::Producers, (0, String::new()));
-    for step in shard.partitions.all().chunks(SURVEY_STEP) {
-        for hosted in step {
-            let count = hosted.state.borrow().log().producers().len();
-            if count > most.0 {
-                most = (count, hosted.name());
-            }
-            if count > max {
-                hosted.state.borrow_mut().limit_producers(max);
-                shard.refusals.count(limit, hosted.name());
-            }
-        }
-        yield_to_io().await;
-    }
-    shard.refusals.usage(limit, most.0, max, most.1)
 }
 
 /// The share-partition with the most unfinished records. One that holds later records back counts as a refusal.

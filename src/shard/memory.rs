@@ -14,6 +14,7 @@ use crate::io::memory;
 use crate::limits::{
     BUDGET_PERCENT_MIN, COPY_SHARE_DIVISOR, ELASTIC_MEMORY_DIVISOR, FULL_SOCKETS_DIVISOR,
     MEMORY_REFUSAL_EIGHTHS, MEMORY_TARGET_EIGHTHS, RESPONSE_MEMORY_DIVISOR, STATE_MEMORY_DIVISOR,
+    TABLE_MEMORY_DIVISOR, TABLE_MEMORY_MIN_DIVISOR,
 };
 
 /// Stands for an unknown limit. It is never near, and still fits into a gauge.
@@ -27,6 +28,8 @@ pub(crate) struct Memory {
     percent: AtomicUsize,
     /// The default limit for the state of clients.
     state_max: AtomicUsize,
+    /// The latest [`Measurement::fixed`].
+    fixed: AtomicUsize,
     /// The memory of the responses that wait for their sockets, including their copied records.
     queued: AtomicUsize,
     /// The number of these sockets.
@@ -71,6 +74,7 @@ impl Memory {
             limit: limit.into(),
             percent: 100.into(),
             state_max: (limit / STATE_MEMORY_DIVISOR).into(),
+            fixed: 0.into(),
             queued: 0.into(),
             full_sockets: 0.into(),
             copied: 0.into(),
@@ -97,6 +101,14 @@ impl Memory {
         self.state_max.load(Relaxed)
     }
 
+    /// The default limit for the producers or for the list of remote segments, which has this size now. Reaching it does more harm than a
+    /// refusal of client state, so it shrinks only when the memory is almost gone.
+    pub(crate) fn table_max(&self, used: usize) -> usize {
+        let (limit, min) = (self.limit(), self.limit() / TABLE_MEMORY_MIN_DIVISOR);
+        let room = (limit - min + used).saturating_sub(self.fixed.load(Relaxed));
+        room.clamp(min, limit / TABLE_MEMORY_DIVISOR)
+    }
+
     /// The current size of a budget.
     pub(crate) fn scaled(&self, full_bytes: usize) -> usize {
         full_bytes - full_bytes / 100 * (100 - self.percent())
@@ -111,6 +123,7 @@ impl Memory {
         let state_room = (eighth * MEMORY_REFUSAL_EIGHTHS + now.state).saturating_sub(now.fixed);
         let state_max = state_room.clamp(1, (now.limit / STATE_MEMORY_DIVISOR).max(1));
         self.limit.store(now.limit, Relaxed);
+        self.fixed.store(now.fixed, Relaxed);
         self.percent.store(percent, Relaxed);
         self.state_max.store(state_max, Relaxed);
     }
@@ -236,6 +249,25 @@ mod tests {
             });
             let sizes = (memory.scaled(100), memory.state_max() / MIB);
             assert_eq!(sizes, (percent, state_max), "{measured:?}");
+        }
+    }
+
+    #[test]
+    fn tables_stop_growing_when_the_memory_is_almost_gone() {
+        let memory = Memory::within(960);
+        for (fixed, used, max) in [
+            (100, 0, 320),
+            (500, 400, 320),
+            (850, 100, 150),
+            (920, 100, 80),
+            (950, 0, 60),
+        ] {
+            memory.adjust(Measurement {
+                limit: 960,
+                fixed,
+                state: 0,
+            });
+            assert_eq!(memory.table_max(used), max);
         }
     }
 

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use crate::base::MonoMs;
 use crate::io::memory;
-use crate::limits::MEMORY_LIMIT_INTERVAL_MS;
+use crate::limits::{MEMORY_LIMIT_INTERVAL_MS, REMOTE_SEGMENT_BYTES};
 use crate::node::metrics::{Cell, MemoryCells};
 use crate::shard::Shard;
 use crate::shard::memory::Measurement;
@@ -68,6 +68,11 @@ fn measure(shard: &Shard, limit: usize, state: usize) {
     };
     cells.responses.set(shared.response_bytes() as u64);
     cells.client_state.set(state as u64);
+    if let Some((count, _)) = shard.partitions.remote_segment_budget() {
+        cells
+            .remote_segments
+            .set((count * REMOTE_SEGMENT_BYTES) as u64);
+    }
     let is_pinned = sum(|it| &it.has_pinned_chunks) > 0;
     shared.has_pinned_chunks.store(is_pinned, Relaxed);
     if let Some(used) = memory::anonymous_bytes() {

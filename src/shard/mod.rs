@@ -48,6 +48,7 @@ pub(crate) mod memory;
 mod memory_watch;
 mod messages;
 mod metrics;
+mod partition_memory;
 pub(crate) mod partitions;
 mod peers;
 mod placement;

@@ -107,6 +107,9 @@ pub struct MemoryCells {
     pub records: Cell,
     pub remote_cache: Cell,
     pub client_state: Cell,
+    pub producers: Cell,
+    pub active_aborts: Cell,
+    pub remote_segments: Cell,
     /// 1 if readers keep too many of the shard's chunks.
     pub has_pinned_chunks: Cell,
     /// 0 until the first measurement.

@@ -19,6 +19,7 @@ pub struct Catalog {
     /// The newest copies that were deleted before they had finished. Their objects may still arrive afterwards.
     abandoned: VecDeque<SegmentId>,
     has_unreadable: bool,
+    segment_count: usize,
 }
 
 impl Catalog {
@@ -29,6 +30,11 @@ impl Catalog {
 
     pub fn partitions(&self) -> impl Iterator<Item = (TopicPartition, &RemoteLog)> {
         self.partitions.iter().map(|(id, log)| (*id, log))
+    }
+
+    /// The number of segments, including unfinished ones.
+    pub fn segment_count(&self) -> usize {
+        self.segment_count
     }
 
     pub fn position(&self, ledger: Ledger) -> Offset {
@@ -61,7 +67,9 @@ impl Catalog {
         match event {
             Event::Begun(segment) => {
                 let log = self.partitions.entry(segment.partition).or_default();
+                let before = log.len();
                 log.begin(segment);
+                self.segment_count += log.len() - before;
             }
             Event::Changed {
                 partition,
@@ -74,7 +82,9 @@ impl Catalog {
                         self.abandoned.truncate(ABANDONED_COPIES_MAX - 1);
                         self.abandoned.push_front(id);
                     }
+                    let before = log.len();
                     log.change(id, state, custom);
+                    self.segment_count -= before - log.len();
                     if log.is_empty() {
                         self.partitions.remove(&partition);
                     }
@@ -140,6 +150,7 @@ mod tests {
             assert_eq!(catalog.apply(PARTITION, page(from, end)), None);
             assert_eq!(catalog.of(PARTITION).state(segment.id), state);
             assert_eq!(catalog.partitions().next().is_some(), state.is_some());
+            assert_eq!(catalog.segment_count(), usize::from(state.is_some()));
         }
     }
 }

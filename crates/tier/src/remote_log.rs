@@ -103,6 +103,10 @@ impl RemoteLog {
         is_copied.then_some(State::Copied).or_else(unfinished)
     }
 
+    pub fn len(&self) -> usize {
+        self.copied.len() + self.unfinished.len()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.copied.is_empty() && self.unfinished.is_empty()
     }

@@ -3,8 +3,10 @@
 use std::rc::Rc;
 
 use crate::base::{Offset, TimestampMs};
+use crate::limits::REMOTE_SEGMENT_BYTES;
 use crate::log::locate::RecordAt;
 use crate::protocol::ErrorCode;
+use crate::quota::limit::Limit;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::remote::Remote;
@@ -24,6 +26,16 @@ impl Partitions {
             .get()
             .into_iter()
             .for_each(|it| it.ask_for_round(hosted.id));
+    }
+
+    /// The number of remote segments in the cluster, and this broker's limit for it. `None` without tiered storage.
+    pub(crate) fn remote_segment_budget(&self) -> Option<(usize, usize)> {
+        let count = self.remote.get()?.catalog().segment_count();
+        let default = self.memory.table_max(count * REMOTE_SEGMENT_BYTES) / REMOTE_SEGMENT_BYTES;
+        Some((
+            count,
+            self.config().limit_or(Limit::RemoteSegments, default),
+        ))
     }
 
     /// Takes the settings of a new image.

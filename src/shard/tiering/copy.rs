@@ -12,6 +12,7 @@ use crate::limits::REMOTE_FAILED_COPIES_MAX;
 use crate::log::Segment;
 use crate::log::files::FileKind;
 use crate::node::ids::fresh_id;
+use crate::quota::limit::Limit;
 use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
 use crate::shard::storage::open_files::segment_path;
@@ -111,6 +112,19 @@ impl Tiering {
         rules::next_copy(state.log(), stable_end, self.hub.now().wall)
     }
 
+    /// Every broker holds the list of remote segments in memory, and only the leaders can keep it from growing.
+    fn check_segment_limit(&self, hosted: &Hosted) -> Step {
+        match self.hub.partitions.remote_segment_budget() {
+            Some((count, max)) if count >= max => {
+                self.hub
+                    .refusals
+                    .count(Limit::RemoteSegments, hosted.name());
+                Err(Trouble::TooManySegments { count, max })
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Copies the next segment. False if none is due.
     pub(super) async fn copy_one(&self, hosted: &Rc<Hosted>) -> Step<bool> {
         if self.next_to_copy(hosted).is_none() {
@@ -121,8 +135,11 @@ impl Tiering {
                 "its failed copies must be deleted first".to_owned(),
             ));
         }
+        self.check_segment_limit(hosted)?;
         self.check_earlier_copies(hosted).await?;
         let _turn = turn(&self.copies).await;
+        // Thousands of partitions may have waited for their turn.
+        self.check_segment_limit(hosted)?;
         let (Some(epoch), Some((local, end))) = (self.leads(hosted), self.next_to_copy(hosted))
         else {
             return Ok(false);

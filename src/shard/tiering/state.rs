@@ -57,6 +57,11 @@ pub(super) enum Trouble {
          `ringlog topic trim --before {0}`"
     )]
     OtherEpochs(Offset),
+    #[error(
+        "the cluster has {count} remote segments, and this broker's limit is {max}. Give the brokers more memory, raise \
+         ringlog.remote.segments.max, or shorten the retention. Higher values of segment.bytes and segment.ms create fewer segments"
+    )]
+    TooManySegments { count: usize, max: usize },
 }
 
 impl Trouble {

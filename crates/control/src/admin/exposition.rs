@@ -429,6 +429,9 @@ impl Cells {
             ("records", sum(|it| &it.records)),
             ("remote_cache", sum(|it| &it.remote_cache)),
             ("client_state", sum(|it| &it.client_state)),
+            ("producers", sum(|it| &it.producers)),
+            ("aborted_transactions", sum(|it| &it.active_aborts)),
+            ("remote_segments", sum(|it| &it.remote_segments)),
         ];
         let total: u64 = counted.iter().map(|it| it.1).sum();
         let other = anonymous_bytes().map(|it| ("other", it.saturating_sub(total)));

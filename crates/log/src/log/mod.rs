@@ -272,6 +272,10 @@ impl Log {
         self.producers.keep_at_most(max);
     }
 
+    pub(crate) fn forget_producers_below(&mut self, offset: Offset) {
+        self.producers.forget_below(offset);
+    }
+
     pub(crate) fn count_producer_for(&mut self, id: crate::base::ProducerId, writer: Writer) {
         self.producers.count_for(id, writer);
     }

@@ -438,6 +438,14 @@ impl Producers {
         });
     }
 
+    /// Forgets the producers that have no open transaction, and no batch to repeat from `offset` on.
+    pub(super) fn forget_below(&mut self, offset: Offset) {
+        self.entries.retain(|_, e| {
+            e.txn_first_offset.is_some()
+                || e.last_batch().is_some_and(|it| it.last_offset >= offset)
+        });
+    }
+
     /// True if a remembered batch, or the marker of a transaction, may be at or after `offset`.
     pub(super) fn reach(&self, offset: Offset) -> bool {
         self.entries.values().any(|producer| {

@@ -23,6 +23,7 @@ mod completion;
 mod effects;
 mod fuzz;
 mod handover;
+mod idle_producers;
 mod journaling;
 mod maintenance;
 mod offsets;
@@ -50,6 +51,7 @@ use crate::log::write_plan::WriteQueue;
 use crate::log::{Durability, Log, LogConfig, SealedSegment, SegmentToDelete, SparseIndex};
 use crate::protocol::ErrorCode;
 use crate::replication::{Leader, Replicas};
+use idle_producers::IdleMarks;
 use parked::{ParkedAcks, Watchers};
 use postponed::Postponed;
 use roles::Role;
@@ -75,6 +77,7 @@ pub struct Partition {
     high_watermark_place: Option<(Offset, u32)>,
     transactions: Transactions,
     evicted_aborts: EvictedAborts,
+    idle_marks: IdleMarks,
     postponed: Postponed,
     wait_written: ParkedAcks,
     wait_committed: ParkedAcks,
@@ -130,6 +133,7 @@ impl Partition {
             high_watermark_place: Some((active.base_offset, active.size_bytes)),
             transactions: Transactions::default(),
             evicted_aborts: EvictedAborts::default(),
+            idle_marks: IdleMarks::default(),
             postponed: Postponed::default(),
             wait_written: ParkedAcks::default(),
             wait_committed: ParkedAcks::default(),

@@ -152,6 +152,7 @@ impl Partition {
         }
         self.transactions.truncated(&self.log);
         self.trim_evicted_aborts();
+        self.idle_marks = Default::default(); // New batches reuse the offsets.
         let (end, active) = (self.log.log_end_offset(), self.log.active().segment);
         let place = (active.base_offset, active.size_bytes);
         self.writes = WriteQueue::new(place.0, place.1, end, u64::from(place.1));

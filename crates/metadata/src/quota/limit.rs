@@ -59,6 +59,10 @@ limits! {
         "new consumers must name all their partitions in each fetch";
     Producers "producers", Some("ringlog.partition.producers.max"),
         "the partition forgets idle producers of the principal with the most, and stores their retries twice";
+    ProducerMemory "producer_memory", Some("ringlog.producers.max.bytes"),
+        "partitions forget their longest idle producers early, and would store their retries twice";
+    RemoteSegments "remote_segments", Some("ringlog.remote.segments.max"),
+        "segments stay on the local disk instead of moving to remote storage";
     Connections "connections", None,
         "new connections are closed";
     MaxConnections "max_connections", Some("max.connections"),

@@ -24,6 +24,10 @@ pub(super) const LIMITS: &[ConfigDef] = defs! {
         in_effect("The memory of each core for committed offsets.");
     int "ringlog.partition.producers.max" = "1000000", between(1, PARTITION_PRODUCERS_MAX as i64), dynamic,
         in_effect("The most idempotent producers that a partition remembers.");
+    long "ringlog.producers.max.bytes", at_least(1), dynamic,
+        in_effect("The memory for the idempotent producers of all partitions. By default, a third of the host's or the container's.");
+    long "ringlog.remote.segments.max", at_least(1), dynamic,
+        in_effect("The number of remote segments in the cluster at which this broker copies no more. By default, as many as fit into a third of its memory.");
     int "ringlog.request.decoded.max.bytes" = "8388608",
         between(REQUEST_DECODED_BYTES_MAX as i64, REQUEST_DECODED_BYTES_SETTING_MAX as i64), dynamic,
         in_effect("The memory for the names and numbers of one request. The other limits on its content grow in proportion.");

@@ -1,0 +1,206 @@
+//! Bounds the state that records leave in a partition's memory: its producers, and the aborted transactions of its active segment.
+//!
+//! Followers must accept every record, so this state cannot be refused. Instead, a regular check frees it. Both budgets hold for the
+//! whole broker, and the shards learn each other's use from the metrics.
+
+use std::cmp::Reverse;
+use std::rc::Rc;
+
+use crate::base::MonoMs;
+use crate::io::executor::yield_to_io;
+use crate::limits::{
+    ABORT_ROLLS_PER_CHECK, ACTIVE_ABORTS_BYTES_MAX, ACTIVE_ABORTS_MEMORY_DIVISOR,
+    IDLE_PRODUCERS_PERCENT, PRODUCER_BYTES, PRODUCERS_CHECK_INTERVAL_MS, PRODUCERS_KEPT_MIN,
+    SEGMENT_ABORTS_MAX, SEGMENT_ABORTS_MIN, SURVEY_STEP,
+};
+use crate::log::transactions::AbortedTxn;
+use crate::node::metrics::{Cell, MemoryCells};
+use crate::quota::limit::Limit;
+use crate::shard::Shard;
+use crate::shard::hosted::Hosted;
+
+const ABORT_BYTES: usize = size_of::<AbortedTxn>();
+
+pub(super) struct PartitionMemory {
+    due: MonoMs,
+    /// True if the producers exceeded their budget at the previous check.
+    was_exceeded: bool,
+    /// The number of producers and the name of the partition with the most.
+    pub most_producers: (usize, String),
+}
+
+/// The figures of one partition.
+struct Counts {
+    hosted: Rc<Hosted>,
+    producers: usize,
+    aborts: usize,
+}
+
+impl PartitionMemory {
+    pub(super) fn new(now: MonoMs) -> PartitionMemory {
+        PartitionMemory {
+            due: now,
+            was_exceeded: false,
+            most_producers: Default::default(),
+        }
+    }
+
+    /// Call this once a second. It visits the partitions that often only while memory is short.
+    pub(super) async fn tick(&mut self, shard: &Shard) {
+        if shard.now().mono < self.due && shard.partitions.memory.percent() == 100 {
+            return;
+        }
+        self.due = shard.now().mono.plus_ms(PRODUCERS_CHECK_INTERVAL_MS);
+        let mut counts = self.count(shard).await;
+        publish(shard, &counts);
+        self.bound_producers(shard, &mut counts).await;
+        bound_aborts(shard, &mut counts);
+        publish(shard, &counts);
+    }
+
+    /// Also applies the limit of producers for each partition.
+    async fn count(&mut self, shard: &Shard) -> Vec<Counts> {
+        let (now, max) = (shard.now().mono, shard.config().limit(Limit::Producers));
+        let mut counts = Vec::new();
+        self.most_producers = Default::default();
+        for step in shard.partitions.all().chunks(SURVEY_STEP) {
+            for hosted in step {
+                let mut state = hosted.state.borrow_mut();
+                state.age_producers(now);
+                let producers = state.log().producers().len();
+                if producers > self.most_producers.0 {
+                    self.most_producers = (producers, hosted.name());
+                }
+                if producers > max {
+                    state.limit_producers(max);
+                    shard.refusals.count(Limit::Producers, hosted.name());
+                }
+                counts.push(Counts {
+                    hosted: hosted.clone(),
+                    producers: state.log().producers().len(),
+                    aborts: state.active_aborts(),
+                });
+            }
+            yield_to_io().await;
+        }
+        counts
+    }
+
+    /// Idle producers go before the budget is full, so that active ones are forgotten only as the last resort.
+    async fn bound_producers(&mut self, shard: &Shard, counts: &mut [Counts]) {
+        let (used, max) = producer_budget(shard);
+        if used > max / 100 * IDLE_PRODUCERS_PERCENT {
+            forget_producers(shard, counts, usize::MAX).await;
+            publish(shard, counts);
+        }
+        // One check is no proof. Other shards may not have freed their idle producers yet, and a partition that has just moved counts twice.
+        let shards = of_shards(shard, |it| &it.producers);
+        let is_exceeded = shards.iter().sum::<usize>() > max;
+        if std::mem::replace(&mut self.was_exceeded, is_exceeded) && is_exceeded {
+            let own_max = fair_share(shards, max) / PRODUCER_BYTES;
+            let each = fair_share(counts.iter().map(|it| it.producers).collect(), own_max);
+            forget_producers(shard, counts, each.max(PRODUCERS_KEPT_MIN)).await;
+        }
+    }
+}
+
+/// The memory of all producers of the broker, and its limit.
+pub(super) fn producer_budget(shard: &Shard) -> (usize, usize) {
+    let used = of_shards(shard, |it| &it.producers).iter().sum();
+    let default = shard.partitions.memory.table_max(used);
+    (
+        used,
+        shard.config().limit_or(Limit::ProducerMemory, default),
+    )
+}
+
+/// Makes each partition forget its idle producers, and then those beyond `max`.
+async fn forget_producers(shard: &Shard, counts: &mut [Counts], max: usize) {
+    let mut work = 0;
+    for it in counts {
+        let (before, after) = {
+            let mut state = it.hosted.state.borrow_mut();
+            let before = state.log().producers().len();
+            state.forget_idle_producers();
+            state.limit_producers(max);
+            (before, state.log().producers().len())
+        };
+        if after < before {
+            shard
+                .refusals
+                .count(Limit::ProducerMemory, it.hosted.name());
+        }
+        it.producers = after;
+        work += 1 + before;
+        if work >= SURVEY_STEP {
+            work = 0;
+            yield_to_io().await;
+        }
+    }
+}
+
+/// Rolls the segments with the most aborted transactions. The seal then moves those to their files.
+fn bound_aborts(shard: &Shard, counts: &mut [Counts]) {
+    let budget = shard.partitions.memory.limit() / ACTIVE_ABORTS_MEMORY_DIVISOR;
+    let shards = of_shards(shard, |it| &it.active_aborts);
+    let own_max = fair_share(shards, budget.min(ACTIVE_ABORTS_BYTES_MAX)) / ABORT_BYTES;
+    let mut own: usize = counts.iter().map(|it| it.aborts).sum();
+    let candidates = counts
+        .iter_mut()
+        .filter(|it| it.aborts >= SEGMENT_ABORTS_MIN);
+    let (mut candidates, mut rolls) = (Vec::from_iter(candidates), 0);
+    candidates.sort_by_key(|it| Reverse(it.aborts));
+    for it in candidates {
+        if rolls == ABORT_ROLLS_PER_CHECK || (own <= own_max && it.aborts <= SEGMENT_ABORTS_MAX) {
+            break;
+        }
+        let storage = &shard.partitions.storage;
+        if storage.change(&it.hosted, |state, out| {
+            state.roll_for_aborts(shard.now(), out)
+        }) {
+            own -= std::mem::take(&mut it.aborts);
+            rolls += 1;
+        }
+    }
+}
+
+fn publish(shard: &Shard, counts: &[Counts]) {
+    let sum = |count: fn(&Counts) -> usize| counts.iter().map(count).sum::<usize>();
+    let cells = &shard.metrics.memory;
+    cells
+        .producers
+        .set((sum(|it| it.producers) * PRODUCER_BYTES) as u64);
+    cells
+        .active_aborts
+        .set((sum(|it| it.aborts) * ABORT_BYTES) as u64);
+}
+
+fn of_shards(shard: &Shard, cell: fn(&MemoryCells) -> &Cell) -> Vec<usize> {
+    let shards = shard.metrics.of_all_shards().iter();
+    shards.map(|it| cell(&it.memory).get() as usize).collect()
+}
+
+/// The max-min fair share: the largest size to which all uses can be cut so that their sum fits the budget.
+fn fair_share(mut uses: Vec<usize>, mut budget: usize) -> usize {
+    uses.sort_unstable();
+    for (index, used) in uses.iter().enumerate() {
+        let share = budget / (uses.len() - index);
+        if *used > share {
+            return share;
+        }
+        budget -= used;
+    }
+    usize::MAX
+}
+
+#[cfg(test)]
+mod tests {
+    use super::fair_share;
+
+    #[test]
+    fn large_users_share_what_small_ones_leave() {
+        for (budget, share) in [(0, 0), (15, 5), (70, 30), (159, 99), (160, usize::MAX)] {
+            assert_eq!(fair_share(vec![100, 0, 10, 50], budget), share);
+        }
+    }
+}
