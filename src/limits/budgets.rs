@@ -49,3 +49,9 @@ pub(crate) const SEGMENT_ABORTS_MAX: usize = 65_536;
 
 /// The segments that a shard rolls for that in one check. Each roll needs several syncs.
 pub(crate) const ABORT_ROLLS_PER_CHECK: usize = 32;
+
+/// The producers that a replay adds to a snapshot, as after a truncation. They take 32 MiB. Beyond that, it forgets the longest idle ones.
+pub(crate) const REPLAYED_PRODUCERS_MAX: usize = 131_072;
+
+/// A partition may always have this many remote segments. Retention deletes a segment only after its copy, so it would stop without them.
+pub(crate) const REMOTE_SEGMENTS_KEPT_MIN: usize = 4;

@@ -19,7 +19,7 @@ use crate::quota::budget::{Budget, Pool};
 use crate::quota::limit::{Limit, Usage};
 use crate::shard::Shard;
 use crate::shard::memory_watch::MemoryWatch;
-use crate::shard::partition_memory::{PartitionMemory, producer_budget};
+use crate::shard::partition_memory::PartitionMemory;
 use crate::share_state::unfinished_max;
 
 pub(crate) async fn run_limits(shard: Rc<Shard>) {
@@ -134,7 +134,7 @@ async fn read(
             let (used, largest) = partitions.most_producers.clone();
             Some(shard.refusals.usage(limit, used, max, largest))
         }
-        Limit::ProducerMemory => of_broker(producer_budget(shard)),
+        Limit::ProducerMemory => of_broker(partitions.producer_budget),
         Limit::RemoteSegments => of_broker(shard.partitions.remote_segment_budget()?),
         Limit::Connections => {
             let max = connections.descriptors;

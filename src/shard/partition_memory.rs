@@ -25,6 +25,10 @@ pub(super) struct PartitionMemory {
     due: MonoMs,
     /// True if the producers exceeded their budget at the previous check.
     was_exceeded: bool,
+    /// The highest use since the producers last fitted their budget.
+    peak_bytes: usize,
+    /// The memory of all producers of the broker, and its limit.
+    pub producer_budget: (usize, usize),
     /// The number of producers and the name of the partition with the most.
     pub most_producers: (usize, String),
 }
@@ -32,8 +36,30 @@ pub(super) struct PartitionMemory {
 /// The figures of one partition.
 struct Counts {
     hosted: Rc<Hosted>,
+    /// The entries of its producers.
     producers: usize,
     aborts: usize,
+}
+
+impl Counts {
+    /// Forgets the idle producers, and then those beyond `max` entries. Only the latter counts as a refusal.
+    fn forget_producers(&mut self, shard: &Shard, max: usize) {
+        let mut state = self.hosted.state.borrow_mut();
+        state.forget_idle_producers();
+        let (producers, entries) = (
+            state.log().producers().len(),
+            state.log().producer_entries(),
+        );
+        if entries > max {
+            state.limit_producers((max * producers / entries).max(PRODUCERS_KEPT_MIN));
+        }
+        self.producers = state.log().producer_entries();
+        if self.producers < entries {
+            shard
+                .refusals
+                .count(Limit::ProducerMemory, self.hosted.name());
+        }
+    }
 }
 
 impl PartitionMemory {
@@ -41,6 +67,8 @@ impl PartitionMemory {
         PartitionMemory {
             due: now,
             was_exceeded: false,
+            peak_bytes: 0,
+            producer_budget: (0, 0),
             most_producers: Default::default(),
         }
     }
@@ -77,7 +105,7 @@ impl PartitionMemory {
                 }
                 counts.push(Counts {
                     hosted: hosted.clone(),
-                    producers: state.log().producers().len(),
+                    producers: state.log().producer_entries(),
                     aborts: state.active_aborts(),
                 });
             }
@@ -86,9 +114,23 @@ impl PartitionMemory {
         counts
     }
 
+    fn size_producer_budget(&mut self, shard: &Shard) {
+        let used = of_shards(shard, |it| &it.producers).iter().sum();
+        // The memory of forgotten producers stays in the process. If it counted as another use, each cut would cause the next one.
+        if self.peak_bytes <= self.producer_budget.1.max(used) {
+            self.peak_bytes = used;
+        }
+        let default = shard.partitions.memory.table_max(self.peak_bytes);
+        self.producer_budget = (
+            used,
+            shard.config().limit_or(Limit::ProducerMemory, default),
+        );
+    }
+
     /// Idle producers go before the budget is full, so that active ones are forgotten only as the last resort.
     async fn bound_producers(&mut self, shard: &Shard, counts: &mut [Counts]) {
-        let (used, max) = producer_budget(shard);
+        self.size_producer_budget(shard);
+        let (used, max) = self.producer_budget;
         if used > max / 100 * IDLE_PRODUCERS_PERCENT {
             forget_producers(shard, counts, usize::MAX).await;
             publish(shard, counts);
@@ -99,39 +141,16 @@ impl PartitionMemory {
         if std::mem::replace(&mut self.was_exceeded, is_exceeded) && is_exceeded {
             let own_max = fair_share(shards, max) / PRODUCER_BYTES;
             let each = fair_share(counts.iter().map(|it| it.producers).collect(), own_max);
-            forget_producers(shard, counts, each.max(PRODUCERS_KEPT_MIN)).await;
+            forget_producers(shard, counts, each).await;
         }
     }
 }
 
-/// The memory of all producers of the broker, and its limit.
-pub(super) fn producer_budget(shard: &Shard) -> (usize, usize) {
-    let used = of_shards(shard, |it| &it.producers).iter().sum();
-    let default = shard.partitions.memory.table_max(used);
-    (
-        used,
-        shard.config().limit_or(Limit::ProducerMemory, default),
-    )
-}
-
-/// Makes each partition forget its idle producers, and then those beyond `max`.
 async fn forget_producers(shard: &Shard, counts: &mut [Counts], max: usize) {
     let mut work = 0;
     for it in counts {
-        let (before, after) = {
-            let mut state = it.hosted.state.borrow_mut();
-            let before = state.log().producers().len();
-            state.forget_idle_producers();
-            state.limit_producers(max);
-            (before, state.log().producers().len())
-        };
-        if after < before {
-            shard
-                .refusals
-                .count(Limit::ProducerMemory, it.hosted.name());
-        }
-        it.producers = after;
-        work += 1 + before;
+        work += 1 + it.producers;
+        it.forget_producers(shard, max);
         if work >= SURVEY_STEP {
             work = 0;
             yield_to_io().await;

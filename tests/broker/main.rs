@@ -19,6 +19,7 @@ mod deletion;
 mod disk;
 mod durability;
 mod elections;
+mod evicted_aborts;
 mod fetch_sessions;
 mod host;
 mod host_limits;

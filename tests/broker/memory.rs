@@ -43,12 +43,16 @@ fn used(broker: &Broker, name: &str) -> u64 {
     metric(broker, &format!("ringlog_memory_bytes{{use=\"{name}\"}}")) as u64
 }
 
-/// Changes the limit of the running broker, and waits until its budgets have this size.
-fn resize(broker: &Broker, limit: u64, ratio: f64) {
+pub fn set_limit(broker: &Broker, limit: u64) {
     for file in ["memory.max", "memory/memory.max"] {
         let path = format!("/proc/{}/root/sys/fs/cgroup/{file}", broker.pid());
         fs::write(path, limit.to_string()).expect("the stand-in for the control group");
     }
+}
+
+/// Changes the limit of the running broker, and waits until its budgets have this size.
+fn resize(broker: &Broker, limit: u64, ratio: f64) {
+    set_limit(broker, limit);
     wait_until("the new limit", LIMIT, || {
         metric(broker, "ringlog_limit_max{limit=\"memory\"}") as u64 == limit
             && (metric(broker, "ringlog_memory_budget_ratio") - ratio).abs() < 0.001

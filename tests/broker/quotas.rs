@@ -1,6 +1,6 @@
 //! Client quotas: who is throttled, how, and for how long.
 
-mod limits;
+pub mod limits;
 mod share_fetches;
 mod sizes;
 

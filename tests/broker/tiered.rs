@@ -123,6 +123,26 @@ fn aborted_records_stay_hidden_wherever_their_marker_is() {
 }
 
 #[test]
+fn segments_stay_local_while_the_list_of_copies_is_full() {
+    const MAX: &str = "ringlog.remote.segments.max";
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().with_tier().set(MAX, 2));
+    let mut connection = broker.connect();
+    connection.create_tiered(&[]);
+    connection.write_numbers(0..75);
+    broker.await_log(&["is reached", MAX]);
+    // A partition may always have four copies, so that its retention continues.
+    connection.await_remote(40);
+    assert_eq!(connection.tiered_offset(LATEST_TIERED), 39);
+    assert_eq!(connection.read_numbers(0, false), Vec::from_iter(0..75));
+    // Each deletion makes room for a copy.
+    assert_eq!(topics::delete_records(&mut connection, TOPIC, 10), (0, 10));
+    connection.await_remote(50);
+    assert_eq!(connection.tiered_offset(LATEST_TIERED), 49);
+    connection.configure(BROKER_RESOURCE, "", MAX, Some("100"));
+    connection.await_remote(70);
+}
+
+#[test]
 fn retention_and_delete_records_remove_objects() {
     let (mut broker, store) = filled(Options::default());
     let mut connection = broker.connect();

@@ -11,9 +11,9 @@ use crate::base::{Offset, TopicId};
 use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
 use crate::log::files::{
-    FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA, RECOVERY_POINT, WAYPOINTS,
-    format_partition_metadata, format_recovery_point, parse_leader_epochs,
-    parse_partition_metadata, parse_recovery_point,
+    FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA, REBUILD_SUFFIX,
+    RECOVERY_POINT, WAYPOINTS, format_partition_metadata, format_recovery_point,
+    parse_leader_epochs, parse_partition_metadata, parse_recovery_point,
 };
 use crate::log::transactions::{AbortedTxn, decode_aborted, encode_aborted};
 use crate::log::{LeaderEpochs, Producers, Segment};
@@ -76,7 +76,7 @@ impl<'a> Directory<'a> {
             is_half_compacted: false,
             leftovers: Vec::new(),
         };
-        let mut deleted = Vec::new();
+        let (mut deleted, mut rebuilds) = (Vec::new(), Vec::new());
         for entry in fs::read_dir(path)? {
             let entry = entry?;
             let Ok(name) = entry.file_name().into_string() else {
@@ -86,6 +86,7 @@ impl<'a> Directory<'a> {
                 Some(file) if file.deleted => deleted.push(file),
                 Some(file) => directory.note(file),
                 None if name.ends_with(FRESH_SUFFIX) => directory.leftovers.push(entry.path()),
+                None if name.ends_with(REBUILD_SUFFIX) => rebuilds.push(name),
                 None => directory.is_half_compacted |= compaction::is_interrupted(&name),
             }
         }
@@ -96,14 +97,40 @@ impl<'a> Directory<'a> {
             // Kafka and earlier releases rename the `.log` first. Without that file, the indexes would be those of a lost segment.
             let is_interrupted = file.kind == FileKind::Log && !replaced.contains(&file.offset);
             if is_interrupted && directory.is_orphan(&file.offset) {
-                let indexes = directory.index_files(file.offset);
-                directory.leftovers.extend(indexes);
-                directory.indexes.remove(&file.offset);
-                directory.txn_indexes.remove(&file.offset);
+                directory.drop_indexes(file.offset);
             }
             directory.leftovers.push(path.join(file.to_string()));
         }
+        // A compaction must first give its files their names.
+        if !directory.is_half_compacted {
+            rebuilds
+                .iter()
+                .for_each(|name| directory.note_rebuild(name));
+        }
         Ok(directory)
+    }
+
+    /// The request is void if the segment is no longer a sealed one.
+    fn note_rebuild(&mut self, name: &str) {
+        let Some(index) = name.strip_suffix(REBUILD_SUFFIX).and_then(FileName::parse) else {
+            return;
+        };
+        if self.is_older(&index.offset) {
+            self.drop_indexes(index.offset);
+        }
+        self.leftovers.push(self.path.join(name));
+    }
+
+    /// Treats the indexes of a segment as leftovers.
+    fn drop_indexes(&mut self, base: Offset) {
+        self.leftovers.extend(self.index_files(base));
+        self.indexes.remove(&base);
+        self.txn_indexes.remove(&base);
+    }
+
+    /// True for the base offset of any segment but the newest.
+    fn is_older(&self, base: &Offset) -> bool {
+        self.segments.contains(base) && self.segments.last() != Some(base)
     }
 
     fn note(&mut self, file: FileName) {
@@ -204,10 +231,9 @@ impl<'a> Directory<'a> {
 
     /// The aborted transactions of the newest segment and of lost ones, by the offset of their marker.
     pub(super) fn unsealed_aborts(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
-        let is_older = |base| self.segments.contains(base) && self.segments.last() != Some(base);
         let mut all = BTreeMap::new();
         for base in &self.txn_indexes {
-            if !is_older(base) && !self.is_orphan(base) {
+            if !self.is_older(base) && !self.is_orphan(base) {
                 let entries = self.txn_index(*base)?.entries.into_iter();
                 all.extend(entries.map(|txn| (txn.last_offset, txn)));
             }

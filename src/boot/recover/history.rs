@@ -5,7 +5,9 @@ use std::ops::Range;
 use std::{io, mem};
 
 use super::directory::{Directory, TxnIndex};
+use super::producer_room::ProducerRoom;
 use crate::base::Offset;
+use crate::limits::REPLAYED_PRODUCERS_MAX;
 use crate::log::evicted_aborts::EvictedAborts;
 use crate::log::transactions::AbortedTxn;
 use crate::log::waypoints::Waypoint;
@@ -17,6 +19,7 @@ pub(super) struct History {
     pub epochs: LeaderEpochs,
     epochs_known: bool,
     pub producers: Producers,
+    room: ProducerRoom,
     /// The offset of the producer snapshot.
     pub snapshot: Offset,
     /// Aborted transactions by the offset of their marker.
@@ -27,13 +30,15 @@ pub(super) struct History {
 
 impl History {
     /// The state that the files of a directory have. The aborts of older segments follow one file at a time, to bound the memory.
-    pub(super) fn stored(directory: &Directory<'_>) -> io::Result<History> {
+    pub(super) fn stored(directory: &Directory<'_>, mut room: ProducerRoom) -> io::Result<History> {
         let epochs = directory.leader_epochs();
-        let (snapshot, producers) = directory.producers();
+        let (snapshot, mut producers) = directory.producers();
+        room.admit(&mut producers);
         Ok(History {
             epochs_known: epochs.is_some(),
             epochs: epochs.unwrap_or_default(),
             producers,
+            room,
             snapshot,
             aborted: directory.unsealed_aborts()?,
             evicted: EvictedAborts::default(),
@@ -59,9 +64,7 @@ impl History {
         self.evicted.insert(segment.start, &index.entries);
         if self.aborted.range(segment).next().is_some() {
             for txn in &index.entries {
-                if self.aborted.get(&txn.last_offset) == Some(txn) {
-                    self.aborted.remove(&txn.last_offset);
-                }
+                self.aborted.remove(&txn.last_offset);
             }
         }
         true
@@ -86,6 +89,7 @@ impl History {
             return Some(producers);
         }
         (self.snapshot, self.producers) = (waypoint.end, producers);
+        self.room.admit(&mut self.producers);
         None
     }
 
@@ -102,6 +106,7 @@ impl History {
         if at >= self.snapshot {
             let aborted = self.producers.replay_batch(header, bytes);
             self.aborted.extend(aborted.map(|txn| (at, txn)));
+            self.room.admit(&mut self.producers);
         }
     }
 
@@ -109,4 +114,14 @@ impl History {
     pub(super) fn lacks(&self, end: Offset) -> bool {
         !self.epochs_known || self.snapshot < end
     }
+}
+
+/// Replays a batch only to find aborted transactions. That needs no producers but those with an open transaction, which always stay.
+pub(super) fn replay_for_aborts(
+    producers: &mut Producers,
+    header: &BatchHeader,
+    bytes: &[u8],
+) -> Option<AbortedTxn> {
+    producers.keep_at_most(REPLAYED_PRODUCERS_MAX);
+    producers.replay_batch(header, bytes)
 }

@@ -34,6 +34,7 @@ pub(crate) mod nameless;
 mod old_format;
 mod partition;
 pub mod places;
+mod producer_room;
 mod refusal;
 mod restore;
 mod segment;
@@ -77,6 +78,7 @@ use crate::shard::storage::files::owner;
 use crate::shard::storage::stray::{StrayReason, rename_to_stray};
 use leftovers::{has_moved, remove_deleted};
 use partition::Found;
+use producer_room::ProducerRoom;
 use refusal::Refusal;
 
 /// The directory of the metadata log. It is not a partition of a topic.
@@ -119,6 +121,7 @@ struct Job {
     has_others: bool,
     /// One of them leads now, and this replica can step aside to copy records from it.
     can_copy: bool,
+    producer_room: ProducerRoom,
 }
 
 /// A partition after its recovery.
@@ -144,7 +147,11 @@ impl Recovery<'_> {
     /// # Errors
     /// If a data directory cannot be read. An error of one partition only takes that partition offline.
     pub fn run(&self, waiting: &[PartitionIndex]) -> io::Result<Vec<Vec<RecoveredPartition>>> {
-        let jobs = self.plan()?;
+        let mut jobs = self.plan()?;
+        let room = ProducerRoom::of_broker(self.image.settings(), jobs.len());
+        for job in &mut jobs {
+            job.producer_room = room.clone();
+        }
         let is_waiting =
             |job: &Job| *job.topic == *CONSUMER_OFFSETS && waiting.contains(&job.id.partition);
         let (waiting, jobs): (Vec<_>, Vec<_>) = jobs.into_iter().partition(is_waiting);
@@ -328,6 +335,7 @@ impl Recovery<'_> {
         let recovery_point = log_dir.checkpoints.recovery_point(topic, index);
         let log_start = log_dir.checkpoints.log_start(&topic.name, index);
         Some(Job {
+            producer_room: ProducerRoom::default(),
             id,
             topic: topic.name.clone(),
             shard: info.shard,

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::directory::Directory;
-use super::history::History;
+use super::history::{History, replay_for_aborts};
 use super::refusal::Refusal;
 use super::segment::{Opened, write_indexes};
 use super::{Job, aside, epochs, lost};
@@ -141,7 +141,7 @@ impl<'a> Work<'a> {
             job,
             directory,
             closed: Vec::new(),
-            history: History::stored(directory)?,
+            history: History::stored(directory, job.producer_room.clone())?,
             synced: directory.synced_end(job.clean_end),
             trusted: trusted_end(job, directory),
             scanned: Vec::new(),
@@ -214,10 +214,17 @@ impl<'a> Work<'a> {
         Ok(())
     }
 
-    /// Frees the aborts of an older segment after its scan. They stay in memory if a full disk has left it without a file.
+    /// Frees the aborts of an older segment after its scan. They stay in memory if its file differs, as on a full disk.
     fn evict_aborts(&mut self, segment: Range<Offset>) {
-        if self.history.aborted.range(segment.clone()).next().is_some()
+        let mut known = self
+            .history
+            .aborted
+            .range(segment.clone())
+            .map(|(_, txn)| txn)
+            .peekable();
+        if known.peek().is_some()
             && let Ok(index) = self.directory.txn_index(segment.start)
+            && known.eq(&index.entries)
         {
             self.history.evict_aborts(&index, segment);
         }
@@ -322,7 +329,7 @@ impl<'a> Work<'a> {
         let found = opened.scan(known, &self.job.config, |_, batch| {
             let (header, bytes) = (batch.header(), batch.bytes());
             history.note(header, bytes);
-            let replay = |producers: &mut Producers| producers.replay_batch(header, bytes);
+            let replay = |producers: &mut Producers| replay_for_aborts(producers, header, bytes);
             if let Some(txn) = earlier.as_mut().and_then(replay) {
                 history.aborted.entry(txn.last_offset).or_insert(txn);
             }
@@ -372,7 +379,7 @@ impl<'a> Work<'a> {
                 &self.open(segment.base_offset)?,
                 segment,
                 |header, bytes| {
-                    producers.replay_batch(header, bytes);
+                    replay_for_aborts(&mut producers, header, bytes);
                 },
             )?;
         }

@@ -4,6 +4,7 @@ mod crashes;
 mod epochs;
 mod kafka;
 mod lost;
+mod producers;
 mod waypoints;
 
 use std::fs::{self, OpenOptions};
@@ -75,6 +76,7 @@ impl Bench {
 
     fn job(&self, clean_end: Option<i64>) -> Job {
         Job {
+            producer_room: ProducerRoom::default(),
             id: TopicPartition {
                 topic: TOPIC,
                 partition: PartitionIndex(0),

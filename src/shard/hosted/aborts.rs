@@ -1,19 +1,21 @@
 //! Evicts the aborted transactions of sealed segments from memory, and reads them from their files.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+
+use thiserror::Error;
 
 use super::Hosted;
 use crate::base::Offset;
 use crate::io::blocking;
-use crate::io::files::is_shortage;
+use crate::io::files;
 use crate::io::segment_file::SegmentFile;
 use crate::limits::SEALED_ABORTS_IN_MEMORY_MAX;
 use crate::log::evicted_aborts::AbortLookup;
-use crate::log::files::{FileKind, FileName};
+use crate::log::files::{FileKind, FileName, REBUILD_SUFFIX};
 use crate::log::transactions::{AbortedTxn, Fate};
 use crate::protocol::records::BatchHeader;
 
@@ -26,6 +28,15 @@ pub(crate) fn should_evict(count: usize) -> bool {
         return count > 0 && SIMULATION_EVICTS.load(Relaxed);
     }
     count > SEALED_ABORTS_IN_MEMORY_MAX
+}
+
+/// A fault of one file, and not of its disk.
+#[derive(Debug, Error)]
+#[error("{}: {cause}. To rebuild the file, {remedy}", path.display())]
+pub(crate) struct DamagedTxnIndex {
+    path: PathBuf,
+    cause: io::Error,
+    remedy: &'static str,
 }
 
 /// Aborted transactions that were loaded from local files or from remote storage, sorted by producer and marker.
@@ -65,14 +76,41 @@ impl Hosted {
             return Ok(Some(lookup.found));
         };
         let (changes, directory) = (self.changes(), self.directory().to_owned());
-        let found = Box::pin(blocking::read(move || read_blocks(&directory, lookup))).await;
+        let read = move || Ok(lookup.complete(|it| SegmentFile::open(&txn_index(&directory, it))));
+        let found = Box::pin(blocking::read(read)).await?;
         self.check_directory()?;
         let has_changed =
             self.changes() != changes || oldest < self.state.borrow().log().first_base();
         match found {
+            Ok(found) => Ok(Some(found)),
             Err(_) if has_changed => Ok(None),
-            found => found.map(Some),
+            Err((segment, error)) => Err(Box::pin(self.txn_index_failed(segment, error)).await),
         }
+    }
+
+    /// The next start would trust a damaged or missing file, so this leaves a request to rebuild it.
+    async fn txn_index_failed(&self, segment: Offset, cause: io::Error) -> io::Error {
+        if !matches!(cause.kind(), ErrorKind::InvalidData | ErrorKind::NotFound) {
+            return cause;
+        }
+        let path = txn_index(&self.directory(), segment);
+        let mut request = path.clone().into_os_string();
+        request.push(REBUILD_SUFFIX);
+        let write = move || match Path::new(&request) {
+            request if request.exists() => Ok(()),
+            request => files::replace(request, &[]).and_then(|()| files::sync_parent(request)),
+        };
+        let remedy = match blocking::run(write).await {
+            Ok(()) => "restart the broker",
+            Err(_) => {
+                "stop the broker, and remove the segment's .txnindex, .index and .timeindex files"
+            }
+        };
+        io::Error::other(DamagedTxnIndex {
+            path,
+            cause,
+            remedy,
+        })
     }
 
     /// Loads what [`fate`](Self::fate) needs for the local batches at these offsets.
@@ -119,15 +157,6 @@ impl Hosted {
     }
 }
 
-fn read_blocks(directory: &Path, lookup: AbortLookup) -> io::Result<Vec<AbortedTxn>> {
-    let path = |segment| directory.join(FileName::new(segment, FileKind::TxnIndex).to_string());
-    match lookup.complete(|segment| SegmentFile::open(&path(segment))) {
-        Ok(found) => Ok(found),
-        Err((_, error)) if is_shortage(&error) => Err(error),
-        Err((segment, error)) => Err(io::Error::other(format!(
-            "{}: {error}. If this persists, stop the broker and remove the segment's .txnindex, .index and .timeindex files. The next \
-             start rebuilds them",
-            path(segment).display()
-        ))),
-    }
+fn txn_index(directory: &Path, segment: Offset) -> PathBuf {
+    directory.join(FileName::new(segment, FileKind::TxnIndex).to_string())
 }

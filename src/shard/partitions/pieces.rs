@@ -269,9 +269,10 @@ async fn end_of(
     if !is_needed {
         return end_max;
     }
+    let next_segment = hosted.state.borrow().log().next_segment(from);
     let file = file.clone();
     let end = blocking::read(move || end_offset(&*file, range).map_err(io::Error::other)).await;
-    end.unwrap_or(end_max)
+    end.ok().or(next_segment).unwrap_or(end_max)
 }
 
 /// Returns a range whose place is known, from the tail in memory or from the file.

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use crate::base::Offset;
 use crate::io::segment_file::SegmentFile;
+use crate::limits::REPLAYED_PRODUCERS_MAX;
 use crate::log::files::{FileKind, FileName};
 use crate::log::locate::{Extent, LocateError, Scan};
 use crate::log::transactions::{AbortedTxn, marker_bytes};
@@ -124,6 +125,7 @@ fn replay(
     let first = bases
         .partition_point(|base| *base <= from)
         .saturating_sub(1);
+    let max = producers.len() + REPLAYED_PRODUCERS_MAX;
     for base in bases.iter().skip(first) {
         let file = SegmentFile::open(&segment_path(directory, *base, FileKind::Log))?;
         let end = match *base == newest.base_offset {
@@ -134,6 +136,7 @@ fn replay(
         while let Some(batch) = scan.next()? {
             if batch.header.base_offset >= from {
                 producers.replay_batch(&batch.header, &marker_bytes(&file, &batch)?);
+                producers.keep_at_most(max);
             }
         }
     }

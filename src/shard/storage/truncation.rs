@@ -31,6 +31,7 @@ use crate::log::{
 use crate::partition::{Effects, Truncate};
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
+use crate::shard::hosted::aborts::DamagedTxnIndex;
 use crate::shard::storage::Storage;
 use crate::shard::storage::active_index;
 use crate::shard::storage::apply::SPACE_RETRY;
@@ -90,7 +91,9 @@ impl Storage {
                         target: LOGGER, partition = %hosted.name(), %error,
                         "cannot truncate the log: the partition is offline until the broker restarts"
                     );
-                    hosted.log_dir().note_failure();
+                    if !error.get_ref().is_some_and(|it| it.is::<DamagedTxnIndex>()) {
+                        hosted.log_dir().note_failure();
+                    }
                     Err(IoFailed)
                 }
             };

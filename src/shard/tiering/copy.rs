@@ -8,7 +8,7 @@ use crate::base::Offset;
 use crate::base::defects::{Defect, has};
 use crate::io::direct_read::DirectFile;
 use crate::io::{blocking, clock};
-use crate::limits::REMOTE_FAILED_COPIES_MAX;
+use crate::limits::{REMOTE_FAILED_COPIES_MAX, REMOTE_SEGMENTS_KEPT_MIN};
 use crate::log::Segment;
 use crate::log::files::FileKind;
 use crate::node::ids::fresh_id;
@@ -114,8 +114,10 @@ impl Tiering {
 
     /// Every broker holds the list of remote segments in memory, and only the leaders can keep it from growing.
     fn check_segment_limit(&self, hosted: &Hosted) -> Step {
+        let own = self.remote.catalog().of(hosted.id).len();
+        let is_exempt = own < REMOTE_SEGMENTS_KEPT_MIN || hosted.remote.has_lost_copy.get();
         match self.hub.partitions.remote_segment_budget() {
-            Some((count, max)) if count >= max => {
+            Some((count, max)) if count >= max && !is_exempt => {
                 self.hub
                     .refusals
                     .count(Limit::RemoteSegments, hosted.name());

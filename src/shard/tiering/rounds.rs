@@ -215,7 +215,12 @@ impl Tiering {
             }
             hosted.remote.has_lost_copy.set(verified.is_err());
             self.delete_local_segments(hosted).await?;
-            if !self.copy_one(hosted).await? {
+            let has_copied = match self.copy_one(hosted).await {
+                // Failing deletions may be the cause.
+                Err(full @ Trouble::TooManySegments { .. }) => return expired.and(Err(full)),
+                result => result?,
+            };
+            if !has_copied {
                 return expired.and(verified).and(self.sweep_if_due(hosted).await);
             }
             // A long backlog must not hold up retention, so the next round goes on with it.

@@ -23,8 +23,9 @@ pub struct AbortBlock {
     /// The lowest first offset of its transactions.
     first_offset: Offset,
     last_marker: Offset,
-    /// The last stable offset after that marker.
-    last_stable_offset: Offset,
+    /// No transaction of this block or a later one begins before this offset. The stored last stable offsets would tell that too, but
+    /// they are too high in a file that was rebuilt without its producer snapshot.
+    floor: Offset,
 }
 
 impl AbortBlock {
@@ -57,12 +58,21 @@ impl EvictedAborts {
                 checksum: crc32c(&bytes),
                 first_offset: entries.iter().map(|it| it.first_offset).min()?,
                 last_marker: last.last_offset,
-                last_stable_offset: last.last_stable_offset,
+                floor: Offset(i64::MAX),
             })
         };
         let blocks = stored.chunks(ABORTS_PER_BLOCK).enumerate();
         let place = self.place_of(segment..segment.next());
         self.0.splice(place, blocks.filter_map(summary));
+        let end = self.place_of(segment..segment.next()).end;
+        let mut floor = self.0.get(end).map_or(Offset(i64::MAX), |it| it.floor);
+        for block in self.0[..end].iter_mut().rev() {
+            floor = floor.min(block.first_offset);
+            if block.floor <= floor {
+                break;
+            }
+            block.floor = floor;
+        }
     }
 
     /// Removes the segments with these base offsets.
@@ -83,11 +93,9 @@ impl EvictedAborts {
     /// The blocks that may have transactions with records at these offsets.
     pub fn overlapping(&self, offsets: Range<Offset>) -> impl Iterator<Item = &AbortBlock> {
         let first = self.0.partition_point(|it| it.last_marker < offsets.start);
-        // All transactions that began before the last stable offset have ended, so later blocks have none of them.
-        let mut is_complete = false;
-        let candidates = self.0[first..].iter().take_while(move |it| {
-            !std::mem::replace(&mut is_complete, it.last_stable_offset >= offsets.end)
-        });
+        let candidates = self.0[first..]
+            .iter()
+            .take_while(move |it| it.floor < offsets.end);
         candidates.filter(move |it| it.first_offset < offsets.end)
     }
 }

@@ -18,7 +18,7 @@ pub use names::{
     parse_future_directory, parse_partition_directory, partition_directory, stray_directory,
 };
 #[doc(hidden)]
-pub use names::{JOURNAL_FOLDER, JOURNAL_SUFFIX, WAYPOINTS};
+pub use names::{JOURNAL_FOLDER, JOURNAL_SUFFIX, REBUILD_SUFFIX, WAYPOINTS};
 #[doc(hidden)]
 pub use texts::JOURNAL_MARK_COMMENT;
 pub use texts::{

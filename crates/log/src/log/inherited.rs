@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{BatchInfo, Log, ProducerEntry, StoredBatch};
+use super::{BatchInfo, Log, ProducerEntry, Producers, StoredBatch};
 use crate::base::{Offset, ProducerId};
 
 /// Sequence numbers repeat after 2^31 records. A batch that far back could be mistaken for a new one.
@@ -16,7 +16,7 @@ const DISTANCE_MAX: i64 = 1 << 30;
 pub(super) struct Inherited {
     /// The log's end at the election, if one took place.
     below: Option<Offset>,
-    entries: BTreeMap<ProducerId, ProducerEntry>,
+    entries: BTreeMap<ProducerId, Box<ProducerEntry>>,
 }
 
 impl Log {
@@ -28,6 +28,23 @@ impl Log {
         };
     }
 
+    /// The entries that the producers take. Those that have written before and after the election have two.
+    #[doc(hidden)]
+    pub fn producer_entries(&self) -> usize {
+        self.producers.len() + self.inherited.entries.len()
+    }
+
+    /// Applies a change that removes producers, and removes their inherited batches too.
+    pub(super) fn forget_producers(&mut self, forget: impl FnOnce(&mut Producers)) {
+        let before = self.producers.len();
+        forget(&mut self.producers);
+        if self.producers.len() < before {
+            self.inherited
+                .entries
+                .retain(|id, _| self.producers.get(*id).is_some());
+        }
+    }
+
     /// Keeps the state of a producer before its first batch since the election.
     pub(super) fn keep_inherited(&mut self, id: ProducerId) {
         let Some(below) = self.inherited.below else {
@@ -35,7 +52,7 @@ impl Log {
         };
         match self.producers.get(id) {
             Some(entry) if entry.last_batch().is_some_and(|it| it.last_offset < below) => {
-                self.inherited.entries.insert(id, *entry);
+                self.inherited.entries.insert(id, Box::new(*entry));
             }
             Some(_) => {}
             // A producer that has expired may use its old sequence numbers for new batches.

@@ -264,16 +264,16 @@ impl Log {
 
     /// Forgets producers that have been idle for `producer.id.expiration.ms`.
     pub fn expire_producers(&mut self, now: Now) {
-        self.producers
-            .expire(now.wall, self.config.producer_id_expiration_ms);
+        let expiration_ms = self.config.producer_id_expiration_ms;
+        self.forget_producers(|it| it.expire(now.wall, expiration_ms));
     }
 
     pub(crate) fn limit_producers(&mut self, max: usize) {
-        self.producers.keep_at_most(max);
+        self.forget_producers(|it| it.keep_at_most(max));
     }
 
     pub(crate) fn forget_producers_below(&mut self, offset: Offset) {
-        self.producers.forget_below(offset);
+        self.forget_producers(|it| it.forget_below(offset));
     }
 
     pub(crate) fn count_producer_for(&mut self, id: crate::base::ProducerId, writer: Writer) {

@@ -415,16 +415,20 @@ impl Producers {
     ///
     /// Offsets say who is idle, because clients choose their timestamps. Producers whose marker has begun a new epoch go first:
     /// they have no batch to repeat.
-    pub(super) fn keep_at_most(&mut self, max: usize) {
-        if self.entries.len() <= max {
+    #[doc(hidden)]
+    pub fn keep_at_most(&mut self, max: usize) {
+        if self.entries.len() <= max.max(self.open.len() + self.open.len() / 16) {
             return;
         }
+        // One producer with a marker stays. Otherwise, `reach` would not know that a truncation can reopen a transaction.
+        let marked = self.iter().filter(|(_, e)| e.coordinator_epoch >= 0);
+        let witness = marked
+            .max_by_key(|(_, e)| e.last_timestamp)
+            .map(|(id, _)| id);
         let all = self.entries.iter().map(|(id, e)| {
             let last_use = (e.last_batch().map(|b| b.last_offset), e.last_timestamp);
-            (
-                e.writer,
-                e.txn_first_offset.is_none().then_some((last_use, *id)),
-            )
+            let may_go = e.txn_first_offset.is_none() && Some(*id) != witness;
+            (e.writer, may_go.then_some((last_use, *id)))
         });
         for (_, id) in to_forget(all, max - max / 16) {
             self.entries.remove(&id);
@@ -438,11 +442,11 @@ impl Producers {
         });
     }
 
-    /// Forgets the producers that have no open transaction, and no batch to repeat from `offset` on.
+    /// Forgets the producers without a batch from `offset` on. Transactional ones stay, because their epochs fence older instances.
     pub(super) fn forget_below(&mut self, offset: Offset) {
         self.entries.retain(|_, e| {
-            e.txn_first_offset.is_some()
-                || e.last_batch().is_some_and(|it| it.last_offset >= offset)
+            let is_transactional = e.txn_first_offset.is_some() || e.coordinator_epoch >= 0;
+            is_transactional || e.last_batch().is_none_or(|it| it.last_offset >= offset)
         });
     }
 

@@ -5,6 +5,8 @@ use std::ops::Range;
 use super::{Effects, Partition};
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
+use crate::limits::COMPACTION_ABORT_BLOCKS_MAX;
+use crate::log::compaction::Dirt;
 use crate::log::evicted_aborts::{AbortLookup, EvictedAborts};
 use crate::log::transactions::AbortedTxn;
 
@@ -62,6 +64,21 @@ impl Partition {
             offsets: segment..end,
             found: later.take_while(|it| it.last_offset < end).collect(),
             blocks: self.evicted_aborts.of_segment(segment).to_vec(),
+        }
+    }
+
+    /// Begins the search for the aborted transactions of a compaction. It holds them in memory, so if there are very many, this leaves
+    /// the later segments to the next compaction.
+    pub fn look_up_aborts_to_compact(&self, dirt: &mut Dirt) -> AbortLookup {
+        let mut dirty = self.evicted_aborts.overlapping(dirt.from..Offset(i64::MAX));
+        if let Some(last) = dirty.nth(COMPACTION_ABORT_BLOCKS_MAX) {
+            dirt.sources
+                .retain(|it| it.segment.base_offset <= last.segment);
+        }
+        let end = dirt.sources.last().map_or(dirt.from, |it| it.next_base);
+        AbortLookup {
+            found: self.transactions.aborted.clone(),
+            ..self.look_up_aborts(Offset::ZERO..end)
         }
     }
 

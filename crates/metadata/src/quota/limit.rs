@@ -60,7 +60,7 @@ limits! {
     Producers "producers", Some("ringlog.partition.producers.max"),
         "the partition forgets idle producers of the principal with the most, and stores their retries twice";
     ProducerMemory "producer_memory", Some("ringlog.producers.max.bytes"),
-        "partitions forget their longest idle producers early, and would store their retries twice";
+        "the fullest partitions forget their longest idle producers, whose retries can be stored twice or out of order";
     RemoteSegments "remote_segments", Some("ringlog.remote.segments.max"),
         "segments stay on the local disk instead of moving to remote storage";
     Connections "connections", None,

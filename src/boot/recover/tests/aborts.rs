@@ -1,6 +1,7 @@
 //! Aborted transactions whose `.txnindex` files are missing or incomplete.
 
 use super::*;
+use crate::log::transactions::encode_aborted;
 use crate::protocol::records::EndTxnMarker;
 
 /// One batch for each letter: a record of a transaction, its abort, or its commit.
@@ -130,4 +131,45 @@ fn an_interrupted_shutdown_loses_no_aborts() {
         }
         assert_eq!(aborted(&bench), [(0, 1), (4, 5)], "{left:?}");
     }
+}
+
+#[test]
+fn sealed_segments_with_many_aborts_leave_them_in_their_files() {
+    let bench = Bench::new();
+    for (base, count) in [(0, 1_500), (3_000, 1), (3_002, 10)] {
+        bench.write(base, FileKind::Log, &segment(base, &"ra".repeat(count)));
+    }
+    // The first start scans the segments, the second one reads their headers, and the third one trusts their files.
+    for start in 0..3 {
+        let (_, tail) = bench.recover((start > 0).then_some(3_022)).unwrap();
+        let blocks = tail.evicted_aborts.overlapping(Offset(0)..Offset(3_022));
+        assert_eq!((tail.transactions.aborted.len(), blocks.count()), (11, 2));
+        if start == 1 {
+            complete_history(&bench, 3_022);
+        }
+    }
+}
+
+#[test]
+fn a_stray_entry_does_not_replace_an_evicted_one() {
+    let bench = Bench::new();
+    for (base, count) in [(0, 1), (2, 10), (22, 0)] {
+        bench.write(base, FileKind::Log, &segment(base, &"ra".repeat(count)));
+    }
+    let mut stray = bench.recover(None).unwrap().1.transactions.aborted[0];
+    stray.last_offset = Offset(3);
+    bench.write(0, FileKind::TxnIndex, &encode_aborted([&stray]));
+    complete_history(&bench, 22);
+    assert_eq!(bench.recover(Some(22)).unwrap().1.transactions.aborted, []);
+}
+
+/// Writes the files without which a start reads the batch headers of sealed segments.
+fn complete_history(bench: &Bench, end: i64) {
+    bench.write(
+        end,
+        FileKind::Snapshot,
+        &Producers::default().encode_snapshot(),
+    );
+    let epochs = bench.path(0, FileKind::Log).with_file_name(LEADER_EPOCHS);
+    fs::write(epochs, "0\n1\n0 0\n").unwrap();
 }

@@ -258,11 +258,8 @@ impl Maintenance {
         result
     }
 
-    async fn pass(&self, hosted: &Hosted, dirt: Dirt) -> Result<Pass, Halt> {
-        let lookup = hosted
-            .state
-            .borrow()
-            .look_up_aborts(Offset::ZERO..Offset(i64::MAX));
+    async fn pass(&self, hosted: &Hosted, mut dirt: Dirt) -> Result<Pass, Halt> {
+        let lookup = hosted.state.borrow().look_up_aborts_to_compact(&mut dirt);
         let aborted = hosted.complete_lookup(lookup).await?;
         let state = hosted.state.borrow();
         let keys_bytes =

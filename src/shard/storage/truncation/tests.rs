@@ -1,3 +1,4 @@
+mod aborts;
 mod deletions;
 mod page_cache;
 

@@ -39,12 +39,14 @@ impl Bench {
                 producer_id: ProducerId(producer),
                 first_offset,
                 last_offset: offset,
-                last_stable_offset: open.values().copied().min().unwrap_or(offset.next()),
+                last_stable_offset: offset.next(), // Wrong, as after the loss of a snapshot.
             });
         }
         let base = |it: &AbortedTxn| Offset(it.last_offset.0 / SEGMENT_OFFSETS * SEGMENT_OFFSETS);
         let (mut files, mut evicted) = (BTreeMap::new(), EvictedAborts::default());
-        for stored in all.chunk_by(|a, b| base(a) == base(b)).rev() {
+        let mut segments = Vec::from_iter(all.chunk_by(|a, b| base(a) == base(b)));
+        segments.rotate_left(random.below(4));
+        for stored in segments {
             files.insert(base(&stored[0]), encode_aborted(stored));
             evicted.insert(base(&stored[0]), stored);
         }
@@ -76,7 +78,7 @@ fn a_lookup_finds_all_overlapping_transactions_in_few_blocks() {
         let mut random = Random(seed);
         let bench = Bench::new(&mut random);
         let edges = bench.evicted.0.iter();
-        let edges = edges.flat_map(|it| [it.first_offset, it.last_marker, it.last_stable_offset]);
+        let edges = edges.flat_map(|it| [it.first_offset, it.last_marker, it.floor]);
         for start in edges.flat_map(|it| [it.0 - 1, it.0, it.0 + 1]) {
             let end = start + [1, 2, 100][random.below(3)];
             let mut expected = bench.all.clone();

@@ -33,6 +33,8 @@ pub const RECOVERY_POINT: &str = "recovery-point";
 /// A partition's [waypoints](crate::log::waypoints). Kafka ignores the file.
 #[doc(hidden)]
 pub const WAYPOINTS: &str = "waypoints";
+/// An empty file with this suffix after the name of an index makes the next start rebuild all indexes of that segment.
+pub const REBUILD_SUFFIX: &str = ".rebuild";
 
 /// The places in a partition's log where damage was found. Kafka ignores the file.
 pub const DAMAGED: &str = "damaged";

@@ -118,3 +118,57 @@ fn deleted_records_do_not_pass_for_committed_ones() {
     assert_eq!(partition.transactions().aborted, []);
     assert_eq!(aborted(partition), Err(ErrorCode::OffsetOutOfRange));
 }
+
+#[test]
+fn only_idle_producers_without_a_transaction_expire_early() {
+    let mut bench = Bench::with_transaction();
+    for (minutes, appends, known) in [
+        (0, true, 2),
+        (9, true, 2),
+        (10, false, 2),
+        (19, false, 2),
+        (20, false, 1),
+    ] {
+        if appends {
+            bench.append(Acks::None);
+        }
+        bench.partition.age_producers(MonoMs(minutes * 60_000));
+        bench.partition.forget_idle_producers();
+        let producers = bench.partition.log().producers();
+        assert_eq!(producers.len(), known, "after {minutes} minutes");
+        assert!(producers.get(PRODUCER).is_some());
+    }
+}
+
+#[test]
+fn a_truncation_finds_the_marker_although_producers_were_forgotten() {
+    let mut bench = Bench::with_transaction();
+    bench.append(Acks::None);
+    assert_eq!(bench.mark(1), Ok(true));
+    bench.partition.limit_producers(1);
+    for minutes in [0, 10] {
+        bench.partition.age_producers(MonoMs(minutes * 60_000));
+    }
+    bench.partition.forget_idle_producers();
+    assert!(
+        bench
+            .partition
+            .log()
+            .plan_truncation(Offset(2))
+            .loses_producers
+    );
+}
+
+#[test]
+fn inherited_batches_are_forgotten_with_their_producer() {
+    let mut bench = Bench::new(LogConfig::default());
+    bench.append(Acks::None);
+    bench.partition.log.inherit_producers();
+    bench.append(Acks::None);
+    assert_eq!(bench.partition.log().producer_entries(), 2);
+    bench.partition.expire_producers(Now {
+        wall: TimestampMs(1 << 40),
+        ..now()
+    });
+    assert_eq!(bench.partition.log().producer_entries(), 0);
+}
