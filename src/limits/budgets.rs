@@ -34,7 +34,7 @@ pub(crate) const REMOTE_SEGMENT_BYTES: usize = 400;
 /// From this use of their budget on, idle producers expire early. The warning comes before that.
 pub(crate) const IDLE_PRODUCERS_PERCENT: usize = 75;
 
-/// The budget never takes a partition below this number of active producers.
+/// The budget never sets a lower limit than this for the producers of a partition.
 pub(crate) const PRODUCERS_KEPT_MIN: usize = 16;
 
 /// The aborted transactions of all active segments may use this part of the memory, up to two million of them.

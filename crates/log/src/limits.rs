@@ -88,7 +88,8 @@ pub(crate) const BUFFERED_BYTES_MAX: u32 = 16 << 20;
 /// The entries of a `.txnindex` that are read and verified together. They take 34 KiB on disk, and their summary takes 48 bytes of memory.
 pub(crate) const ABORTS_PER_BLOCK: usize = 1024;
 
-/// A compaction ends with the segment in which its new records exceed this many blocks. Their entries take up to 16 MiB.
+/// A compaction ends with the segment in which its new records exceed this many blocks. They take 16 MiB, and as many may remain from
+/// the previous compaction.
 pub(crate) const COMPACTION_ABORT_BLOCKS_MAX: usize = 512;
 
 /// A producer without a batch for this long is unlikely to retry one. By default, Java's client gives up after two minutes, and librdkafka

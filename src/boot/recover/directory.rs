@@ -32,6 +32,8 @@ pub(super) struct Directory<'a> {
     pub lost: BTreeMap<Offset, Segment>,
     /// Base offsets of segments with a file of aborted transactions.
     pub txn_indexes: BTreeSet<Offset>,
+    /// The segments whose `.txnindex` was found damaged, each with the file that says so.
+    pub rebuilds: BTreeMap<Offset, PathBuf>,
     pub is_half_compacted: bool,
     /// The files that a crash has kept from being removed.
     leftovers: Vec<PathBuf>,
@@ -73,10 +75,11 @@ impl<'a> Directory<'a> {
             indexes: BTreeSet::new(),
             lost: BTreeMap::new(),
             txn_indexes: BTreeSet::new(),
+            rebuilds: BTreeMap::new(),
             is_half_compacted: false,
             leftovers: Vec::new(),
         };
-        let (mut deleted, mut rebuilds) = (Vec::new(), Vec::new());
+        let mut deleted = Vec::new();
         for entry in fs::read_dir(path)? {
             let entry = entry?;
             let Ok(name) = entry.file_name().into_string() else {
@@ -86,7 +89,12 @@ impl<'a> Directory<'a> {
                 Some(file) if file.deleted => deleted.push(file),
                 Some(file) => directory.note(file),
                 None if name.ends_with(FRESH_SUFFIX) => directory.leftovers.push(entry.path()),
-                None if name.ends_with(REBUILD_SUFFIX) => rebuilds.push(name),
+                None if name.ends_with(REBUILD_SUFFIX) => {
+                    let index = name.strip_suffix(REBUILD_SUFFIX).and_then(FileName::parse);
+                    directory
+                        .rebuilds
+                        .extend(index.map(|it| (it.offset, entry.path())));
+                }
                 None => directory.is_half_compacted |= compaction::is_interrupted(&name),
             }
         }
@@ -97,35 +105,14 @@ impl<'a> Directory<'a> {
             // Kafka and earlier releases rename the `.log` first. Without that file, the indexes would be those of a lost segment.
             let is_interrupted = file.kind == FileKind::Log && !replaced.contains(&file.offset);
             if is_interrupted && directory.is_orphan(&file.offset) {
-                directory.drop_indexes(file.offset);
+                let indexes = directory.index_files(file.offset);
+                directory.leftovers.extend(indexes);
+                directory.indexes.remove(&file.offset);
+                directory.txn_indexes.remove(&file.offset);
             }
             directory.leftovers.push(path.join(file.to_string()));
         }
-        // A compaction must first give its files their names.
-        if !directory.is_half_compacted {
-            rebuilds
-                .iter()
-                .for_each(|name| directory.note_rebuild(name));
-        }
         Ok(directory)
-    }
-
-    /// The request is void if the segment is no longer a sealed one.
-    fn note_rebuild(&mut self, name: &str) {
-        let Some(index) = name.strip_suffix(REBUILD_SUFFIX).and_then(FileName::parse) else {
-            return;
-        };
-        if self.is_older(&index.offset) {
-            self.drop_indexes(index.offset);
-        }
-        self.leftovers.push(self.path.join(name));
-    }
-
-    /// Treats the indexes of a segment as leftovers.
-    fn drop_indexes(&mut self, base: Offset) {
-        self.leftovers.extend(self.index_files(base));
-        self.indexes.remove(&base);
-        self.txn_indexes.remove(&base);
     }
 
     /// True for the base offset of any segment but the newest.
@@ -282,6 +269,8 @@ impl<'a> Directory<'a> {
     /// snapshots inside segments, which earlier shutdowns have written. Keeps the newest one, and those at the ends of
     /// segments.
     pub(super) fn remove_unused(&self) {
+        // Recovery has carried out these requests, or their segments are no longer sealed ones.
+        self.rebuilds.values().for_each(|it| remove_leftover(it));
         let newest = self.usable_snapshots().next_back();
         let is_used = |offset: &Offset| Some(offset) == newest || self.segments.contains(offset);
         for offset in self.snapshots.iter().filter(|offset| !is_used(offset)) {

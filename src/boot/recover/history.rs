@@ -19,7 +19,7 @@ pub(super) struct History {
     pub epochs: LeaderEpochs,
     epochs_known: bool,
     pub producers: Producers,
-    room: ProducerRoom,
+    pub room: ProducerRoom,
     /// The offset of the producer snapshot.
     pub snapshot: Offset,
     /// Aborted transactions by the offset of their marker.

@@ -1,7 +1,8 @@
 //! Recovers one partition: its segments in order, its leader epochs and its producer state.
 
+mod aborts;
+
 use std::io;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::directory::Directory;
@@ -168,7 +169,11 @@ impl<'a> Work<'a> {
             let opened = self.open(*base)?;
             let sealed = self.sealed(&opened, *base, *next_base);
             let is_final = sealed.is_some() && !self.history.lacks(*next_base);
-            self.read_aborts(*base..*next_base, is_final)?;
+            if !self.directory.rebuilds.contains_key(base) {
+                self.read_aborts(*base..*next_base, is_final)?;
+            } else if let Some(segment) = &sealed {
+                self.rebuild_aborts(&opened, segment, *next_base)?;
+            }
             if let Some(segment) = sealed {
                 if self.history.lacks(*next_base) {
                     walk(&opened, &segment, |header, bytes| {
@@ -178,6 +183,8 @@ impl<'a> Work<'a> {
                     if !self.directory.txn_indexes.contains(base) {
                         self.store_aborts(*base..*next_base)?;
                     }
+                }
+                if !is_final || self.directory.rebuilds.contains_key(base) {
                     self.evict_aborts(*base..*next_base);
                 }
                 self.closed.push(segment);
@@ -200,34 +207,6 @@ impl<'a> Work<'a> {
             self.evict_aborts(*base..*next_base);
         }
         Ok(())
-    }
-
-    /// Adds the `.txnindex` of an older segment to the history. It `is_final` if no scan of the segment follows.
-    fn read_aborts(&mut self, segment: Range<Offset>, is_final: bool) -> Result<(), Refusal> {
-        if self.directory.txn_indexes.contains(&segment.start) {
-            let index = self.directory.txn_index(segment.start);
-            let index = index.map_err(|why| Refusal::io(&self.job.directory, why))?;
-            if !(is_final && self.history.evict_aborts(&index, segment.clone())) {
-                self.history.load_aborts(&index, segment.end);
-            }
-        }
-        Ok(())
-    }
-
-    /// Frees the aborts of an older segment after its scan. They stay in memory if its file differs, as on a full disk.
-    fn evict_aborts(&mut self, segment: Range<Offset>) {
-        let mut known = self
-            .history
-            .aborted
-            .range(segment.clone())
-            .map(|(_, txn)| txn)
-            .peekable();
-        if known.peek().is_some()
-            && let Ok(index) = self.directory.txn_index(segment.start)
-            && known.eq(&index.entries)
-        {
-            self.history.evict_aborts(&index, segment);
-        }
     }
 
     fn lose(&mut self, lost: Segment, next_base: Offset) {
@@ -345,47 +324,6 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// Writes the `.txnindex` of the segment with these offsets. Returns false if the disk has no room for it.
-    fn store_aborts(&self, offsets: Range<Offset>) -> Result<bool, Refusal> {
-        let base = offsets.start;
-        let aborted = self.history.aborted.range(offsets).map(|(_, txn)| txn);
-        let written = self.directory.write_aborted(base, aborted);
-        let is_stored = had_room(written, &self.log_file(base))?;
-        if !is_stored {
-            self.directory.discard_aborted(base); // They are in memory.
-        }
-        Ok(is_stored)
-    }
-
-    /// The producers at the beginning of the next segment. Without its snapshot, they come from the nearest earlier state and the
-    /// batch headers since: an abort in this segment may end a transaction that began there.
-    fn producers_at(&mut self, base: Offset) -> Result<Producers, Refusal> {
-        let rebuilt = std::mem::take(&mut self.rebuilt);
-        let stored = (rebuilt.0..=self.closed.len()).rev().find_map(|at| {
-            let base = self.closed.get(at).map_or(base, |it| it.base_offset);
-            Some((at, self.directory.producers_at(base)?))
-        });
-        let (at, mut producers) = stored.unwrap_or(rebuilt);
-        for segment in &self.closed[at..] {
-            if self
-                .damages
-                .iter()
-                .any(|it| it.segment == segment.base_offset)
-            {
-                producers = Producers::default(); // Its markers are lost, so open transactions may have ended.
-                continue;
-            }
-            walk(
-                &self.open(segment.base_offset)?,
-                segment,
-                |header, bytes| {
-                    replay_for_aborts(&mut producers, header, bytes);
-                },
-            )?;
-        }
-        Ok(producers)
-    }
-
     /// Completes an older segment if a crash has prevented that.
     fn close(&mut self, sound: &Sound) -> Result<(), Refusal> {
         let segment = sound.active.segment;
@@ -420,6 +358,7 @@ impl<'a> Work<'a> {
         active.created = now.wall;
         let page = tail_page(&opened.file, size);
         let page = page.map_err(|why| Refusal::io(opened.file.path(), why))?;
+        self.history.room.warn_of_losses(&self.job.directory);
         let log_start = epochs::agreed_start(self.job, self.directory);
         // A stored start beyond the end does not count.
         let start = Some(log_start).filter(|it| *it <= end);

@@ -1,6 +1,7 @@
 //! Bounds the producers during recovery. Snapshots and batches bring back those that the broker had forgotten to save memory, so
 //! without a bound, a start could need far more memory than the running broker.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
@@ -19,6 +20,7 @@ pub(super) struct ProducerRoom {
     /// A partition keeps this many even if those before it have used up the budget.
     guaranteed: usize,
     own: usize,
+    forgotten: usize,
 }
 
 impl Default for ProducerRoom {
@@ -40,6 +42,7 @@ impl ProducerRoom {
             max,
             guaranteed: (max / 2 / partitions.max(1)).max(PRODUCERS_KEPT_MIN),
             own: 0,
+            forgotten: 0,
         }
     }
 
@@ -49,10 +52,23 @@ impl ProducerRoom {
             return;
         }
         let others = self.used.load(Relaxed) - self.own;
-        producers.keep_at_most(self.max.saturating_sub(others).max(self.guaranteed));
+        // One partition with a flood of producers must leave room for the others.
+        let (before, room) = (producers.len(), self.max.saturating_sub(others) / 2);
+        producers.keep_at_most(room.max(self.guaranteed));
+        self.forgotten += before - producers.len();
         // The addition wraps, so it also subtracts.
         self.used
             .fetch_add(producers.len().wrapping_sub(self.own), Relaxed);
         self.own = producers.len();
+    }
+
+    pub(super) fn warn_of_losses(&self, directory: &Path) {
+        if self.forgotten > 0 {
+            tracing::warn!(
+                directory = %directory.display(), forgotten = self.forgotten, kept = self.own,
+                "recovery forgot the longest idle producers of a partition, whose retries can be stored twice or out of order: raise \
+                 ringlog.producers.max.bytes, or give the broker more memory"
+            );
+        }
     }
 }

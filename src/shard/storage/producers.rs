@@ -71,6 +71,7 @@ pub(crate) fn aborts_after(
             if batch.header.base_offset >= from {
                 let marker = marker_bytes(&file, &batch)?;
                 aborted.extend(producers.replay_batch(&batch.header, &marker));
+                producers.keep_at_most(REPLAYED_PRODUCERS_MAX);
             }
         }
     }

@@ -114,7 +114,16 @@ impl Tiering {
 
     /// Every broker holds the list of remote segments in memory, and only the leaders can keep it from growing.
     fn check_segment_limit(&self, hosted: &Hosted) -> Step {
-        let own = self.remote.catalog().of(hosted.id).len();
+        // Retention frees only finished copies of this log, so no others may use up its guaranteed ones.
+        let own = {
+            let (state, catalog) = (hosted.state.borrow(), self.remote.catalog());
+            let log = Lineage::of(state.log());
+            let copies = catalog
+                .of(hosted.id)
+                .reaching(log.start)
+                .filter(|it| it.belongs_to(log));
+            copies.take(REMOTE_SEGMENTS_KEPT_MIN).count()
+        };
         let is_exempt = own < REMOTE_SEGMENTS_KEPT_MIN || hosted.remote.has_lost_copy.get();
         match self.hub.partitions.remote_segment_budget() {
             Some((count, max)) if count >= max && !is_exempt => {

@@ -173,3 +173,28 @@ fn complete_history(bench: &Bench, end: i64) {
     let epochs = bench.path(0, FileKind::Log).with_file_name(LEADER_EPOCHS);
     fs::write(epochs, "0\n1\n0 0\n").unwrap();
 }
+
+#[test]
+fn a_requested_rebuild_tolerates_damaged_records() {
+    let bench = Bench::new();
+    let mut first = segment(0, "rara");
+    bench.write(0, FileKind::Log, &first);
+    bench.write(4, FileKind::Log, &[]);
+    bench.recover(None).unwrap();
+    complete_history(&bench, 4);
+    let index = bench.path(0, FileKind::TxnIndex);
+    let (intact, request) = (
+        fs::read(&index).unwrap(),
+        index.with_extension("txnindex.rebuild"),
+    );
+    first[segment(0, "r").len() - 1] ^= 1;
+    bench.write(0, FileKind::Log, &first);
+    fs::remove_file(&index).unwrap();
+    fs::write(&request, []).unwrap();
+    assert_eq!(
+        bench.recover(Some(4)).unwrap().1.transactions.aborted.len(),
+        2
+    );
+    assert_eq!(fs::read(index).unwrap(), intact);
+    assert!(!request.exists());
+}

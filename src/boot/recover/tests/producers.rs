@@ -12,8 +12,8 @@ fn a_replay_keeps_the_newest_producers_that_fit() {
         bytes[12..16].fill(0); // The leader epoch.
         bytes
     };
-    let room = ProducerRoom::new(600, 3);
-    for expected in [400..=400, 180..=200, 90..=100] {
+    let room = ProducerRoom::new(800, 4);
+    for expected in [400..=400, 180..=200, 90..=110, 90..=100] {
         let bench = Bench::new();
         bench.write(0, FileKind::Log, &Vec::from_iter((0..400).flat_map(batch)));
         let job = Job {

@@ -33,7 +33,7 @@ pub const RECOVERY_POINT: &str = "recovery-point";
 /// A partition's [waypoints](crate::log::waypoints). Kafka ignores the file.
 #[doc(hidden)]
 pub const WAYPOINTS: &str = "waypoints";
-/// An empty file with this suffix after the name of an index makes the next start rebuild all indexes of that segment.
+/// An empty file with this suffix after the name of a `.txnindex` makes the next start rebuild that index.
 pub const REBUILD_SUFFIX: &str = ".rebuild";
 
 /// The places in a partition's log where damage was found. Kafka ignores the file.
