@@ -69,6 +69,11 @@ adaptive_proofs=(
     HandoverDropsShareLocks:1
     HandoverIgnoresShareWrites:4
 )
+# The same for aborted transactions that only their files have.
+eviction_proofs=(
+    EvictedAbortsAreSkipped:10
+    TruncationLosesEvictedAborts:10
+)
 # The same for the mistakes of an operator.
 mistake_proofs=(
     DivergedLogsFollow:30
@@ -148,6 +153,7 @@ runs() {
     proof_runs "--hours 0.02" "${storm_proofs[@]}"
     proof_runs "--tiers --hours 0.1" "${tier_proofs[@]}"
     proof_runs "--adaptive --hours 0.1" "${adaptive_proofs[@]}"
+    proof_runs "--evict-aborts --cluster --hours 0.1" "${eviction_proofs[@]}"
     proof_runs --mistakes "${mistake_proofs[@]}"
 }
 
@@ -175,7 +181,7 @@ for defect in UnsentRecordsRest CommitsAreNoNews; do
 done
 
 # A search for a later seed can take longer than all other runs together.
-for proof in "${proofs[@]}" "${storm_proofs[@]}" "${tier_proofs[@]}" "${adaptive_proofs[@]}" "${mistake_proofs[@]}"; do
+for proof in "${proofs[@]}" "${storm_proofs[@]}" "${tier_proofs[@]}" "${adaptive_proofs[@]}" "${eviction_proofs[@]}" "${mistake_proofs[@]}"; do
     found=$(sed -n "s/^${proof%:*} was found by seed \([0-9]*\):.*/\1/p" "$log")
     [[ $found == "${proof#*:}" ]] || echo "OUTDATED: replace $proof with ${proof%:*}:$found in scripts/simulate.sh"
 done
