@@ -105,6 +105,24 @@ fn a_file_that_is_damaged_later_causes_an_error_until_it_is_rebuilt() {
 }
 
 #[test]
+fn one_failed_read_has_all_lost_files_of_the_partition_rebuilt() {
+    let (mut broker, mut connection) = start(options(), &[]);
+    for (producers, numbers) in [(0..20, 0..11), (20..40, 11..21), (40..41, 21..31)] {
+        abort(&mut connection, producers);
+        connection.write_numbers(numbers);
+    }
+    for segment in &segments(&broker.data_dir().join("t-0"))[..3] {
+        std::fs::remove_file(segment.with_extension("txnindex")).expect("a file of ours");
+    }
+    assert_eq!(
+        connection.fetch_tiered(0, true).error_code,
+        KAFKA_STORAGE_ERROR
+    );
+    broker.stop_and_restart();
+    assert_committed(&broker, 0..31);
+}
+
+#[test]
 fn copies_and_reads_of_remote_records_find_evicted_markers() {
     let settings = [
         ("remote.storage.enable", "true"),

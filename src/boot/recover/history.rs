@@ -33,7 +33,7 @@ impl History {
     pub(super) fn stored(directory: &Directory<'_>, mut room: ProducerRoom) -> io::Result<History> {
         let epochs = directory.leader_epochs();
         let (snapshot, mut producers) = directory.producers();
-        room.admit(&mut producers);
+        room.admit_stored(&mut producers);
         Ok(History {
             epochs_known: epochs.is_some(),
             epochs: epochs.unwrap_or_default(),
@@ -89,7 +89,7 @@ impl History {
             return Some(producers);
         }
         (self.snapshot, self.producers) = (waypoint.end, producers);
-        self.room.admit(&mut self.producers);
+        self.room.admit_stored(&mut self.producers);
         None
     }
 

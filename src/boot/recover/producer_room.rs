@@ -20,6 +20,8 @@ pub(super) struct ProducerRoom {
     /// A partition keeps this many even if those before it have used up the budget.
     guaranteed: usize,
     own: usize,
+    /// The number of producers in its snapshot or waypoint.
+    stored: usize,
     forgotten: usize,
 }
 
@@ -42,8 +44,15 @@ impl ProducerRoom {
             max,
             guaranteed: (max / 2 / partitions.max(1)).max(PRODUCERS_KEPT_MIN),
             own: 0,
+            stored: 0,
             forgotten: 0,
         }
+    }
+
+    /// Like [`admit`](Self::admit), for the producers of a snapshot or a waypoint.
+    pub(super) fn admit_stored(&mut self, producers: &mut Producers) {
+        self.stored = producers.len();
+        self.admit(producers);
     }
 
     /// Counts the partition's producers, and forgets the longest idle ones that do not fit.
@@ -52,8 +61,9 @@ impl ProducerRoom {
             return;
         }
         let others = self.used.load(Relaxed) - self.own;
-        // One partition with a flood of producers must leave room for the others.
-        let (before, room) = (producers.len(), self.max.saturating_sub(others) / 2);
+        let (before, free) = (producers.len(), self.max.saturating_sub(others));
+        // A replay adds at most half of what is left, so that one flooded partition leaves room for the others.
+        let room = free.min(free.midpoint(self.stored));
         producers.keep_at_most(room.max(self.guaranteed));
         self.forgotten += before - producers.len();
         // The addition wraps, so it also subtracts.

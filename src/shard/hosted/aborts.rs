@@ -94,13 +94,7 @@ impl Hosted {
             return cause;
         }
         let path = txn_index(&self.directory(), segment);
-        let mut request = path.clone().into_os_string();
-        request.push(REBUILD_SUFFIX);
-        let write = move || match Path::new(&request) {
-            request if request.exists() => Ok(()),
-            request => files::replace(request, &[]).and_then(|()| files::sync_parent(request)),
-        };
-        let remedy = match blocking::run(write).await {
+        let remedy = match self.request_rebuilds(segment).await {
             Ok(()) => "restart the broker",
             Err(_) => {
                 "stop the broker, and remove the segment's .txnindex, .index and .timeindex files"
@@ -111,6 +105,38 @@ impl Hosted {
             cause,
             remedy,
         })
+    }
+
+    /// Readers do not get past the first bad file, so this checks those of all other sealed segments too.
+    async fn request_rebuilds(&self, failed: Offset) -> io::Result<()> {
+        let directory = self.directory().to_owned();
+        let request = rebuild_request(&directory, failed);
+        if blocking::read(move || request.try_exists()).await? {
+            return Ok(());
+        }
+        let lookups = {
+            let state = self.state.borrow();
+            let bases = state.log().segments().map(|it| it.base_offset);
+            let others = bases.filter(|it| *it < state.sealed_end() && *it != failed);
+            Vec::from_iter(others.map(|it| (it, state.look_up_aborts_in(it))))
+        };
+        blocking::read(move || {
+            let bad = lookups.into_iter().filter_map(|(segment, lookup)| {
+                let path = txn_index(&directory, segment);
+                let is_missing = !lookup.found.is_empty() && !path.exists();
+                (is_missing || lookup.complete(|_| SegmentFile::open(&path)).is_err())
+                    .then_some(segment)
+            });
+            // Several readers can fail at once. The last request tells them that the check is complete.
+            let last = rebuild_request(&directory, failed);
+            if !last.exists() {
+                for segment in bad.chain([failed]) {
+                    files::overwrite(&rebuild_request(&directory, segment), &[])?;
+                }
+            }
+            files::sync_parent(&last)
+        })
+        .await
     }
 
     /// Loads what [`fate`](Self::fate) needs for the local batches at these offsets.
@@ -159,4 +185,9 @@ impl Hosted {
 
 fn txn_index(directory: &Path, segment: Offset) -> PathBuf {
     directory.join(FileName::new(segment, FileKind::TxnIndex).to_string())
+}
+
+fn rebuild_request(directory: &Path, segment: Offset) -> PathBuf {
+    let index = FileName::new(segment, FileKind::TxnIndex);
+    directory.join(format!("{index}{REBUILD_SUFFIX}"))
 }

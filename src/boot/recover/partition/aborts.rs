@@ -1,5 +1,6 @@
 //! Reads, rebuilds and writes the `.txnindex` files of a partition during its recovery.
 
+use std::io;
 use std::ops::Range;
 
 use super::{Work, had_room, walk};
@@ -8,6 +9,7 @@ use crate::boot::recover::history::replay_for_aborts;
 use crate::boot::recover::refusal::Refusal;
 use crate::boot::recover::segment::Opened;
 use crate::log::{Producers, Segment};
+use crate::protocol::records::BatchView;
 
 impl Work<'_> {
     /// Adds the `.txnindex` of an older segment to the history. It `is_final` if no scan of the segment follows.
@@ -49,13 +51,26 @@ impl Work<'_> {
         segment: &Segment,
         end: Offset,
     ) -> Result<(), Refusal> {
+        tracing::info!(segment = %opened.file.path().display(), "rebuilding a damaged .txnindex");
         let mut producers = self.producers_at(segment.base_offset)?;
+        let mut damaged = None;
         walk(opened, segment, |header, bytes| {
+            let is_intact = || BatchView::first(bytes).is_ok_and(|it| it.verify_checksum().is_ok());
+            if header.attributes.is_control() && !is_intact() {
+                damaged.get_or_insert(header.base_offset);
+            }
             let aborted = replay_for_aborts(&mut producers, header, bytes);
             self.history
                 .aborted
                 .extend(aborted.map(|txn| (txn.last_offset, txn)));
         })?;
+        if let Some(offset) = damaged {
+            let why = format!(
+                "cannot rebuild the .txnindex, because the transaction marker at offset {offset} is damaged: restore the segment from \
+                 another replica or a backup"
+            );
+            return Err(Refusal::io(opened.file.path(), io::Error::other(why)));
+        }
         self.rebuilt = (self.closed.len() + 1, producers);
         self.store_aborts(segment.base_offset..end).map(drop)
     }

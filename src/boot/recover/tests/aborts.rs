@@ -175,7 +175,7 @@ fn complete_history(bench: &Bench, end: i64) {
 }
 
 #[test]
-fn a_requested_rebuild_tolerates_damaged_records() {
+fn a_requested_rebuild_tolerates_damaged_records_but_no_damaged_markers() {
     let bench = Bench::new();
     let mut first = segment(0, "rara");
     bench.write(0, FileKind::Log, &first);
@@ -197,4 +197,8 @@ fn a_requested_rebuild_tolerates_damaged_records() {
     );
     assert_eq!(fs::read(index).unwrap(), intact);
     assert!(!request.exists());
+    first[segment(0, "r").len() + 69] ^= 1; // The first abort becomes a commit.
+    bench.write(0, FileKind::Log, &first);
+    fs::write(&request, []).unwrap();
+    assert!(bench.recover(Some(4)).is_err() && request.exists());
 }

@@ -25,5 +25,14 @@ fn a_replay_keeps_the_newest_producers_that_fit() {
         };
         assert!(expected.contains(&log.producers().len()));
         assert!(log.producers().get(ProducerId(399)).is_some());
+        // A snapshot that fits the budget loses nothing.
+        let count = log.producers().len();
+        bench.write(400, FileKind::Snapshot, &log.producers().encode_snapshot());
+        let job = Job {
+            producer_room: ProducerRoom::new(count, 4),
+            ..job
+        };
+        let found = partition::recover(&job, NOW);
+        assert!(matches!(found, Ok(Found::Partition(log, _)) if log.producers().len() == count));
     }
 }
