@@ -112,7 +112,7 @@ fn one_failed_read_has_all_lost_files_of_the_partition_rebuilt() {
         connection.write_numbers(numbers);
     }
     for segment in &segments(&broker.data_dir().join("t-0"))[..3] {
-        std::fs::remove_file(segment.with_extension("txnindex")).expect("a file of ours");
+        std::fs::write(segment.with_extension("txnindex"), []).expect("a file of ours");
     }
     assert_eq!(
         connection.fetch_tiered(0, true).error_code,

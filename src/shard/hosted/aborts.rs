@@ -13,10 +13,11 @@ use crate::base::Offset;
 use crate::io::blocking;
 use crate::io::files;
 use crate::io::segment_file::SegmentFile;
+use crate::io::spare_space::{SpareShare, with_spare};
 use crate::limits::SEALED_ABORTS_IN_MEMORY_MAX;
 use crate::log::evicted_aborts::AbortLookup;
 use crate::log::files::{FileKind, FileName, REBUILD_SUFFIX};
-use crate::log::transactions::{AbortedTxn, Fate};
+use crate::log::transactions::{AbortedTxn, Fate, decode_aborted};
 use crate::protocol::records::BatchHeader;
 
 /// Simulated segments have few aborts, so a simulation evicts either all or none of them.
@@ -111,7 +112,7 @@ impl Hosted {
     async fn request_rebuilds(&self, failed: Offset) -> io::Result<()> {
         let directory = self.directory().to_owned();
         let request = rebuild_request(&directory, failed);
-        if blocking::read(move || request.try_exists()).await? {
+        if !blocking::run(move || create_request(&request)).await? {
             return Ok(());
         }
         let lookups = {
@@ -121,20 +122,12 @@ impl Hosted {
             Vec::from_iter(others.map(|it| (it, state.look_up_aborts_in(it))))
         };
         blocking::read(move || {
-            let bad = lookups.into_iter().filter_map(|(segment, lookup)| {
-                let path = txn_index(&directory, segment);
-                let is_missing = !lookup.found.is_empty() && !path.exists();
-                (is_missing || lookup.complete(|_| SegmentFile::open(&path)).is_err())
-                    .then_some(segment)
-            });
-            // Several readers can fail at once. The last request tells them that the check is complete.
-            let last = rebuild_request(&directory, failed);
-            if !last.exists() {
-                for segment in bad.chain([failed]) {
-                    files::overwrite(&rebuild_request(&directory, segment), &[])?;
+            for (segment, lookup) in lookups {
+                if !is_intact(&txn_index(&directory, segment), lookup) {
+                    create_request(&rebuild_request(&directory, segment))?;
                 }
             }
-            files::sync_parent(&last)
+            Ok(())
         })
         .await
     }
@@ -190,4 +183,21 @@ fn txn_index(directory: &Path, segment: Offset) -> PathBuf {
 fn rebuild_request(directory: &Path, segment: Offset) -> PathBuf {
     let index = FileName::new(segment, FileKind::TxnIndex);
     directory.join(format!("{index}{REBUILD_SUFFIX}"))
+}
+
+/// Returns false if the request exists already.
+fn create_request(path: &Path) -> io::Result<bool> {
+    if path.try_exists()? {
+        return Ok(false);
+    }
+    with_spare(path, SpareShare::All, || files::overwrite(path, &[]))?;
+    files::sync_parent(path).map(|()| true)
+}
+
+/// Compares a `.txnindex` with what memory has of its segment: the checksums of its blocks, or the entries.
+fn is_intact(path: &Path, lookup: AbortLookup) -> bool {
+    if lookup.blocks.is_empty() {
+        return decode_aborted(&std::fs::read(path).unwrap_or_default()).eq(lookup.found);
+    }
+    lookup.complete(|_| SegmentFile::open(path)).is_ok()
 }

@@ -67,7 +67,7 @@ impl Work<'_> {
         if let Some(offset) = damaged {
             let why = format!(
                 "cannot rebuild the .txnindex, because the transaction marker at offset {offset} is damaged: restore the segment from \
-                 another replica or a backup"
+                 another replica or a backup. To start anyway, remove its .txnindex.rebuild file; aborted records may then become visible"
             );
             return Err(Refusal::io(opened.file.path(), io::Error::other(why)));
         }
