@@ -45,7 +45,7 @@ impl History {
         })
     }
 
-    /// Adds the `.txnindex` of a segment that ends at `end`. Entries beyond that never replace those of later segments.
+    /// Adds the `.txnindex` of a segment that ends at `end`. An entry beyond that never replaces a later segment's entry.
     pub(super) fn load_aborts(&mut self, index: &TxnIndex, end: Offset) {
         for txn in &index.entries {
             if txn.last_offset < end || !self.aborted.contains_key(&txn.last_offset) {

@@ -108,7 +108,7 @@ impl Hosted {
         })
     }
 
-    /// Readers do not get past the first bad file, so this checks those of all other sealed segments too.
+    /// Readers do not get past the first bad file, so this checks the files of all other sealed segments too.
     async fn request_rebuilds(&self, failed: Offset) -> io::Result<()> {
         let directory = self.directory().to_owned();
         let request = rebuild_request(&directory, failed);

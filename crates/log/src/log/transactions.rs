@@ -71,7 +71,7 @@ pub enum Fate {
 /// The transactions of a log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Transactions {
-    /// The aborted transactions, in the order of their markers. The broker evicts those of sealed segments.
+    /// The aborted transactions, in the order of their markers. The broker evicts entries once their segment is sealed.
     pub aborted: Vec<AbortedTxn>,
     /// The start of the oldest open transaction.
     pub first_unstable: Option<Offset>,

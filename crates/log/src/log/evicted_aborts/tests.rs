@@ -16,7 +16,7 @@ impl ReadAt for File<'_> {
     }
 }
 
-/// A log of interleaved transactions. Those of producer 0 span several blocks.
+/// A log of interleaved transactions. Producer 0 has long transactions that span several blocks.
 struct Bench {
     all: Vec<AbortedTxn>,
     files: BTreeMap<Offset, Vec<u8>>,
