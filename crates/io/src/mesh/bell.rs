@@ -11,12 +11,14 @@
 //!   receiver finds it starved and rings. A starved end that is about to sleep sets
 //!   `asleep` before its last try, so that the first argument holds for this ring too.
 //!
+//! A receiver that stops polling clears `is_polling` before it sets `asleep`, so the first argument also holds for deferred messages.
+//!
 //! The thread that rings clears the flag first, so each sleep ends with exactly one ring.
 
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, RawFd};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering, fence};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering, fence};
 use std::task::{Context, Poll, ready};
 
 use tokio::io::Interest;
@@ -24,13 +26,23 @@ use tokio::io::unix::AsyncFd;
 
 use crate::io::event::{EventFd, EventWaiter};
 
-/// The part of an end's state that all threads share.
+/// The part of an end's state that all threads share. Two bells must not share a pair of cache lines.
 #[derive(Debug)]
+#[repr(align(128))]
 pub(super) struct Bell {
     event: EventFd,
     asleep: AtomicBool,
+    /// True while the end will soon look at its rings without being woken.
+    is_polling: AtomicBool,
+    /// The [bits](bit_of) of the senders whose rings may have messages. The receiver need not touch the other rings.
+    senders: AtomicU64,
     /// By index of the receiver: true if this end has parked messages for its full ring.
     starved: Box<[AtomicBool]>,
+}
+
+/// In a large mesh, several ends share a bit.
+pub(super) fn bit_of(place: usize) -> u64 {
+    1 << (place % 64)
 }
 
 impl Bell {
@@ -38,6 +50,8 @@ impl Bell {
         Ok(Bell {
             event: EventFd::new()?,
             asleep: AtomicBool::new(false),
+            is_polling: AtomicBool::new(false),
+            senders: AtomicU64::new(0),
             starved: (0..ends).map(|_| AtomicBool::new(false)).collect(),
         })
     }
@@ -52,6 +66,30 @@ impl Bell {
         if self.asleep.load(Ordering::Relaxed) && self.asleep.swap(false, Ordering::AcqRel) {
             self.event.ring();
         }
+    }
+
+    pub(super) fn ring_unless_polling(&self) {
+        fence(Ordering::SeqCst);
+        if !self.is_polling.load(Ordering::Relaxed) {
+            self.ring_if_asleep();
+        }
+    }
+
+    pub(super) fn set_polling(&self, is_polling: bool) {
+        self.is_polling.store(is_polling, Ordering::Relaxed);
+    }
+
+    /// Publishes the messages in the ring of a sender.
+    pub(super) fn add_sender(&self, from: usize) {
+        self.senders.fetch_or(bit_of(from), Ordering::Release);
+    }
+
+    pub(super) fn has_senders(&self) -> bool {
+        self.senders.load(Ordering::Relaxed) != 0
+    }
+
+    pub(super) fn take_senders(&self) -> u64 {
+        self.senders.swap(0, Ordering::Acquire)
     }
 
     /// Announces sleep. A check of the rings after this call sees everything that was published before.

@@ -23,6 +23,8 @@ use bell::Bell;
 
 pub use receiver::Receiver;
 pub use sender::{Full, Sender};
+#[doc(hidden)]
+pub use sender::{SharedWake, Wake};
 
 /// An end of the mesh.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

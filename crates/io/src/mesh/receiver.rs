@@ -1,12 +1,13 @@
 //! The receiving side of the mesh.
 
 use std::fmt;
+use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use rtrb::Consumer;
 
-use super::bell::{Bell, Waiter};
+use super::bell::{Bell, Waiter, bit_of};
 use super::sender::Sender;
 
 /// The most that one batch takes from one sender, so that none of them waits long.
@@ -52,6 +53,24 @@ impl<M: Send> Receiver<M> {
         std::future::poll_fn(|cx| self.poll_recv_batch(cx, out)).await;
     }
 
+    /// The same, but it also returns once `limit` ends. Meanwhile, [deferred](super::Wake::UnlessPolling) messages do not wake the
+    /// task, which finds them whenever it is polled. The future must not be dropped early.
+    #[doc(hidden)]
+    pub async fn recv_batch_until(&mut self, out: &mut Vec<M>, limit: impl Future<Output = ()>) {
+        let mut limit = pin!(limit);
+        self.bell().set_polling(true);
+        std::future::poll_fn(|cx| {
+            // The limit comes first, so that an alarm is consumed even if there are messages.
+            let ended = limit.as_mut().poll(cx);
+            match self.poll_recv_batch(cx, out) {
+                Poll::Pending => ended,
+                received => received,
+            }
+        })
+        .await;
+        self.bell().set_polling(false);
+    }
+
     /// Ready when `out` has received at least one message.
     pub fn poll_recv_batch(&mut self, cx: &mut Context<'_>, out: &mut Vec<M>) -> Poll<()> {
         loop {
@@ -62,7 +81,7 @@ impl<M: Send> Receiver<M> {
             }
             self.bell().fall_asleep();
             self.sender.refill_all();
-            if self.has_messages() {
+            if self.bell().has_senders() {
                 self.bell().wake_up();
                 continue;
             }
@@ -77,17 +96,22 @@ impl<M: Send> Receiver<M> {
         &self.bells[self.place]
     }
 
-    fn has_messages(&self) -> bool {
-        self.rings.iter().flatten().any(|ring| ring.slots() > 0)
-    }
-
     fn drain(&mut self, out: &mut Vec<M>) -> bool {
-        let mut any = false;
+        if !self.bell().has_senders() {
+            return false;
+        }
+        let (senders, mut any) = (self.bell().take_senders(), false);
         for (from, ring) in self.rings.iter_mut().enumerate() {
+            if senders & bit_of(from) == 0 {
+                continue;
+            }
             let Some(ring) = ring else { continue };
             let count = ring.slots().min(BATCH_PER_SENDER);
             if count == 0 {
                 continue;
+            }
+            if count == BATCH_PER_SENDER {
+                self.bells[self.place].add_sender(from);
             }
             if let Ok(chunk) = ring.read_chunk(count) {
                 out.extend(chunk);

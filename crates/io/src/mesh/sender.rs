@@ -1,6 +1,6 @@
 //! The sending side of the mesh.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::fmt;
 use std::rc::Rc;
@@ -16,6 +16,30 @@ use super::bell::Bell;
 #[derive(PartialEq, Eq, Debug)]
 pub struct Full<M>(pub M);
 
+/// Whether a message wakes a sleeping receiver. Messages keep their order either way.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Wake {
+    Now,
+    /// Not if the receiver will [soon look](super::Receiver::recv_batch_until) by itself.
+    UnlessPolling,
+    /// The sender holds a [`SharedWake`] of the receiver.
+    Never,
+}
+
+/// Wakes an end when it is dropped. The owners that serve one request share it, so that only the last reply wakes the caller.
+#[doc(hidden)]
+pub struct SharedWake {
+    bells: Arc<[Bell]>,
+    place: usize,
+}
+
+impl Drop for SharedWake {
+    fn drop(&mut self) {
+        self.bells[self.place].ring_if_asleep();
+    }
+}
+
 /// Sends to every other end. Cheap to clone, and stays on its thread.
 pub struct Sender<M> {
     shared: Rc<Shared<M>>,
@@ -26,6 +50,8 @@ struct Shared<M> {
     bells: Arc<[Bell]>,
     lanes: RefCell<Vec<Option<Lane<M>>>>,
     parked_max: usize,
+    /// False if no lane has parked messages.
+    may_have_parked: Cell<bool>,
 }
 
 struct Lane<M> {
@@ -68,6 +94,7 @@ impl<M: Send> Sender<M> {
                 bells,
                 lanes: RefCell::new(rings.into_iter().map(lane).collect()),
                 parked_max,
+                may_have_parked: Cell::new(false),
             }),
         }
     }
@@ -79,13 +106,18 @@ impl<M: Send> Sender<M> {
     ///
     /// If the address is the sender's own or not in the mesh.
     pub fn try_send(&self, to: Address, message: M) -> Result<(), Full<M>> {
+        self.try_send_with(to, message, Wake::Now)
+    }
+
+    #[doc(hidden)]
+    pub fn try_send_with(&self, to: Address, message: M, wake: Wake) -> Result<(), Full<M>> {
         let place = self.place_of(to);
         let mut lanes = self.shared.lanes.borrow_mut();
         let lane = lane_to(&mut lanes, place);
         if lane.parked.len() >= self.shared.parked_max {
             return Err(Full(message));
         }
-        self.put(lane, place, message);
+        self.put(lane, place, message, wake);
         Ok(())
     }
 
@@ -94,9 +126,23 @@ impl<M: Send> Sender<M> {
     /// # Panics
     /// As [`Self::try_send`].
     pub fn reply(&self, to: Address, message: M) {
+        self.reply_with(to, message, Wake::Now);
+    }
+
+    #[doc(hidden)]
+    pub fn reply_with(&self, to: Address, message: M, wake: Wake) {
         let place = self.place_of(to);
         let mut lanes = self.shared.lanes.borrow_mut();
-        self.put(lane_to(&mut lanes, place), place, message);
+        self.put(lane_to(&mut lanes, place), place, message, wake);
+    }
+
+    /// A wake-up for this end.
+    #[doc(hidden)]
+    pub fn shared_wake(&self) -> Arc<SharedWake> {
+        Arc::new(SharedWake {
+            bells: self.shared.bells.clone(),
+            place: self.shared.place,
+        })
     }
 
     /// Sends a request as soon as its lane has room for it.
@@ -146,23 +192,38 @@ impl<M: Send> Sender<M> {
         }
     }
 
-    fn put(&self, lane: &mut Lane<M>, to: usize, message: M) {
+    fn put(&self, lane: &mut Lane<M>, to: usize, message: M, wake: Wake) {
         if !lane.parked.is_empty() {
             lane.parked.push_back(message);
             return;
         }
         match lane.ring.push(message) {
-            Ok(()) => self.shared.bells[to].ring_if_asleep(),
+            Ok(()) => self.publish(to, wake),
             Err(PushError::Full(message)) => {
+                // The ring may be full of messages that did not wake the receiver.
+                self.publish(to, Wake::Now);
                 lane.parked.push_back(message);
                 self.refill(lane, to);
             }
         }
     }
 
+    fn publish(&self, to: usize, wake: Wake) {
+        let bell = &self.shared.bells[to];
+        bell.add_sender(self.shared.place);
+        match wake {
+            Wake::Now => bell.ring_if_asleep(),
+            Wake::UnlessPolling => bell.ring_unless_polling(),
+            Wake::Never => {}
+        }
+    }
+
     /// Sends parked messages whose lanes have room. This end's receiver calls it on every poll, and always before it
     /// sleeps.
     pub(super) fn refill_all(&self) {
+        if !self.shared.may_have_parked.take() {
+            return;
+        }
         let mut lanes = self.shared.lanes.borrow_mut();
         for (place, lane) in lanes.iter_mut().enumerate() {
             if let Some(lane) = lane
@@ -175,12 +236,13 @@ impl<M: Send> Sender<M> {
 
     fn refill(&self, lane: &mut Lane<M>, to: usize) {
         if lane.push_parked() {
-            self.shared.bells[to].ring_if_asleep();
+            self.publish(to, Wake::Now);
         }
         if !lane.parked.is_empty() {
+            self.shared.may_have_parked.set(true);
             self.shared.bells[self.shared.place].starve(to);
             if lane.push_parked() {
-                self.shared.bells[to].ring_if_asleep();
+                self.publish(to, Wake::Now);
             }
         }
         if lane.parked.len() < self.shared.parked_max {

@@ -204,3 +204,75 @@ fn a_dropped_wait_loses_no_message() {
     });
     assert_eq!(shard_thread.join().unwrap(), (0..500).collect::<Vec<_>>());
 }
+
+/// Runs a test with the sender of one end, and both sides of another end.
+fn between_two(test: impl AsyncFnOnce(Sender<u32>, Sender<u32>, Receiver<u32>) + Send + 'static) {
+    run_on_shard(move || async move {
+        let ends = connect(2, TIGHT).unwrap().shards.into_iter();
+        let mut ends = ends.map(|it| it.open_on_shard().unwrap());
+        let ((sender, _), (own, receiver)) = ends.next().zip(ends.next()).unwrap();
+        test(sender, own, receiver).await;
+    });
+}
+
+/// Receives one batch in a task of its own, which is asleep when this returns. With `polls`, deferred messages may wait for ever.
+async fn asleep(mut receiver: Receiver<u32>, polls: bool) -> crate::io::executor::Task<Vec<u32>> {
+    let mut task = crate::io::executor::spawn(async move {
+        let mut batch = Vec::new();
+        match polls {
+            true => {
+                receiver
+                    .recv_batch_until(&mut batch, std::future::pending())
+                    .await
+            }
+            false => receiver.recv_batch(&mut batch).await,
+        }
+        batch
+    });
+    assert_sleeps(&mut task).await;
+    task
+}
+
+async fn assert_sleeps(task: &mut crate::io::executor::Task<Vec<u32>>) {
+    crate::io::alarm::sleep(Duration::from_millis(10)).await;
+    assert_eq!(futures_lite::future::poll_once(task).await, None);
+}
+
+#[test]
+fn only_the_last_holder_of_a_shared_wake_up_wakes_the_receiver() {
+    between_two(async |sender, own, receiver| {
+        let mut task = asleep(receiver, false).await;
+        for (number, wake) in (0..).zip(vec![own.shared_wake(); 3]) {
+            assert_sleeps(&mut task).await;
+            sender.reply_with(shard(1), number, Wake::Never);
+            drop(wake);
+        }
+        assert_eq!(task.await, [0, 1, 2]);
+    });
+}
+
+#[test]
+fn a_full_ring_wakes_the_receiver_in_any_case() {
+    between_two(async |sender, _, receiver| {
+        let task = asleep(receiver, false).await;
+        (0..5).for_each(|it| sender.reply_with(shard(1), it, Wake::Never));
+        assert_eq!(task.await, [0, 1, 2, 3]);
+    });
+}
+
+#[test]
+fn a_deferred_message_waits_only_while_the_receiver_polls() {
+    between_two(async |sender, _, receiver| {
+        let mut task = asleep(receiver, true).await;
+        sender.reply_with(shard(1), 0, Wake::UnlessPolling);
+        assert_sleeps(&mut task).await;
+        sender.reply(shard(1), 1);
+        assert_eq!(task.await, [0, 1]);
+    });
+    between_two(async |sender, _, mut receiver| {
+        receiver.recv_batch_until(&mut Vec::new(), async {}).await;
+        let task = asleep(receiver, false).await;
+        sender.reply_with(shard(1), 0, Wake::UnlessPolling);
+        assert_eq!(task.await, [0]);
+    });
+}
