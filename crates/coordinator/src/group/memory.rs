@@ -4,9 +4,8 @@
 //! The memory of a group counts for the principal that has last added to it. Members of one group nearly always have the
 //! same principal, and the log stores none.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::sizes::record_bytes_max;
 use crate::limits;
@@ -19,22 +18,36 @@ use crate::quota::peak::Peak;
 /// The memory of a group's members, of all groups of the shard, and of the shard's offsets.
 #[derive(Clone, Debug)]
 pub struct Memory {
-    account: Rc<RefCell<Account>>,
+    account: Arc<Locked<Account>>,
     members: Budget,
     offsets: Budget,
-    shard: Rc<RefCell<OfShard>>,
+    shard: Arc<Locked<OfShard>>,
+    /// The sender of the request that the coordinator is handling.
+    client: Arc<Locked<Payer>>,
+}
+
+/// A coordinator that moves to another shard still counts for its first one, so the counts need locks. They are rarely contended.
+#[derive(Default, Debug)]
+struct Locked<T>(Mutex<T>);
+
+impl<T> Locked<T> {
+    fn new(value: T) -> Locked<T> {
+        Locked(Mutex::new(value))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, T> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 #[derive(Default, Debug)]
 struct OfShard {
-    /// The sender of the request that is being handled.
-    client: Payer,
     group: Peak,
     record: Peak,
 }
 
 /// The number of a shard's large groups with each size and payer.
-type Sizes = Rc<RefCell<BTreeMap<(usize, Payer), usize>>>;
+type Sizes = Arc<Locked<BTreeMap<(usize, Payer), usize>>>;
 
 /// The memory of one group's members.
 #[derive(Debug)]
@@ -45,11 +58,11 @@ struct Account {
 }
 
 impl Account {
-    fn new(budget: &Budget, payer: &Payer, sizes: &Sizes) -> Rc<RefCell<Account>> {
-        Rc::new(RefCell::new(Account {
+    fn new(budget: &Budget, payer: &Payer, sizes: &Sizes) -> Arc<Locked<Account>> {
+        Arc::new(Locked::new(Account {
             bytes: 0,
             charge: budget.charge(payer, 0),
-            sizes: Rc::clone(sizes),
+            sizes: Arc::clone(sizes),
         }))
     }
 
@@ -67,7 +80,7 @@ impl Account {
             let is_large = charge.bytes() >= limits::GROUP_WATCHED_BYTES_MIN;
             is_large.then(|| (charge.bytes(), charge.payer().clone()))
         };
-        let mut sizes = self.sizes.borrow_mut();
+        let mut sizes = self.sizes.lock();
         if let Some(before) = place(&self.charge) {
             discount(&mut sizes, &before);
         }
@@ -85,7 +98,8 @@ impl Default for Memory {
             account: Account::new(&members, &Payer::UNKNOWN, &Sizes::default()),
             members,
             offsets: Budget::new(limits::SHARD_OFFSETS_BYTES_MAX),
-            shard: Rc::default(),
+            shard: Arc::default(),
+            client: Arc::default(),
         }
     }
 }
@@ -99,31 +113,32 @@ enum Claim {
 }
 
 impl Memory {
-    /// The memory of the same shard, with these budgets for members and for offsets.
+    /// The memory of a coordinator on the same shard, with these budgets for members and for offsets.
     #[doc(hidden)]
     pub fn within(&self, members: &Budget, offsets: &Budget) -> Memory {
         Memory {
-            account: Account::new(members, &Payer::UNKNOWN, &self.account.borrow().sizes),
+            account: Account::new(members, &Payer::UNKNOWN, &self.account.lock().sizes),
             members: members.clone(),
             offsets: offsets.clone(),
-            shard: Rc::clone(&self.shard),
+            shard: Arc::clone(&self.shard),
+            client: Arc::default(),
         }
     }
 
     /// The count for a new group on the same shard.
     pub(super) fn of_new_group(&self) -> Memory {
         Memory {
-            account: Account::new(&self.members, &self.client(), &self.account.borrow().sizes),
+            account: Account::new(&self.members, &self.client(), &self.account.lock().sizes),
             ..self.clone()
         }
     }
 
     pub(super) fn client(&self) -> Payer {
-        self.shard.borrow().client.clone()
+        self.client.lock().clone()
     }
 
     pub(super) fn set_client(&self, client: Payer) {
-        self.shard.borrow_mut().client = client;
+        *self.client.lock() = client;
     }
 
     /// Checks whether a member may grow from `before` to `after` bytes. If the member or its group is too large, the
@@ -168,16 +183,16 @@ impl Memory {
         if more == 0 {
             return Ok(());
         }
-        let (mut account, shard) = (self.account.borrow_mut(), &mut *self.shard.borrow_mut());
-        let payer = match shard.client == Payer::UNKNOWN {
+        let (client, mut account) = (self.client(), self.account.lock());
+        let payer = match client == Payer::UNKNOWN {
             true => account.charge.payer(),
-            false => &shard.client,
+            false => &client,
         };
         let (bytes, budget) = (account.bytes + more, self.members.max());
         let is_allowed = member <= scaled(limits::GROUP_MEMBER_BYTES_MAX, budget)
             && bytes <= scaled(limits::GROUP_MEMBERS_BYTES_MAX, budget);
         if !is_allowed {
-            shard.group.note(bytes, is_allowed, payer);
+            self.shard.lock().group.note(bytes, is_allowed, payer);
             return Err(ErrorCode::GroupMaxSizeReached);
         }
         let is_admitted = match claim {
@@ -200,9 +215,8 @@ impl Memory {
 
     /// Checks that the log takes a record with a value of this size. The group could otherwise never write again.
     pub(super) fn check_record(&self, bytes: usize, image: &ClusterImage) -> Result<(), ErrorCode> {
-        let shard = &mut *self.shard.borrow_mut();
-        let is_allowed = bytes <= record_bytes_max(image);
-        shard.record.note(bytes, is_allowed, &shard.client);
+        let (is_allowed, client) = (bytes <= record_bytes_max(image), self.client());
+        self.shard.lock().record.note(bytes, is_allowed, &client);
         is_allowed
             .then_some(())
             .ok_or(ErrorCode::GroupMaxSizeReached)
@@ -211,22 +225,23 @@ impl Memory {
     /// Notes a batch that the log has taken, or has refused for its size. A classic group or a commit needs a single one.
     #[doc(hidden)]
     pub fn note_batch(&self, bytes: usize, is_taken: bool) {
-        let shard = &mut *self.shard.borrow_mut();
+        let shard = &mut *self.shard.lock();
         shard.record.note(bytes, is_taken, &Payer::UNKNOWN);
     }
 
     /// Lets old records drop out of [`record_usage`](Self::record_usage).
     #[doc(hidden)]
     pub fn age_records(&self) {
-        self.shard.borrow_mut().record.age();
+        self.shard.lock().record.age();
     }
 
     /// The largest group, under a budget of this size.
     #[doc(hidden)]
     pub fn group_usage(&self, budget: usize) -> Usage {
         let max = scaled(limits::GROUP_MEMBERS_BYTES_MAX, budget);
-        let (mut usage, account) = (self.shard.borrow().group.usage(max), self.account.borrow());
-        if let Some(((bytes, payer), _)) = account.sizes.borrow().last_key_value() {
+        let mut usage = self.shard.lock().group.usage(max);
+        let account = self.account.lock();
+        if let Some(((bytes, payer), _)) = account.sizes.lock().last_key_value() {
             (usage.used, usage.largest) = (*bytes, payer.to_string());
         }
         usage
@@ -235,7 +250,7 @@ impl Memory {
     /// The largest recent record or batch.
     #[doc(hidden)]
     pub fn record_usage(&self, image: &ClusterImage) -> Usage {
-        self.shard.borrow().record.usage(record_bytes_max(image))
+        self.shard.lock().record.usage(record_bytes_max(image))
     }
 
     /// Checks that the client may have these further bytes of offsets.
@@ -253,7 +268,7 @@ impl Memory {
     /// Counts these bytes of the group until the returned value is dropped.
     pub(super) fn hold(&self, bytes: usize) -> CountedBytes {
         let mut held = CountedBytes {
-            account: Rc::clone(&self.account),
+            account: Arc::clone(&self.account),
             bytes: 0,
         };
         held.set(bytes);
@@ -280,7 +295,7 @@ fn scaled(limit: usize, budget: usize) -> usize {
 /// Bytes that are counted until this is dropped.
 #[derive(Debug)]
 pub(super) struct CountedBytes {
-    account: Rc<RefCell<Account>>,
+    account: Arc<Locked<Account>>,
     bytes: usize,
 }
 
@@ -291,7 +306,7 @@ impl CountedBytes {
 
     pub(super) fn set(&mut self, bytes: usize) {
         if bytes != self.bytes {
-            let mut account = self.account.borrow_mut();
+            let mut account = self.account.lock();
             let all = account.bytes - self.bytes + bytes;
             account.set(all);
             self.bytes = bytes;

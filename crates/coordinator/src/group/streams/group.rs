@@ -1,7 +1,6 @@
 //! The state of a streams group, with the indexes that keep a heartbeat fast.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
 use std::sync::Arc;
 
 use super::description::Description;
@@ -44,7 +43,7 @@ pub(crate) struct Streams {
     pub(super) readers: BTreeMap<Arc<str>, Arc<str>>,
     pub(super) description: Description,
     /// The topology with the topics that exist.
-    pub(crate) configured: Option<Rc<Configured>>,
+    pub(crate) configured: Option<Arc<Configured>>,
     pub(super) target_bytes: CountedBytes,
     /// The members with each active task.
     pub(super) active: BTreeMap<Task, BTreeSet<Arc<str>>>,

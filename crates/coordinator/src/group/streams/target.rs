@@ -1,7 +1,6 @@
 //! Computes the tasks that each member should have.
 
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::sync::Arc;
 
 use super::assignor::{Subject, Tasks, assign};
@@ -38,15 +37,15 @@ impl StreamsGroup {
     }
 
     /// Compares the topology with the topics, if that is necessary.
-    pub(super) fn configure(&mut self, image: &ClusterImage) -> Rc<Configured> {
+    pub(super) fn configure(&mut self, image: &ClusterImage) -> Arc<Configured> {
         let topology = self.own.topology.as_ref();
         let configured = self.own.configured.get_or_insert_with(|| {
             let configured = topology.map(|it| it.configure(image)).unwrap_or_default();
             // Members learn of too many tasks from the status, and operators from the metrics of this check.
             (self.memory.check_record(configured.record_bytes, image)).ok();
-            Rc::new(configured)
+            Arc::new(configured)
         });
-        Rc::clone(configured)
+        Arc::clone(configured)
     }
 
     /// The settings of the assignment, as Kafka stores them with the epoch.
