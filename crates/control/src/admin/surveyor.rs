@@ -1,5 +1,6 @@
 //! Asks the shards and the disks for their figures when the metrics are scraped. It waits for none of them for long.
 
+use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::Arc;
@@ -169,7 +170,14 @@ impl Surveyor {
         // A task of its own, so that a client that disconnects cannot begin one survey after the other.
         let (vitals, services) = (self.1.clone(), self.2.clone());
         let survey = tokio::spawn(async move {
-            let findings = Arc::new(state.survey(&shards, &vitals, &services).await);
+            let handovers = || shards.iter().map(|it| it.handovers.get()).sum::<u64>();
+            let before = handovers();
+            let mut findings = state.survey(&shards, &vitals, &services).await;
+            // Both shards may have missed what has moved meanwhile, and a gap in a series restarts its alerts.
+            if handovers() != before && began.elapsed() < WAIT {
+                findings = state.survey(&shards, &vitals, &services).await;
+            }
+            let findings = Arc::new(findings);
             let rest = began.elapsed() * SURVEY_REST_FACTOR;
             let rest = rest.min(Duration::from_millis(SURVEY_REST_MS_MAX));
             state.last = Some((findings.clone(), Instant::now() + rest));
@@ -199,6 +207,7 @@ impl State {
                 *last = survey;
             }
         }
+        drop_duplicates(&mut self.surveys);
         let shares = Vec::from_iter(
             self.surveys
                 .iter_mut()
@@ -245,6 +254,20 @@ impl State {
             volumes.extend(volume.map(|it| (disk.directory.display().to_string(), it)));
         }
         volumes
+    }
+}
+
+/// Two shards can report a coordinator that moves during the survey.
+fn drop_duplicates(surveys: &mut [Survey]) {
+    let (mut groups, mut shares) = (HashSet::new(), HashSet::new());
+    for survey in surveys {
+        survey.groups.retain(|it| groups.insert(it.id.clone()));
+        for GroupFigures { id, commits, .. } in &mut survey.shares {
+            for it in commits {
+                let topic = it.topic.id;
+                (it.offsets).retain(|(index, _)| shares.insert((id.clone(), topic, *index)));
+            }
+        }
     }
 }
 
@@ -296,6 +319,45 @@ impl Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_group_that_two_shards_report_counts_once() {
+        let group = |id: &str| GroupFigures {
+            id: id.into(),
+            state: "",
+            members: 0,
+            epoch: 0,
+            commits: Vec::new(),
+        };
+        let mut surveys = [["a", "b"], ["b", "c"]].map(|ids| Survey {
+            groups: ids.map(group).into(),
+            ..Survey::default()
+        });
+        drop_duplicates(&mut surveys);
+        let ids = surveys.iter().flat_map(|it| &it.groups).map(|it| &*it.id);
+        assert!(ids.eq(["a", "b", "c"]));
+    }
+
+    #[test]
+    fn a_survey_during_a_handover_is_repeated() {
+        let shards: Arc<[ShardMetrics]> = Arc::from([ShardMetrics::default()]);
+        let answer = async {
+            loop {
+                if let Some(Question::Survey(to)) = shards[0].mailbox.take() {
+                    shards[0].handovers.increment();
+                    to.send(Survey::default()).unwrap();
+                }
+                tokio::task::yield_now().await;
+            }
+        };
+        let mut runtime = tokio::runtime::Builder::new_current_thread();
+        let (runtime, surveyor) = (runtime.enable_time().build().unwrap(), Surveyor::default());
+        let scrape = surveyor.findings(shards.clone());
+        runtime.block_on(async {
+            tokio::select! { _ = scrape => {}, _ = answer => {} }
+        });
+        assert_eq!(shards[0].handovers.get(), 2);
+    }
 
     #[test]
     fn a_shard_that_hangs_does_not_stop_the_scrape() {
