@@ -39,6 +39,10 @@ pub(crate) const JOURNAL_PACED_BYTES_MAX: usize = 16 << 10;
 /// The small pieces after which a core creates a journal. A broker that gets only a handful of records needs none.
 pub(crate) const JOURNAL_DEMAND_MIN: u32 = if IS_SIMULATED { 2 } else { 64 };
 
+/// No shard begins its journal while this many files are being filled in the data directory. At the start of a burst, the zeros of
+/// many shards would otherwise take the whole disk from the records.
+pub(crate) const JOURNAL_FILLS_MAX: usize = 3;
+
 /// A file is created only if the disk has this much space left. Records need the rest more.
 pub(crate) const JOURNAL_FREE_BYTES_MIN: u64 = if IS_SIMULATED { 1 } else { 128 << 20 };
 

@@ -1,4 +1,4 @@
-//! The bounds of adaptive placement. Utilization is in thousandths of what one shard can do.
+//! The bounds of adaptive placement, and of requests for many shards. Utilization is in thousandths of what one shard can do.
 
 const IS_SIMULATED: bool = cfg!(feature = "sim");
 
@@ -14,8 +14,11 @@ pub(crate) const SATURATED_UTILIZATION: u64 = 900;
 /// The active set shrinks only if no shard would exceed this. The real figure is lower afterwards, because hops are saved.
 pub(crate) const GATHERED_UTILIZATION_MAX: u64 = 700;
 
-/// Appends at this rate count as full utilization. A journal has one write in flight, so it can be the limit before the CPU is.
-pub(crate) const SHARD_APPEND_BYTES_PER_SECOND: u64 = 64 << 20;
+/// Journal writes at this rate count as full utilization. A journal has one write in flight, so it can be the limit before the CPU is.
+pub(crate) const SHARD_JOURNAL_BYTES_PER_SECOND: u64 = 64 << 20;
+
+/// So do appends at this rate. The shard's tail buffers then hold an eighth of a second, and slower consumers read from the disk.
+pub(crate) const SHARD_APPEND_BYTES_PER_SECOND: u64 = 256 << 20;
 
 /// Each step of growth costs a checkpoint, so there are few of them.
 pub(crate) const ACTIVE_SET_GROWTH_FACTOR: u16 = 4;
@@ -37,8 +40,18 @@ pub(crate) const GATHERED_PARTITIONS_MAX: usize = 512;
 pub(crate) const PLACEMENT_RETRY_MS: i64 = 250;
 pub(crate) const PLACEMENT_RETRY_DOUBLINGS_MAX: u8 = 7;
 
-/// A connection checks its place after each of this many Produce and Fetch requests. So short-lived ones never move.
+/// After a busy follower has arrived on a shard, the fetch in flight gets this long before a new connection replaces it.
+pub(crate) const FOLLOWER_HURRY_MS: u64 = 20;
+
+/// A connection checks its place after each of this many requests that produce, fetch or commit. So short-lived ones never move.
 pub(crate) const CONNECTION_CHECK_REQUESTS: u32 = if IS_SIMULATED { 4 } else { 32 };
 
 /// After this long without traffic, a connection is no longer busy.
 pub(crate) const CONNECTION_QUIET_MS: i64 = 2_000;
+
+/// The calls of a request with this many owners share their wake-ups. That costs an allocation and a shared counter.
+pub(crate) const WIDE_REQUEST_OWNERS_MIN: usize = 4;
+
+/// The range of the interval at which a shard with a saturated disk looks for pipelined appends.
+pub(crate) const MESH_POLL_US_MIN: u64 = 1_000;
+pub(crate) const MESH_POLL_US_MAX: u64 = 10_000;

@@ -94,7 +94,9 @@ impl Balancer {
         }
         let (mut busy, now) = (shard.partitions.all(), shard.now().mono);
         busy.retain(|it| {
-            it.load.get() >= LOAD_MOVED_MIN
+            // A coordinator keeps its home, whose memory limits it uses.
+            !it.is_internal()
+                && it.load.get() >= LOAD_MOVED_MIN
                 && it.load.stays_until.get() <= now
                 && shard.may_hand_over(it)
         });

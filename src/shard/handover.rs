@@ -21,6 +21,7 @@ use crate::node::calls::handover::{Handover, IfBusy, Offer, Parcel, Step};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::{join_all, oneshot};
+use crate::shard::coordinators::handover::OwedAcks;
 use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::hub::Owner;
 use crate::shard::storage::acks::AckSink;
@@ -29,7 +30,7 @@ impl Shard {
     /// True if the partition could move now.
     pub(super) fn may_hand_over(&self, hosted: &Hosted) -> bool {
         let is_steady = self.maintenance.knows_damages.get() && !self.draining.get();
-        is_steady && hosted.fits_parcel()
+        is_steady && hosted.fits_parcel() && self.coordinators.may_move(hosted.id)
     }
 
     /// Has partitions leave the journal, with one checkpoint for all. Each must then be handed over, or [stay](Self::stay).
@@ -120,7 +121,7 @@ impl Shard {
         });
         let (sender, mut answer) = oneshot();
         self.transit.asking.set(Some(sender));
-        self.transit.offered.set(held);
+        self.transit.offered.replace(held);
         self.mesh.send(Address::Control, ask.into()).await;
         if if_busy == IfBusy::Wait && in_time(HANDOVER_QUEUE_MS_MAX, &mut answer).await.is_none() {
             let withdraw = Step::Withdraw(self.id);
@@ -140,6 +141,10 @@ impl Shard {
             && !hosted.is_closed()
         {
             (self.replication).fetch_from(hosted, info.leader, info.leader_epoch);
+            // Adaptive placement often brings a busy partition to a shard whose others are all idle.
+            if hosted.load.get() > 0 && self.config().has_adaptive_placement() {
+                self.replication.hurry(hosted.id);
+            }
         }
     }
 
@@ -160,7 +165,9 @@ impl Shard {
 
     fn reroute(self: &Rc<Self>, handover: Handover, update: &ImageUpdate) {
         self.reconcile(update);
-        if handover.to == self.id {
+        // A coordinator must not see a newer image here than it finds on its next shard.
+        let gives_coordinator = handover.from == self.id && self.transit.offers_coordinator();
+        if handover.to == self.id || gives_coordinator {
             self.transit.hold_images();
         }
         for owner in [handover.to, handover.from] {
@@ -194,6 +201,8 @@ impl Shard {
         for hosted in self.transit.offered.take() {
             let mut parcel = partitions.give(&hosted);
             parcel.shares = self.shares.give(hosted.id);
+            parcel.coordinator =
+                (hosted.is_internal()).then(|| self.coordinators.give(self, hosted.id));
             tracing::debug!(partition = %hosted.name(), core = %handover.to, "moved a partition to another core");
             metrics.handovers.increment();
             (metrics.partition_load).set(metrics.partition_load.get().saturating_sub(parcel.load));
@@ -202,16 +211,27 @@ impl Shard {
         partitions.give_checkpoints(&parcels, handover);
         metrics.partitions.set(partitions.len() as u64);
         self.send(handover.to, Step::Arrive(handover, parcels).into());
+        for update in self.transit.release_images() {
+            self.apply_image(&update);
+        }
     }
 
     fn receive(self: &Rc<Self>, from: ShardId, parcels: Vec<Parcel>) {
         for mut parcel in parcels {
+            let (coordinator, mut owed) = (parcel.coordinator.take(), OwedAcks::default());
             for token in parcel.state.produce_tokens() {
-                *token = self.relay(from, *token);
+                let relay = self.relay(from, *token);
+                *token = match coordinator {
+                    Some(_) => owed.intercept(self, *token, relay),
+                    None => relay,
+                };
             }
             self.metrics.partition_load.add(parcel.load);
             let shares = std::mem::take(&mut parcel.shares);
             let hosted = self.partitions.take_over(parcel);
+            if let Some(packed) = coordinator {
+                (self.coordinators).take_over(self, &hosted, from, packed, owed);
+            }
             for share in shares {
                 self.shares.take_over(&hosted, from, share);
             }

@@ -123,6 +123,7 @@ impl Shard {
             // It leaves after the calls that are on their way here.
             Change::HandOver { .. } => {}
             Change::Remove => {
+                self.coordinators.forget_home(id);
                 self.coordinators.resign(self, id);
                 self.replication.stop_fetching(id);
                 let earlier = hosted.topic.borrow().clone();

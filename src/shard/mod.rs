@@ -25,7 +25,7 @@
 //! | [`api`] | one file for each API; [`api::dispatch`] finds it |
 //! | [`clients`] | connections, which turn frames into answers |
 //! | [`handover`], [`balance`], [`placement`] | partitions that move to other cores, and their choice |
-//! | [`images`], [`messages`], [`upkeep`], [`run`], [`drain`] | new cluster state, the mesh, periodic work, start and stop |
+//! | [`images`], [`messages`], [`inbox`], [`upkeep`], [`run`], [`drain`] | new cluster state, the mesh, periodic work, start and stop |
 
 pub(crate) mod active_set;
 pub mod api;
@@ -42,6 +42,7 @@ mod handover;
 pub(crate) mod hosted;
 mod hub;
 mod images;
+mod inbox;
 mod limits;
 pub(crate) mod maintenance;
 pub(crate) mod memory;
@@ -192,6 +193,10 @@ impl Owner for Shard {
             Call::Joins(asked) => Box::pin(ready(markers::join(partitions, &asked))),
             Call::Transaction(job) => {
                 let answer = self.coordinators.ask_transaction(&self.hub, *job);
+                Box::pin(async move { Reply::Transaction(Box::new(answer.await)) })
+            }
+            Call::TransactionInTerm(job) => {
+                let answer = self.coordinators.ask_in_term(&self.hub, &job.0, job.1);
                 Box::pin(async move { Reply::Transaction(Box::new(answer.await)) })
             }
             Call::ShareState(job) => {

@@ -17,7 +17,7 @@ use crate::io::{cpu_clock, executor, random};
 use crate::limits::{
     GATHERED_BUSY_SECONDS_MIN, GATHERED_PARTITIONS_MAX, PLACEMENT_RETRY_DOUBLINGS_MAX,
     PLACEMENT_RETRY_MS, SATURATED_UTILIZATION, SATURATED_WINDOWS_MIN, SATURATION_WINDOW_MS,
-    SHARD_APPEND_BYTES_PER_SECOND,
+    SHARD_APPEND_BYTES_PER_SECOND, SHARD_JOURNAL_BYTES_PER_SECOND,
 };
 use crate::node::calls::handover::IfBusy;
 use crate::shard::Shard;
@@ -26,9 +26,12 @@ use crate::shard::active_set::sizing::{Sizing, peak};
 use crate::shard::balance::Balancer;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::remote::Round;
-use crate::shard::start::Descriptors;
 
 const SECOND: Duration = Duration::from_secs(1);
+
+/// The partitions of each handover, by their destination and by whether they are internal. A share-partition must finish its writes
+/// before it moves, which it cannot do while its coordinator is held for the same handover.
+type Moves = BTreeMap<(ShardId, bool), Vec<Rc<Hosted>>>;
 
 struct Placement {
     shard: Rc<Shard>,
@@ -43,19 +46,18 @@ struct Placement {
 }
 
 /// Starts the tasks, which run until the shard ends.
-pub(super) fn start(shard: &Rc<Shard>, set: Arc<ActiveSet>, descriptors: Descriptors) {
-    let placement = Placement::new(shard, set, descriptors.segment_files);
+pub(super) fn start(shard: &Rc<Shard>, set: Arc<ActiveSet>) {
+    let placement = Placement::new(shard, set);
     shard.spawn(placement.clone().run_reports());
     shard.spawn(placement.clone().watch_saturation());
     shard.spawn(placement.run_moves());
 }
 
 impl Placement {
-    fn new(shard: &Rc<Shard>, set: Arc<ActiveSet>, open_files: usize) -> Rc<Placement> {
+    fn new(shard: &Rc<Shard>, set: Arc<ActiveSet>) -> Rc<Placement> {
         Rc::new(Placement {
             shard: shard.clone(),
-            // The journals take up to a quarter of the open files.
-            partitions_max: (open_files - open_files / 4).min(GATHERED_PARTITIONS_MAX),
+            partitions_max: (shard.partitions.storage.files.max()).min(GATHERED_PARTITIONS_MAX),
             move_bell: TaskBell::default(),
             planned_size: Cell::new(set.size()),
             is_shedding: Cell::new(false),
@@ -157,14 +159,14 @@ impl Placement {
         }
     }
 
-    /// The partitions that belong elsewhere and can move now, by their destination.
-    fn plan_moves(&self, size: u16) -> BTreeMap<ShardId, Vec<Rc<Hosted>>> {
+    /// The partitions that belong elsewhere and can move now.
+    fn plan_moves(&self, size: u16) -> Moves {
         let (shard, now) = (&self.shard, self.shard.now().mono);
         let all = shard.partitions.all();
         let busy = all.iter().filter(|it| self.is_busy(it)).count();
         self.set.report_busy_partitions(shard.id, busy);
         let has_room = peak(&self.set.demands(), size).partitions <= self.partitions_max;
-        let mut moves: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut moves = Moves::new();
         for hosted in all {
             let home = self.home(&hosted);
             let to = match self.is_busy(&hosted) && (has_room || home != shard.id) {
@@ -177,7 +179,10 @@ impl Placement {
                 self.sheds_load(&hosted, to) || hosted.remote.round.get() == Round::Idle;
             if is_due && may_leave && shard.may_hand_over(&hosted) {
                 hosted.load.home.set(Some(home));
-                moves.entry(to).or_default().push(hosted);
+                moves
+                    .entry((to, hosted.is_internal()))
+                    .or_default()
+                    .push(hosted);
             }
         }
         // The control thread then copies each topic once.
@@ -201,14 +206,14 @@ impl Placement {
         }
     }
 
-    async fn carry_out(&self, moves: BTreeMap<ShardId, Vec<Rc<Hosted>>>, size: u16) {
+    async fn carry_out(&self, moves: Moves, size: u16) {
         let shard = &self.shard;
         let mut all = moves.iter();
         let sheds =
-            all.any(|(to, partitions)| partitions.iter().any(|it| self.sheds_load(it, *to)));
+            all.any(|((to, _), partitions)| partitions.iter().any(|it| self.sheds_load(it, *to)));
         self.is_shedding.set(sheds);
         shard.prepare_handovers(moves.values().flatten()).await;
-        for (to, partitions) in moves {
+        for ((to, _), partitions) in moves {
             if self.set.size() != size {
                 partitions.iter().for_each(|it| shard.stay(it, 0));
                 continue;
@@ -229,6 +234,7 @@ struct Usage {
     cpu: Duration,
     idle: Duration,
     appended_bytes: u64,
+    journal_bytes: u64,
 }
 
 impl Usage {
@@ -241,13 +247,18 @@ impl Usage {
             idle: executor::idle_time(),
             appended_bytes: shard.metrics.record_bytes_in.get()
                 + shard.partitions.copied_bytes.get(),
+            journal_bytes: shard.metrics.journal_bytes.get(),
         }
     }
 
     fn utilization_since(&self, before: &Usage) -> u64 {
-        let bytes = self.appended_bytes.wrapping_sub(before.appended_bytes);
-        let appending = Duration::from_micros(bytes * 1_000_000 / SHARD_APPEND_BYTES_PER_SECOND);
-        self.thousandths(before, self.cpu.saturating_sub(before.cpu).max(appending))
+        let time = |bytes: u64, rate: u64| Duration::from_micros(bytes * 1_000_000 / rate);
+        let appended = self.appended_bytes.wrapping_sub(before.appended_bytes);
+        let journaled = self.journal_bytes.wrapping_sub(before.journal_bytes);
+        let busy = (self.cpu.saturating_sub(before.cpu))
+            .max(time(appended, SHARD_APPEND_BYTES_PER_SECOND))
+            .max(time(journaled, SHARD_JOURNAL_BYTES_PER_SECOND));
+        self.thousandths(before, busy)
     }
 
     /// A shard that shares its core with another process can be without idle time, although it gets little CPU time.

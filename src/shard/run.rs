@@ -8,10 +8,8 @@ use crate::io::event::EventWaiter;
 use crate::io::executor::{self, yield_to_io};
 use crate::io::listener::Listener;
 use crate::io::timer;
-use crate::limits::{ACCEPTS_PER_TURN, MESH_TURNS};
-use crate::mesh::Receiver;
+use crate::limits::ACCEPTS_PER_TURN;
 use crate::metadata::{ClusterImage, ImageUpdate};
-use crate::node::calls::Message;
 use crate::node::services::{Delivery, Inbox, RegistryLink};
 use crate::shard::clients::{Clients, certificates};
 use crate::shard::metrics::Metrics;
@@ -20,7 +18,9 @@ use crate::shard::peers::peer::Port;
 use crate::shard::remote::Remote;
 use crate::shard::start::{ShardListener, ShardStart};
 use crate::shard::validation::Validation;
-use crate::shard::{Shard, audit, balance, drain, limits, placement, survey, tiering, upkeep};
+use crate::shard::{
+    Shard, audit, balance, drain, inbox, limits, placement, survey, tiering, upkeep,
+};
 
 /// Runs a shard on the current executor until it has drained.
 pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io::Result<()> {
@@ -61,7 +61,7 @@ pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io
     shard.spawn(upkeep::run_periodic(shard.clone()));
     shard.metrics.active.set(1);
     match start.active_set {
-        Some(set) => placement::start(&shard, set, start.descriptors),
+        Some(set) => placement::start(&shard, set),
         None => shard.spawn(balance::run_balance(shard.clone())),
     }
     shard.spawn(limits::run_limits(shard.clone()));
@@ -89,31 +89,12 @@ pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io
         let accepted = accept(shard.clone(), shared.listen_here()?, name);
         accepting.push(executor::spawn(accepted));
     }
-    serve_mesh(&shard, &mut receiver).await;
+    inbox::serve(&shard, &mut receiver).await;
     for task in accepting {
         task.cancel().await;
     }
     drain::drain(&shard, &mut receiver).await;
     Ok(())
-}
-
-/// Handles messages of other threads until the control thread starts the shutdown.
-async fn serve_mesh(shard: &Rc<Shard>, receiver: &mut Receiver<Message>) {
-    let mut batch = Vec::new();
-    let mut turns = 0;
-    while !shard.draining.get() {
-        turns = (turns + 1) % MESH_TURNS;
-        if turns == 0 {
-            // While messages keep arriving, this task would never wait. Other tasks of the core need their turn,
-            // too.
-            yield_to_io().await;
-        }
-        receiver.recv_batch(&mut batch).await;
-        for message in batch.drain(..) {
-            shard.take_message(message);
-        }
-        shard.partitions.storage.pump();
-    }
 }
 
 /// Takes the registry's connections, and its verdicts on batches.

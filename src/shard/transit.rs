@@ -17,7 +17,7 @@ pub(super) struct Transit {
     /// Hears of the control thread's answer.
     pub asking: Cell<Option<Sender<()>>>,
     /// The partitions that this shard has offered.
-    pub offered: Cell<Vec<Rc<Hosted>>>,
+    pub offered: RefCell<Vec<Rc<Hosted>>>,
     /// The fences that this shard has got as one of the two owners, its own included.
     pub fences: Cell<u16>,
     role: Cell<Role>,
@@ -74,6 +74,19 @@ impl Transit {
         self.images.replace(Some(Vec::new()));
     }
 
+    pub(super) fn release_images(&self) -> Vec<ImageUpdate> {
+        self.images.take().unwrap_or_default()
+    }
+
+    pub(super) fn offers_coordinator(&self) -> bool {
+        self.offered.borrow().iter().any(|it| it.is_internal())
+    }
+
+    /// True while requests for a coordinator of this shard may be waiting for the handover, here or at the next owner.
+    pub(super) fn delays_coordinators(&self) -> bool {
+        self.expects_parcel() || self.fences.get() > 0 && self.offers_coordinator()
+    }
+
     /// Returns the image unless it has to wait.
     pub(super) fn let_pass(&self, update: ImageUpdate) -> Option<ImageUpdate> {
         let mut images = self.images.borrow_mut();
@@ -88,7 +101,7 @@ impl Transit {
     pub(super) fn receive(&self) -> (Vec<ImageUpdate>, Vec<(Call, Sender<Work>)>) {
         self.role.set(Role::Received);
         self.arrival.notify();
-        (self.images.take().unwrap_or_default(), self.calls.take())
+        (self.release_images(), self.calls.take())
     }
 
     pub(super) fn end(&self) {

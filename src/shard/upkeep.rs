@@ -301,14 +301,15 @@ pub(super) async fn run_group_timers(shard: Rc<Shard>) {
         let wait = next.map(left);
         shard.coordinators.timer_change(now, wait).await;
         let latest = wait.map(|wait| now.plus_ms(wait as i64 + GROUP_TIMERS_LATE_MS));
-        let was_blocked = latest.is_some_and(|latest| shard.now().mono > latest);
+        let was_blocked = shard.coordinators.shared.has_overdue_arrival.take()
+            || latest.is_some_and(|latest| shard.now().mono > latest);
         if was_blocked && !has(Defect::LateMembersExpire) {
             // The core or the whole process was blocked. Handle heartbeats that arrived meanwhile before sessions
             // expire.
             sleep(Duration::from_millis(GROUP_CATCH_UP_MS)).await;
         }
         for host in hosts {
-            if host.on_timer(&shard) {
+            if !shard.transit.delays_coordinators() && host.on_timer(&shard) {
                 yield_to_io().await;
             }
         }

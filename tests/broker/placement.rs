@@ -1,6 +1,5 @@
 //! With adaptive placement, a light load gathers on one core and a heavy one spreads again. Clients do not notice.
 
-use std::path::Path;
 use std::process::Stdio;
 use std::thread;
 use std::time::Duration;
@@ -13,21 +12,15 @@ use crate::common::tls::certificate;
 use crate::common::wire::{
     Connection, batch, decode_records, fetch_request, produce_request, produce_to_all,
 };
-use crate::common::{Broker, Options, deps, wait_until};
+use crate::common::{Broker, Options, groups, transactions, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(180);
 const SHARDS: usize = 4;
 const PARTITIONS: i32 = 12;
 
-fn start(home: &Path, options: Options) -> Broker {
-    let library = deps::preload_library("scripts/lab/emulated_cores.c", home);
-    let (cores, preload) = (
-        format!("EMULATED_CORES={SHARDS}"),
-        format!("LD_PRELOAD={library}"),
-    );
-    let mut options = options.started_by(&["env", &cores, &preload]);
+fn start(mut options: Options) -> Broker {
     options.shards = SHARDS;
-    Broker::start_kind(Kind::Ringlog, options.set("ringlog.placement", "adaptive"))
+    Broker::start_kind(Kind::Ringlog, options)
 }
 
 /// The number of shards on which a gauge is not 0.
@@ -101,7 +94,7 @@ impl Clients {
         }
     }
 
-    fn run_until(&mut self, what: &str, condition: impl Fn() -> bool) {
+    fn run_until(&mut self, what: &str, mut condition: impl FnMut() -> bool) {
         wait_until(what, LIMIT, || {
             self.round();
             thread::sleep(Duration::from_millis(100));
@@ -112,8 +105,7 @@ impl Clients {
 
 #[test]
 fn a_light_load_gathers_and_a_heavy_one_spreads() {
-    let home = tempfile::tempdir().expect("a temporary directory");
-    let mut broker = start(home.path(), Options::default());
+    let mut broker = start(Options::default());
     let mut clients = Clients::connect(&broker);
     let used = || ["ringlog_partitions", "ringlog_connections"].map(|it| shards_with(&broker, it));
     clients.run_until("the load to gather", || used() == [1, 1]);
@@ -155,7 +147,7 @@ fn connections_keep_their_tls_session_and_their_principal() {
         )
         .with_acls()
         .set("super.users", "User:admin");
-    let broker = start(home.path(), options);
+    let broker = start(options);
     let settings = [
         "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN".to_owned(),
         format!("ssl.truststore.location={}", certificate("authority.pem")),
@@ -195,4 +187,41 @@ fn connections_keep_their_tls_session_and_their_principal() {
     let output = bench.wait_with_output().expect("it ends");
     let result: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
     assert_eq!(result["errors"], serde_json::json!({}));
+}
+
+#[test]
+fn coordinators_gather_without_an_error_for_their_clients() {
+    let options = Options::default().set("offsets.topic.num.partitions", SHARDS);
+    let mut broker = start(options.set("transaction.state.log.num.partitions", SHARDS));
+    let mut clients = Clients::connect(&broker);
+    let mut connection = broker.connect();
+    connection.create_topic("x", 1, &[]);
+    // Consecutive letters have different coordinators.
+    let producers = ["a", "b", "c", "d"].map(|id| {
+        groups::await_coordinator(&mut connection, id, 0);
+        groups::await_coordinator(&mut connection, id, 1);
+        groups::await_commit(&mut connection, 7, &groups::commit_request(id, "t", 0, ""));
+        (id, transactions::new_producer(&mut connection, Some(id)))
+    });
+    let (mut rounds, mut gathered_rounds) = (0, 0);
+    clients.run_until("the coordinators to gather", || {
+        for (id, producer) in &producers {
+            transactions::add_partition(&mut connection, "x", id, producer);
+            let written =
+                transactions::write_in_transaction(&mut connection, "x", id, producer, rounds);
+            let ended = connection.call(3, &transactions::end_request(id, producer, true));
+            let committed = groups::commit(&mut connection, id, "t", (rounds + 1).into(), "");
+            assert_eq!([written, ended.error_code, committed], [0; 3]);
+        }
+        rounds += 1;
+        gathered_rounds += i32::from(shards_with(&broker, "ringlog_partitions") == 1);
+        gathered_rounds == 3
+    });
+    broker.kill_and_restart();
+    for (id, _) in producers {
+        assert_eq!(
+            groups::await_offset(&mut broker.connect(), id, "t"),
+            i64::from(rounds)
+        );
+    }
 }

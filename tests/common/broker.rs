@@ -51,7 +51,8 @@ pub struct Options {
 impl Default for Options {
     fn default() -> Options {
         Options {
-            shards: 2,
+            shards: std::env::var("RINGLOG_TEST_SHARDS")
+                .map_or(2, |it| it.parse().expect("a number")),
             per_core: false,
             config: Vec::new(),
             starter: Vec::new(),
@@ -60,7 +61,7 @@ impl Default for Options {
 }
 
 impl Options {
-    /// Two shards, and groups that do not wait 3 s for more members.
+    /// Groups that do not wait 3 s for more members.
     pub fn quick_groups() -> Options {
         Options::default().set("group.initial.rebalance.delay.ms", 0)
     }
@@ -74,6 +75,12 @@ impl Options {
     /// Puts all clients and partitions on the same core.
     pub fn one_shard(mut self) -> Options {
         self.shards = 1;
+        self
+    }
+
+    /// For tests whose figures depend on the number of shards, whatever `RINGLOG_TEST_SHARDS` says.
+    pub fn two_shards(mut self) -> Options {
+        self.shards = 2;
         self
     }
 
@@ -95,8 +102,9 @@ impl Options {
         self
     }
 
-    /// Starts Ringlog through another program, which changes its limits.
+    /// Starts Ringlog through another program, which changes its limits. These are sized for at most two shards.
     pub fn started_by(mut self, starter: &[&str]) -> Options {
+        self.shards = self.shards.min(2);
         self.starter = starter.iter().map(|word| (*word).to_owned()).collect();
         self
     }
@@ -357,6 +365,13 @@ pub fn ringlog_command(home: &Path, address: SocketAddr, options: &Options) -> C
         .args(["--listen", &address.to_string()])
         .args(["--admin", "127.0.0.1:0"])
         .args(["--cores", &options.shards.to_string()]);
+    if options.shards > 2 {
+        command.env("EMULATED_CORES", options.shards.to_string());
+        command.env(
+            "LD_PRELOAD",
+            super::deps::preload_library("scripts/lab/emulated_cores.c", home),
+        );
+    }
     if options.config.iter().all(|(name, _)| name != "log.dirs") {
         command.arg("--data-dir").arg(home.join("data"));
     }

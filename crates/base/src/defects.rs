@@ -128,6 +128,8 @@ defects! {
     CallsOvertakeHandover: "The new owner of a partition serves calls before the partition has arrived.";
     HandoverDropsShareLocks: "A partition moves to another core without the records that share groups have in flight.";
     HandoverIgnoresShareWrites: "A partition moves to another core while one of its share-partitions writes its state.";
+    HandoverDropsCoordinatorWrites: "A coordinator that moves to another core never learns the results of its last writes.";
+    HandoverDropsEndings: "A coordinator that moves to another core never learns that the markers in flight are written.";
 }
 
 impl Defect {

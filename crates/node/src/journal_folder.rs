@@ -13,7 +13,7 @@ pub mod fuzz;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::base::{PartitionIndex, TopicPartition};
@@ -48,6 +48,9 @@ pub struct JournalFolder {
     /// The size that they had when records needed their space. Otherwise 0.
     #[doc(hidden)]
     pub reclaimed_bytes: AtomicU64,
+    /// The number of files that shards are creating.
+    #[doc(hidden)]
+    pub fills: AtomicUsize,
 }
 
 impl JournalFolder {
@@ -57,6 +60,7 @@ impl JournalFolder {
             changing: Mutex::default(),
             bytes: AtomicU64::default(),
             reclaimed_bytes: AtomicU64::default(),
+            fills: AtomicUsize::default(),
         }
     }
 

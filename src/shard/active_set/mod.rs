@@ -92,7 +92,7 @@ impl ActiveSet {
     }
 }
 
-/// Counts a connection that produces or fetches for its shard, until it is dropped.
+/// Counts a connection that produces, fetches or commits for its shard, until it is dropped.
 pub(super) struct BusyConnection {
     set: Arc<ActiveSet>,
     shard: ShardId,

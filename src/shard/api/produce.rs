@@ -24,6 +24,7 @@ use std::sync::Arc;
 use crate::access::Operation;
 use crate::base::{PartitionIndex, ShardId, TimestampMs, TopicId};
 use crate::log::Writer;
+use crate::mesh::Wake;
 use crate::metadata::{ClusterImage, Route, Topic};
 use crate::node::calls::shard::{ProduceItem, ProduceJob, ProduceResult};
 use crate::protocol::ErrorCode;
@@ -61,6 +62,11 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         Err(error) => return Response::malformed(error),
     };
     let throttle_time_ms = shard.count_produce(&request.peer, request.frame.len());
+    // A client that waits for each response must not wait for a sleeping owner as well.
+    let wake = match request.held.is_pipelined() {
+        true => Wake::UnlessPolling,
+        false => Wake::Now,
+    };
     let Request {
         header,
         frame,
@@ -95,10 +101,19 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         principal if principal.is_anonymous() => Writer::default(),
         principal => Writer::named(&principal.name),
     };
-    let calls: Vec<_> = std::mem::take(&mut plan.jobs)
+    let fan_out = shard.fan_out(plan.jobs.len(), wake);
+    let mut calls: Vec<_> = std::mem::take(&mut plan.jobs)
         .into_iter()
-        .map(|job| (shard.ask(job.owner, (writer, job.job)), job.places))
+        .map(|job| {
+            (
+                shard.ask_in(fan_out.as_ref(), job.owner, (writer, job.job)),
+                job.places,
+            )
+        })
         .collect();
+    if let Some(fan_out) = fan_out {
+        fan_out.close(&mut calls);
+    }
     if plan.is_exclusive {
         peer.is_exclusive.set(true);
     }

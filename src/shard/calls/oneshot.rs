@@ -50,6 +50,21 @@ pub struct Receiver<T> {
     slot: Rc<Slot<T>>,
 }
 
+impl<T> Receiver<T> {
+    pub(crate) fn peeker(&self) -> Peeker<T> {
+        Peeker(self.slot.clone())
+    }
+}
+
+/// Sees the value of a channel after it was sent, until the receiver takes it.
+pub(crate) struct Peeker<T>(Rc<Slot<T>>);
+
+impl<T: Copy> Peeker<T> {
+    pub(crate) fn get(&self) -> Option<T> {
+        *self.0.value.borrow()
+    }
+}
+
 impl<T> Future for Receiver<T> {
     type Output = Option<T>;
 

@@ -5,12 +5,13 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, ShardId, TopicPartition};
 use crate::io::executor;
 use crate::io::timer::sleep;
 use crate::kraft::markers_version;
 use crate::metadata::{ClusterImage, Elsewhere};
-use crate::node::calls::shard::TxnMarker;
+use crate::node::calls::shard::{TransactionJob, TxnMarker};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
@@ -28,7 +29,7 @@ use crate::transaction::{
 /// The pause before a refused marker is written again. Kafka's brokers wait as long.
 const RETRY: Duration = Duration::from_millis(100);
 
-/// Takes ended transactions from a coordinator until it is unloaded. All of them are written at the same time.
+/// Takes ended transactions from a coordinator until it is unloaded or moves. All of them are written at the same time.
 pub(crate) async fn write_all(hub: Rc<Hub>, host: Rc<Host<Coordinator>>) {
     loop {
         let next = host.ask(&hub, Request::TakeEnding(TakeEnding)).await;
@@ -39,6 +40,8 @@ pub(crate) async fn write_all(hub: Rc<Hub>, host: Rc<Host<Coordinator>>) {
     }
 }
 
+/// Continues on this shard if the coordinator moves. If the next shard repeated the markers, a late one could end the producer's
+/// next transaction.
 async fn write(hub: Rc<Hub>, host: Rc<Host<Coordinator>>, mut ending: Ending) {
     let coordinator_epoch = host.partition.state.borrow().leader_epoch();
     let marker = EndTxnMarker {
@@ -54,14 +57,22 @@ async fn write(hub: Rc<Hub>, host: Rc<Host<Coordinator>>, mut ending: Ending) {
         if !ending.partitions.is_empty() {
             sleep(RETRY).await;
         }
-        if !host.is_open() {
+        if host.term.has_ended() {
             return;
         }
     }
     let complete = Complete {
         transactional_id: ending.transactional_id,
     };
-    drop(host.ask(&hub, Request::Complete(complete)));
+    let (partition, request) = (host.partition.id, Request::Complete(complete));
+    if !host.has_moved() {
+        drop(host.ask(&hub, request));
+    } else if let Some(owner) = hub.partitions.owner(partition)
+        && !has(Defect::HandoverDropsEndings)
+    {
+        let job = TransactionJob { partition, request };
+        hub.ask(owner, (host.term.clone(), job)).await;
+    }
 }
 
 /// Writes all markers that are left. Returns an error for each partition.

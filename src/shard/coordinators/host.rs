@@ -1,7 +1,7 @@
 //! Runs a coordinator on the shard that leads its partition. Passes events to it, and carries out its effects.
 
-use std::cell::{Cell, RefCell};
-use std::collections::HashSet;
+use std::cell::{Cell, RefCell, RefMut};
+use std::collections::{BTreeMap, HashSet};
 use std::rc::Rc;
 
 use rustc_hash::FxHashMap;
@@ -14,9 +14,10 @@ use crate::io::timer::in_time;
 use crate::limits::{COORDINATOR_BATCH_BYTES_MAX, COORDINATOR_WAITING_MAX, STORY_WINDOW_MS};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
+use crate::node::calls::shard::Term;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, NO_SEQUENCE};
-use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
+use crate::shard::calls::oneshot::{Peeker, Receiver, Sender, oneshot};
 use crate::shard::hosted::Hosted;
 use crate::shard::hub::Hub;
 
@@ -29,14 +30,32 @@ pub(super) enum Stage {
     Open,
     /// The coordinator was unloaded, and will not be used again.
     Closed,
+    /// The coordinator continues on another shard, with another host.
+    Moved,
 }
 
-type Answer<M> = Result<<M as Machine>::Response, ErrorCode>;
+pub(super) type Answer<M> = Result<<M as Machine>::Response, ErrorCode>;
+
+/// What the machine has to learn once a batch is committed, or has failed.
+pub(super) enum Event<M: Machine> {
+    Appended(AppendId),
+    Request(Box<M::Request>),
+}
+
+/// A batch whose result the machine has not seen yet. A handover takes it along.
+pub(super) struct Awaited<M: Machine> {
+    pub event: Event<M>,
+    /// The token of its acknowledgement. It has no meaning once the result is there.
+    pub token: u64,
+    pub result: Peeker<Result<(), ErrorCode>>,
+}
 
 /// What the coordinators of a shard share.
 #[derive(Default)]
 pub struct Shared {
     pub group_memory: Memory,
+    /// A coordinator has come from a shard that was blocked, so the heartbeats of its members may still be unread.
+    pub(crate) has_overdue_arrival: Cell<bool>,
     pub(super) timers: TaskBell,
     /// The time until which the task of the timers sleeps.
     pub(super) next_check: Cell<Option<MonoMs>>,
@@ -57,11 +76,17 @@ impl Shared {
 pub struct Host<M: Machine> {
     pub(super) partition: Rc<Hosted>,
     shared: Rc<Shared>,
-    pub(super) machine: RefCell<M>,
+    /// `None` once it has moved.
+    machine: RefCell<Option<M>>,
+    pub(super) term: Term,
     pub(super) stage: Cell<Stage>,
     /// Producers with records that the load has read before their transaction ended.
     pub(super) open_while_loading: RefCell<HashSet<ProducerId>>,
-    next_token: Cell<u64>,
+    /// The keys rise in log order.
+    pub(super) awaited: RefCell<BTreeMap<u64, Awaited<M>>>,
+    /// The time of the next round of [pruning](super::pruning), or of the one that is running.
+    pub(super) prune_at: Cell<Option<MonoMs>>,
+    pub(super) next_token: Cell<u64>,
     pub(super) replies: RefCell<FxHashMap<ReplyToken, Sender<Answer<M>>>>,
     /// While many requests wait: an end of the log, and the time at which it should be committed.
     due: Cell<(Offset, MonoMs)>,
@@ -89,10 +114,7 @@ pub trait AnyHost {
 
 impl<M: Machine> AnyHost for Host<M> {
     fn next_deadline(&self) -> Option<MonoMs> {
-        match self.stage.get() {
-            Stage::Open => self.machine.borrow().next_deadline(),
-            Stage::Loading | Stage::Unreadable | Stage::Closed => None,
-        }
+        self.read(M::next_deadline).flatten()
     }
 
     fn on_timer(self: Rc<Self>, hub: &Rc<Hub>) -> bool {
@@ -127,6 +149,7 @@ impl<M: Machine> AnyHost for Host<M> {
         if self.stage.replace(Stage::Closed) == Stage::Unreadable {
             hub.metrics.unreadable_coordinators.decrement();
         }
+        self.term.end();
         self.run(hub, |machine, out| machine.on_unloaded(out));
         self.partition.progress.notify(); // The load may wait for it.
     }
@@ -135,10 +158,22 @@ impl<M: Machine> AnyHost for Host<M> {
 impl<M: Machine> Host<M> {
     /// The coordinator of a partition, not loaded yet.
     pub fn new(partition: Rc<Hosted>, machine: M, shared: Rc<Shared>) -> Rc<Host<M>> {
+        Host::in_term(partition, machine, shared, Term::default())
+    }
+
+    pub(super) fn in_term(
+        partition: Rc<Hosted>,
+        machine: M,
+        shared: Rc<Shared>,
+        term: Term,
+    ) -> Rc<Host<M>> {
         Rc::new(Host {
             partition,
             shared,
-            machine: RefCell::new(machine),
+            machine: RefCell::new(Some(machine)),
+            term,
+            awaited: RefCell::default(),
+            prune_at: Cell::default(),
             stage: Cell::new(Stage::Loading),
             open_while_loading: RefCell::default(),
             next_token: Cell::new(0),
@@ -154,7 +189,7 @@ impl<M: Machine> Host<M> {
         let refused = match self.stage.get() {
             Stage::Open => None,
             Stage::Loading => Some(ErrorCode::CoordinatorLoadInProgress),
-            Stage::Unreadable | Stage::Closed => Some(ErrorCode::NotCoordinator),
+            Stage::Unreadable | Stage::Closed | Stage::Moved => Some(ErrorCode::NotCoordinator),
         };
         if let Some(error) = refused {
             sender.send(Err(error));
@@ -180,10 +215,9 @@ impl<M: Machine> Host<M> {
         let is_full = timeout_ms.is_some_and(|ms| self.is_full(|| hub.now().mono, ms));
         let answer = (!is_full).then(|| self.ask(hub, request));
         async move {
-            match (answer, timeout_ms) {
-                (None, _) => Some(Err(ErrorCode::CoordinatorNotAvailable)),
-                (Some(answer), None) => answer.await,
-                (Some(answer), Some(ms)) => self.unless_stalled(answer, ms).await,
+            match answer {
+                None => Some(Err(ErrorCode::CoordinatorNotAvailable)),
+                Some(answer) => self.unless_stalled(answer, timeout_ms).await,
             }
         }
     }
@@ -204,16 +238,37 @@ impl<M: Machine> Host<M> {
     }
 
     /// Waits for an answer while the log commits its records in time. A rebalance may take much longer.
-    async fn unless_stalled(&self, mut answer: Receiver<Answer<M>>, ms: u64) -> Option<Answer<M>> {
-        loop {
+    pub(super) async fn unless_stalled(
+        &self,
+        mut answer: Receiver<Answer<M>>,
+        timeout_ms: Option<u64>,
+    ) -> Option<Answer<M>> {
+        // After a move, the next host watches the log.
+        while let Some(ms) = timeout_ms.filter(|_| !self.has_moved()) {
             let end = self.partition.state.borrow().log().log_end_offset();
             if let Some(answer) = in_time(ms, &mut answer).await {
                 return answer;
             }
-            if self.partition.state.borrow().high_watermark() < end {
+            if !self.has_moved() && self.partition.state.borrow().high_watermark() < end {
                 return Some(Err(ErrorCode::CoordinatorNotAvailable));
             }
         }
+        answer.await
+    }
+
+    pub(super) fn has_moved(&self) -> bool {
+        self.stage.get() == Stage::Moved
+    }
+
+    pub(super) fn machine(&self) -> RefMut<'_, M> {
+        RefMut::map(self.machine.borrow_mut(), |it| {
+            it.as_mut().expect("a host gets no events after its move")
+        })
+    }
+
+    pub(super) fn take_machine(&self) -> M {
+        self.stage.set(Stage::Moved);
+        self.machine.take().expect("a host moves once")
     }
 
     /// True once requests are let in.
@@ -223,7 +278,11 @@ impl<M: Machine> Host<M> {
 
     /// Reads the coordinator's state, if that is loaded.
     pub fn read<T>(&self, read: impl FnOnce(&M) -> T) -> Option<T> {
-        self.is_open().then(|| read(&self.machine.borrow()))
+        self.machine
+            .borrow()
+            .as_ref()
+            .filter(|_| self.is_open())
+            .map(read)
     }
 
     pub(super) fn run(
@@ -232,7 +291,7 @@ impl<M: Machine> Host<M> {
         event: impl FnOnce(&mut M, &mut Effects<M::Response>),
     ) {
         let mut out = Effects::new();
-        let mut machine = self.machine.borrow_mut();
+        let mut machine = self.machine();
         machine.on_image(&hub.image());
         event(&mut machine, &mut out);
         drop(machine);
@@ -274,21 +333,63 @@ impl<M: Machine> Host<M> {
         for record in records {
             batch.push(now, Some(&record.key), record.value.as_deref(), &[]);
         }
-        let appended = self.store(hub, batch);
-        let host = self.clone();
-        let hub_then = hub.clone();
+        let token = hub.partitions.storage.acks.next_token();
+        let durable = self.store(hub, batch).unwrap_or_else(|error| {
+            let (sender, failed) = oneshot();
+            sender.send(Err(error));
+            failed
+        });
+        let key = self.expect(token, &durable, Event::Appended(append_id));
+        let (host, hub_then) = (self.clone(), hub.clone());
         hub.spawn(async move {
-            let result = match appended {
-                Ok(durable) => durable.await.unwrap_or(Err(ErrorCode::NotCoordinator)),
-                Err(error) => Err(error),
-            };
-            if host.stage.get() == Stage::Open {
-                let now = hub_then.now();
-                host.run(&hub_then, |machine, out| {
-                    machine.on_appended(now, append_id, result, out)
+            let result = durable.await.unwrap_or(Err(ErrorCode::NotCoordinator));
+            host.settle(&hub_then, key, result);
+        });
+    }
+
+    /// Notes a batch in flight. Returns the key for [`settle`](Self::settle), which must directly follow the receipt of the result.
+    pub(super) fn expect(
+        &self,
+        token: u64,
+        result: &Receiver<Result<(), ErrorCode>>,
+        event: Event<M>,
+    ) -> u64 {
+        let (mut awaited, result) = (self.awaited.borrow_mut(), result.peeker());
+        let key = awaited.last_key_value().map_or(0, |(last, _)| last + 1);
+        awaited.insert(
+            key,
+            Awaited {
+                event,
+                token,
+                result,
+            },
+        );
+        key
+    }
+
+    /// Reports the result of a batch, unless the coordinator has moved or ended.
+    pub(super) fn settle(self: &Rc<Self>, hub: &Rc<Hub>, key: u64, result: Result<(), ErrorCode>) {
+        let awaited = self.awaited.borrow_mut().remove(&key);
+        if let Some(awaited) = awaited.filter(|_| self.is_open()) {
+            self.report(hub, awaited.event, result);
+        }
+    }
+
+    pub(super) fn report(
+        self: &Rc<Self>,
+        hub: &Rc<Hub>,
+        event: Event<M>,
+        result: Result<(), ErrorCode>,
+    ) {
+        match event {
+            Event::Appended(id) => {
+                let now = hub.now();
+                self.run(hub, |machine, out| {
+                    machine.on_appended(now, id, result, out)
                 });
             }
-        });
+            Event::Request(request) => drop(self.ask(hub, *request)),
+        }
     }
 
     /// Compresses a batch, and passes it to the log. That happens on the core: a batch that waited for another thread could

@@ -136,7 +136,7 @@ impl<M: Machine> Host<M> {
     ) -> io::Result<()> {
         let image = hub.image();
         let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
-        let machine = &mut *self.machine.borrow_mut();
+        let machine = &mut *self.machine();
         let fate = |batch: &BatchHeader| self.fate(batch, aborts);
         replay(
             machine,
@@ -154,7 +154,7 @@ impl<M: Machine> Host<M> {
     fn replay_latest(&self, hub: &Hub, progress: &mut Progress) {
         let image = hub.image();
         let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
-        let machine = &mut *self.machine.borrow_mut();
+        let machine = &mut *self.machine();
         progress.is_full = progress.latest.as_mut().is_some_and(|latest| {
             latest.take(STEP_KEYS, |offset, key, value| {
                 if let Err(error) = machine.replay(key, value, &topic_ids) {
@@ -188,7 +188,7 @@ impl<M: Machine> Host<M> {
     /// A transaction has ended during the load, which may not read the marker any more.
     pub(super) fn end_while_loading(&self, producer: ProducerId, committed: bool) {
         self.open_while_loading.borrow_mut().remove(&producer);
-        self.machine.borrow_mut().replay_end(producer, committed);
+        self.machine().replay_end(producer, committed);
     }
 
     /// Logs that the partition cannot be read. The coordinator refuses requests until then, because it lacks

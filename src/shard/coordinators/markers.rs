@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::rc::Rc;
 
 use crate::base::ProducerId;
+use crate::group::{self, EndOffsets, GroupRequest};
 use crate::io::clock;
 use crate::io::executor;
 use crate::log::BatchInfo;
@@ -15,6 +16,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, HEADER_BYTES};
 use crate::shard::calls::oneshot::{Receiver, join_all, oneshot};
 use crate::shard::coordinators::Coordinators;
+use crate::shard::coordinators::host::{Event, Host};
 use crate::shard::hosted::Hosted;
 use crate::shard::hub::Hub;
 use crate::shard::partitions::Partitions;
@@ -27,6 +29,8 @@ struct Written {
     /// The producer, and true if its transaction was committed. `None` if the transaction had no records here.
     ended: Option<(ProducerId, bool)>,
     committed: Receiver<Result<(), ErrorCode>>,
+    /// The group coordinator whose offsets it ends, and its key there.
+    awaited_by: Option<(Rc<Host<group::Coordinator>>, u64)>,
 }
 
 /// Prepares the first batches of transactions. Returns a ticket where the coordinator must be asked.
@@ -51,7 +55,9 @@ pub(crate) fn write(
     coordinators: &Rc<Coordinators>,
     markers: &[TxnMarker],
 ) -> Pin<Box<dyn Future<Output = Reply>>> {
-    let written = markers.iter().map(|it| append(&hub.partitions, it));
+    let written = markers
+        .iter()
+        .map(|it| append(&hub.partitions, coordinators, it));
     let written: Vec<_> = written.collect();
     let (sender, receiver) = oneshot();
     let (hub_then, coordinators) = (hub.clone(), coordinators.clone());
@@ -77,7 +83,10 @@ impl Written {
         // A full disk or a small ISR can delay the marker, but it stays in the log. A retry would not end the offsets, because
         // the transaction has no more records here.
         let is_of_groups = &*self.hosted.topic.borrow().name == CONSUMER_OFFSETS;
-        if let Some((producer, committed)) = self.ended.filter(|_| is_of_groups) {
+        // A coordinator that has moved has taken the marker along, and ends the offsets on its new shard.
+        let is_here = (self.awaited_by)
+            .is_none_or(|(host, key)| host.awaited.borrow_mut().remove(&key).is_some());
+        if let Some((producer, committed)) = self.ended.filter(|_| is_of_groups && is_here) {
             coordinators.end_offsets(hub, &self.hosted, producer, committed);
         }
         match result {
@@ -88,7 +97,11 @@ impl Written {
     }
 }
 
-fn append(partitions: &Rc<Partitions>, asked: &TxnMarker) -> Result<Written, ErrorCode> {
+fn append(
+    partitions: &Rc<Partitions>,
+    coordinators: &Coordinators,
+    asked: &TxnMarker,
+) -> Result<Written, ErrorCode> {
     let hosted = partitions.get(asked.partition);
     let hosted = hosted.ok_or_else(|| partitions.not_hosted(asked.partition))?;
     let now = clock::now();
@@ -127,9 +140,20 @@ fn append(partitions: &Rc<Partitions>, asked: &TxnMarker) -> Result<Written, Err
         );
     }
     partitions.storage.apply(&hosted, &mut effects);
+    let ended = ends_records.then_some((asked.producer, asked.marker.committed));
+    let host = coordinators.groups.borrow().get(&hosted.id).cloned();
+    let awaited_by = host.filter(|_| ends_records).map(|host| {
+        let end = EndOffsets {
+            producer: asked.producer,
+            committed: asked.marker.committed,
+        };
+        let key = host.expect(token, &committed, Event::Request(end.into_request().into()));
+        (host, key)
+    });
     Ok(Written {
         hosted,
-        ended: ends_records.then_some((asked.producer, asked.marker.committed)),
+        ended,
         committed,
+        awaited_by,
     })
 }

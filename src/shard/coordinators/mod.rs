@@ -2,6 +2,7 @@
 //! an internal topic.
 
 pub(crate) mod endings;
+pub(crate) mod handover;
 pub(crate) mod high_watermarks;
 pub(crate) mod host;
 pub(crate) mod joining;
@@ -27,7 +28,7 @@ use crate::base::{MonoMs, ProducerId, TopicPartition};
 use crate::coordinator::Machine;
 use crate::group::{self, EndOffsets, GroupRequest};
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
-use crate::node::calls::shard::{GroupJob, ShareStateJob, TransactionJob};
+use crate::node::calls::shard::{GroupJob, ShareStateJob, Term, TransactionJob};
 use crate::protocol::ErrorCode;
 use crate::quota::budget::Budget;
 use crate::shard::hosted::Hosted;
@@ -41,12 +42,20 @@ use producer_ids::ProducerIds;
 type Hosts<M> = RefCell<HashMap<TopicPartition, Rc<Host<M>>>>;
 
 /// The memory that all coordinators of a shard share. `shard::limits` sets the sizes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Budgets {
     pub transactional_ids: Budget,
     pub members: Budget,
     pub offsets: Budget,
     pub share_partitions: Budget,
+}
+
+/// The limits of the shard on which a partition began. Its coordinators count there wherever they run, because the limits of a
+/// few active shards must not have to hold the state of all.
+#[derive(Clone)]
+struct Home {
+    budgets: Budgets,
+    group_memory: group::Memory,
 }
 
 /// The coordinators of a shard.
@@ -55,6 +64,8 @@ pub struct Coordinators {
     groups: Hosts<group::Coordinator>,
     transactions: Hosts<transaction::Coordinator>,
     shares: Hosts<shares::Coordinator>,
+    /// Only for the partitions that other shards have handed over.
+    homes: RefCell<HashMap<TopicPartition, Home>>,
     pub(crate) shared: Rc<Shared>,
     pub(crate) budgets: Budgets,
     /// The producer ids that this shard may assign.
@@ -102,9 +113,21 @@ impl Coordinators {
     ) -> impl Future<Output = Result<transaction::Response, ErrorCode>> + use<> {
         if let Some(host) = self.transactions.borrow().get(&job.partition) {
             let version = hub.image().transaction_version();
-            host.machine.borrow_mut().set_version(version);
+            host.machine().set_version(version);
         }
         ask(&self.transactions, hub, job.partition, job.request)
+    }
+
+    /// The same for a request of the shard on which the coordinator ran before. The limits for clients do not apply.
+    pub(crate) fn ask_in_term(
+        &self,
+        hub: &Rc<Hub>,
+        term: &Term,
+        job: TransactionJob,
+    ) -> impl Future<Output = Result<transaction::Response, ErrorCode>> + use<> {
+        let host = self.transactions.borrow().get(&job.partition).cloned();
+        let host = host.filter(|_| !term.has_ended());
+        or_not_coordinator(host.map(|host| host.ask(hub, job.request)))
     }
 
     /// Passes a request to the share coordinator of a partition. Its changes are complete when this returns.
@@ -124,10 +147,11 @@ impl Coordinators {
         match &*topic {
             CONSUMER_OFFSETS if !self.groups.borrow().contains_key(&partition.id) => {
                 let config = group_config(&hub.config());
-                let Budgets {
-                    members, offsets, ..
-                } = &self.budgets;
-                let memory = self.shared.group_memory.within(members, offsets);
+                let Home {
+                    budgets,
+                    group_memory,
+                } = self.home_of(partition.id);
+                let memory = group_memory.within(&budgets.members, &budgets.offsets);
                 let machine = group::Coordinator::new(config, memory);
                 let host = self.begin(&self.groups, partition, machine);
                 hub.spawn(host.load(hub.clone()));
@@ -135,7 +159,7 @@ impl Coordinators {
             TRANSACTION_STATE if !self.transactions.borrow().contains_key(&partition.id) => {
                 let config = transaction_config(&hub.config());
                 let version = hub.image().transaction_version();
-                let budget = self.budgets.transactional_ids.clone();
+                let budget = self.home_of(partition.id).budgets.transactional_ids;
                 let machine = transaction::Coordinator::new(config, version).within(budget);
                 let host = self.begin(&self.transactions, partition, machine);
                 let hub_then = hub.clone();
@@ -145,7 +169,7 @@ impl Coordinators {
                 });
             }
             SHARE_GROUP_STATE if !self.shares.borrow().contains_key(&partition.id) => {
-                let budget = self.budgets.share_partitions.clone();
+                let budget = self.home_of(partition.id).budgets.share_partitions;
                 let machine = shares::Coordinator::new(hub.image()).within(budget);
                 let host = self.begin(&self.shares, partition, machine);
                 hub.spawn(pruning::run(hub.clone(), Rc::downgrade(&host)));
@@ -204,6 +228,14 @@ impl Coordinators {
         self.shared.next_check.set(None);
     }
 
+    fn home_of(&self, id: TopicPartition) -> Home {
+        let home = self.homes.borrow().get(&id).cloned();
+        home.unwrap_or_else(|| Home {
+            budgets: self.budgets.clone(),
+            group_memory: self.shared.group_memory.clone(),
+        })
+    }
+
     fn begin<M: Machine>(
         &self,
         hosts: &Hosts<M>,
@@ -223,12 +255,12 @@ fn ask<M: Machine>(
     request: M::Request,
 ) -> impl Future<Output = Result<M::Response, ErrorCode>> + use<M> {
     let host = hosts.borrow().get(&partition).cloned();
-    let answer = host.map(|host| host.ask_for_client(hub, request));
-    async move {
-        let answer = match answer {
-            Some(answer) => answer.await,
-            None => None,
-        };
-        answer.unwrap_or(Err(ErrorCode::NotCoordinator))
-    }
+    or_not_coordinator(host.map(|host| host.ask_for_client(hub, request)))
+}
+
+async fn or_not_coordinator<R>(
+    answer: Option<impl Future<Output = Option<Result<R, ErrorCode>>>>,
+) -> Result<R, ErrorCode> {
+    let answer = answer.ok_or(ErrorCode::NotCoordinator)?.await;
+    answer.ok_or(ErrorCode::NotCoordinator)?
 }

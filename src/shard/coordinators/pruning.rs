@@ -16,13 +16,20 @@ use crate::shard::coordinators::host::Host;
 use crate::shard::hub::Hub;
 use crate::share_state::{Coordinator, Request, Response};
 
-/// Prunes the partition of a coordinator until that is unloaded.
+/// Prunes the partition of a coordinator until that is unloaded or moves.
 pub(super) async fn run(hub: Rc<Hub>, host: Weak<Host<Coordinator>>) {
     let interval_ms = hub.config().share_state().prune_interval_ms;
     // While the log ends here, it has only the records of the last round.
     let mut quiet_end = Offset::ZERO;
+    // Frequent moves must not put the next round off for ever.
+    let mut inherited = host.upgrade().and_then(|it| it.prune_at.get());
     loop {
-        sleep(Duration::from_millis(interval_ms.unsigned_abs().into())).await;
+        let now = hub.now().mono;
+        let due = inherited.take().unwrap_or(now.plus_ms(interval_ms.into()));
+        if let Some(host) = host.upgrade() {
+            host.prune_at.set(Some(due));
+        }
+        sleep(Duration::from_millis(due.0.saturating_sub(now.0))).await;
         let Some(host) = host.upgrade() else {
             return;
         };

@@ -1,5 +1,8 @@
 //! A coordinator on a real shard, with several elections for its partition.
 
+#[cfg(not(feature = "sim"))]
+mod handovers;
+
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -133,8 +136,8 @@ async fn commit_in_transaction(shard: &Rc<Shard>, producer: ProducerId, offset: 
         },
         confirmed: None,
     };
-    joining.confirmed = shard.ask(ShardId(0), vec![joining]).await.unwrap()[0].unwrap();
-    shard.ask(ShardId(0), vec![joining]).await;
+    joining.confirmed = shard.ask(shard.id, vec![joining]).await.unwrap()[0].unwrap();
+    shard.ask(shard.id, vec![joining]).await;
     let Request::OffsetCommit(commit) = commit(offset) else {
         unreachable!("a commit")
     };
@@ -144,6 +147,19 @@ async fn commit_in_transaction(shard: &Rc<Shard>, producer: ProducerId, offset: 
     };
     let committed = ask(shard, Request::TxnOffsetCommit(request)).await;
     assert!(committed.is_ok(), "{committed:?}");
+}
+
+fn commit_marker(producer: ProducerId) -> TxnMarker {
+    TxnMarker {
+        partition: PARTITION,
+        producer,
+        epoch: ProducerEpoch(0),
+        marker: EndTxnMarker {
+            committed: true,
+            coordinator_epoch: 0,
+        },
+        needs_new_epoch: false,
+    }
 }
 
 /// Commits a transaction while the coordinator is loaded. The pause determines what the load has read before.
@@ -158,16 +174,7 @@ async fn check_marker_during_load(shard: &Rc<Shard>, epoch: i32) {
     for _ in 0..epoch % 8 {
         executor::yield_to_io().await;
     }
-    let marker = TxnMarker {
-        partition: PARTITION,
-        producer,
-        epoch: ProducerEpoch(0),
-        marker: EndTxnMarker {
-            committed: true,
-            coordinator_epoch: 0,
-        },
-        needs_new_epoch: false,
-    };
+    let marker = commit_marker(producer);
     let written = shard.ask(ShardId(0), vec![marker]).await;
     assert_eq!(written, Some(vec![ErrorCode::None]));
     assert_eq!(committed(shard).await, Ok(epoch.into()));

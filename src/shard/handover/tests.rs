@@ -1,6 +1,7 @@
 //! Two real shards on one thread. The test plays the control thread, so it can act in the middle of a handover.
 
 use std::collections::VecDeque;
+use std::net::{TcpListener, TcpStream};
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -16,10 +17,10 @@ use crate::io::executor::{Task, yield_to_io};
 use crate::io::timer;
 use crate::mesh::{MeshBounds, Receiver, connect};
 use crate::metadata::config::BrokerConfig;
-use crate::metadata::topic_name::SHARE_GROUP_STATE;
+use crate::metadata::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use crate::metadata::{ClusterImage, testing};
 use crate::node::calls::Message;
-use crate::node::calls::shard::DeleteRecords;
+use crate::node::calls::shard::{DeleteRecords, ProducersQuery};
 use crate::node::calls::share::{Acknowledge, AcquireJob, Budget, Member};
 use crate::node::log_dirs::LogDirs;
 use crate::protocol::messages::metadata_records::PartitionChangeRecord;
@@ -34,7 +35,17 @@ use crate::shard::start::ShardStart;
 use crate::share_partition::{Acknowledgement, AcquireMode, Span, Wish};
 use crate::share_state::Operation;
 
-const TOPIC: TopicId = TopicId([1; 16]);
+/// The tests of coordinators use the same ids for these two topics.
+const OFFSETS: TopicId = TopicId([1; 16]);
+const TOPIC: TopicId = TopicId([2; 16]);
+pub(crate) const TRANSACTIONS: TopicPartition = TopicPartition {
+    topic: TopicId([4; 16]),
+    ..FIRST
+};
+const SHARE_STATES: TopicPartition = TopicPartition {
+    topic: TopicId([5; 16]),
+    ..FIRST
+};
 /// Each begins on the shard with its index.
 pub(crate) const PARTITIONS: [TopicPartition; 2] = [partition(0), partition(1)];
 const FIRST: TopicPartition = PARTITIONS[0];
@@ -52,6 +63,8 @@ pub(crate) struct TwoShards {
     handovers: Handovers,
     inbox: Receiver<Message>,
     steps: VecDeque<Step>,
+    /// The port of broker 2, which never answers.
+    peer: TcpListener,
 }
 
 /// Runs a test with one record in each partition.
@@ -70,9 +83,12 @@ pub(crate) fn on_two_shards(test: impl AsyncFnOnce(&mut TwoShards) + Send + 'sta
     });
 }
 
-fn first_image() -> ClusterImage {
+fn first_image(peer_port: u16) -> ClusterImage {
     let (settings, _) = BrokerConfig::parse(&[("ringlog.placement", "adaptive")]).unwrap();
-    let (image, states) = (ClusterImage::empty(Arc::new(settings)), TopicId([2; 16]));
+    let (image, states) = (ClusterImage::empty(Arc::new(settings)), SHARE_STATES.topic);
+    let mut peer = testing::broker("127.0.0.1");
+    (peer.id, peer.endpoints[0].port) = (NodeId(2), peer_port);
+    let image = image.on_node("cluster", peer, TopicId([3; 16]), 2);
     let image = image.on_node("cluster", testing::broker("localhost"), TopicId([3; 16]), 2);
     let records = [
         testing::topic(TOPIC, "t"),
@@ -80,6 +96,10 @@ fn first_image() -> ClusterImage {
         testing::partition(TOPIC, 1, -1),
         testing::topic(states, SHARE_GROUP_STATE),
         testing::partition(states, 0, -1),
+        testing::topic(OFFSETS, CONSUMER_OFFSETS),
+        testing::partition(OFFSETS, 0, -1),
+        testing::topic(TRANSACTIONS.topic, TRANSACTION_STATE),
+        testing::partition(TRANSACTIONS.topic, 0, -1),
     ];
     image.apply(&records).unwrap()
 }
@@ -106,7 +126,10 @@ fn start_shard(start: ShardStart) -> Rc<Shard> {
 
 impl TwoShards {
     fn start(path: &std::path::Path) -> TwoShards {
-        let (image, log_dirs) = (first_image(), Arc::new(LogDirs::one(path, false)));
+        let peer = TcpListener::bind("127.0.0.1:0").unwrap();
+        peer.set_nonblocking(true).unwrap();
+        let image = first_image(peer.local_addr().unwrap().port());
+        let log_dirs = Arc::new(LogDirs::one(path, false));
         let mesh = connect(2, MeshBounds::for_shards(2)).unwrap();
         let starts = (0..).zip(mesh.shards).map(|(id, mesh)| ShardStart {
             id: ShardId(id),
@@ -123,6 +146,7 @@ impl TwoShards {
             handovers: Handovers::new(sender, 2),
             inbox,
             steps: VecDeque::new(),
+            peer,
         }
     }
 
@@ -192,7 +216,7 @@ impl TwoShards {
     }
 
     /// Offers a partition to the other shard until it has moved. Returns while it is held.
-    async fn offer(&mut self, id: TopicPartition, if_busy: IfBusy) -> (Step, Task<()>) {
+    pub(crate) async fn offer(&mut self, id: TopicPartition, if_busy: IfBusy) -> (Step, Task<()>) {
         let (shard, all) = (self.owner(id), [self.hosted(id)]);
         let task = executor::spawn(async move {
             shard.prepare_handovers(&all).await;
@@ -210,7 +234,7 @@ impl TwoShards {
         self.take(end);
     }
 
-    async fn hand_over(&mut self, id: TopicPartition) {
+    pub(crate) async fn hand_over(&mut self, id: TopicPartition) {
         let (ask, task) = self.offer(id, IfBusy::Refuse).await;
         self.allow(ask).await;
         task.await;
@@ -365,5 +389,63 @@ fn a_follower_remembers_the_core_of_its_leader() {
         node.shards[1].replication.stop_fetching(FIRST);
         let known = node.hosted(FIRST).health.leader_core.get();
         assert_eq!(known, Some((NodeId(2), ShardId(0))));
+    });
+}
+
+#[test]
+fn an_acknowledgement_survives_a_move_of_its_share_coordinator() {
+    on_two_shards(async |node| {
+        acquire_three(node).await;
+        let (ask, _task) = node.offer(SHARE_STATES, IfBusy::Refuse).await;
+        let mut accepted = pin!(accept(node, 0));
+        assert_eq!(in_time(50, &mut accepted).await, None, "its write is held");
+        node.allow(ask).await;
+        assert!(accepted.await && accept(node, 1).await);
+    });
+}
+
+#[test]
+fn a_call_waits_for_a_partition_that_is_on_its_way() {
+    for is_broken in [false, true] {
+        on_two_shards(async move |node| {
+            if is_broken {
+                switch_on(Defect::CallsOvertakeHandover);
+            }
+            let shard = &node.shards[1];
+            shard.count_fence(Handover {
+                from: ShardId(0),
+                to: shard.id,
+            });
+            let mut call = shard.ask(shard.id, Vec::<ProducersQuery>::new());
+            let is_served = poll_once(&mut call).await.is_some();
+            assert_eq!(is_served, has(Defect::CallsOvertakeHandover));
+            shard.receive(ShardId(0), Vec::new());
+            assert!(is_served || call.await.is_some());
+        });
+    }
+}
+
+async fn next_fetcher(node: &TwoShards) -> TcpStream {
+    loop {
+        match node.peer.accept() {
+            Ok((stream, _)) => return stream,
+            Err(_) => timer::sleep(std::time::Duration::from_millis(1)).await,
+        }
+    }
+}
+
+#[test]
+fn a_busy_follower_does_not_wait_for_the_long_poll_of_its_next_shard() {
+    on_two_shards(async |node| {
+        PARTITIONS.into_iter().for_each(|it| node.follow(it));
+        let _polls = [next_fetcher(node).await, next_fetcher(node).await];
+        node.hosted(FIRST).load.measure(1 << 20);
+        node.hand_over(FIRST).await;
+        let before_timeout_ms = crate::limits::PEER_RESPONSE_MS_MAX / 2;
+        assert!(
+            in_time(before_timeout_ms, next_fetcher(node))
+                .await
+                .is_some()
+        );
     });
 }

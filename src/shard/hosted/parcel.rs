@@ -14,6 +14,11 @@ use crate::node::calls::handover::Parcel;
 use crate::partition::Effects;
 
 impl Hosted {
+    /// True if its leader runs a coordinator.
+    pub(crate) fn is_internal(&self) -> bool {
+        self.topic.borrow().internal
+    }
+
     /// True if a parcel would have all that matters. It has no room for repairs, moves and answers of the controller.
     pub(crate) fn fits_parcel(&self) -> bool {
         let (state, topic, health) = (self.state.borrow(), self.topic.borrow(), &self.health);
@@ -29,9 +34,7 @@ impl Hosted {
             && !self.suspects.is_checking.get()
             && self.compaction.get() == Compaction::Idle
             && !state.writes().is_out_of_space();
-        // A coordinator lives with its partition.
-        !topic.internal
-            && is_settled_at_controller
+        is_settled_at_controller
             && is_well
             && self.has_directory.get()
             && !(self.is_closed() || self.is_moving() || state.is_truncating())
@@ -59,6 +62,7 @@ impl Hosted {
             home: self.load.home.get(),
             leader_core: self.health.leader_core.get(),
             shares: Vec::new(),
+            coordinator: None,
         }
     }
 

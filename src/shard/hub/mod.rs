@@ -16,8 +16,8 @@ use std::sync::Arc;
 
 use crate::base::{Now, ShardId};
 use crate::io::{clock, timer};
-use crate::limits::CONTROLLER_WAIT_MS_MAX;
-use crate::mesh::{Address, Sender};
+use crate::limits::{CONTROLLER_WAIT_MS_MAX, WIDE_REQUEST_OWNERS_MIN};
+use crate::mesh::{Address, Sender, SharedWake, Wake};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
 use crate::node::audit::Audit;
@@ -36,6 +36,21 @@ use pending::{Calls, Pending};
 pub(crate) trait Owner {
     /// Everything whose order matters is complete when this returns.
     fn serve(&self, call: Call) -> Pin<Box<dyn Future<Output = Reply>>>;
+}
+
+/// The calls of a request that needs the answers of many owners. [Close](Self::close) it before waiting for them.
+pub(crate) struct FanOut {
+    owners: Wake,
+    caller: Arc<SharedWake>,
+}
+
+impl FanOut {
+    /// Puts this shard's own call first. It progresses only while it is awaited, so it would otherwise begin after all others.
+    pub(crate) fn close<Q, T>(self, calls: &mut [(Pending<Q>, T)]) {
+        if let Some(own) = calls.iter().position(|(call, _)| call.is_local()) {
+            calls.swap(0, own);
+        }
+    }
 }
 
 pub struct Hub {
@@ -89,6 +104,27 @@ impl Hub {
     where
         Q: Question<Call = Call, Reply = Reply>,
     {
+        self.ask_in(None, owner, question)
+    }
+
+    /// `None` for so few owners that it would not pay.
+    pub(crate) fn fan_out(&self, owners: usize, wake: Wake) -> Option<FanOut> {
+        (owners >= WIDE_REQUEST_OWNERS_MIN).then(|| FanOut {
+            owners: wake,
+            caller: self.mesh.shared_wake(),
+        })
+    }
+
+    /// Like [`ask`](Self::ask), but the answer may wait for all others of the fan-out.
+    pub(crate) fn ask_in<Q>(
+        self: &Rc<Self>,
+        fan_out: Option<&FanOut>,
+        owner: ShardId,
+        question: Q,
+    ) -> Pending<Q>
+    where
+        Q: Question<Call = Call, Reply = Reply>,
+    {
         let call = question.into_call();
         if owner == self.id {
             let owner = self
@@ -99,14 +135,21 @@ impl Hub {
         }
         self.metrics.hops.increment();
         let (token, receiver) = self.calls.open();
-        self.send(
-            owner,
-            Message::Call {
-                from: self.id,
-                token,
-                call,
-            },
-        );
+        let from = self.id;
+        match fan_out {
+            Some(FanOut { owners, caller }) => {
+                let (wake, caller) = (*owners, caller.clone());
+                let part = Message::Part {
+                    from,
+                    token,
+                    call,
+                    wake,
+                    caller,
+                };
+                self.send_with(owner, part, wake);
+            }
+            None => self.send(owner, Message::Call { from, token, call }),
+        }
         Pending::remote(self.clone(), owner, token, receiver)
     }
 
@@ -139,10 +182,14 @@ impl Hub {
     /// Sends a message to another shard, in order. If the lane is full, the message is queued, and connections are not
     /// read until it is sent.
     pub fn send(self: &Rc<Self>, to: ShardId, message: Message) {
+        self.send_with(to, message, Wake::Now);
+    }
+
+    fn send_with(self: &Rc<Self>, to: ShardId, message: Message, wake: Wake) {
         self.metrics.mesh_messages.increment();
         let message = match self.pressure.has_deferred(to) {
             true => message,
-            false => match self.mesh.try_send(Address::Shard(to), message) {
+            false => match self.mesh.try_send_with(Address::Shard(to), message, wake) {
                 Ok(()) => return,
                 Err(full) => full.0,
             },

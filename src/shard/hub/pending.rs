@@ -112,6 +112,12 @@ struct Remote {
     receiver: Receiver<Reply>,
 }
 
+impl<Q> Pending<Q> {
+    pub(super) fn is_local(&self) -> bool {
+        matches!(self.work, Work::Local(_))
+    }
+}
+
 impl<Q: Question<Reply = Reply>> Pending<Q> {
     pub fn local(work: Pin<Box<dyn Future<Output = Reply>>>) -> Pending<Q> {
         Pending {

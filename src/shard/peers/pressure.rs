@@ -29,6 +29,11 @@ impl Held {
         &self.hub
     }
 
+    /// True if the connection has other requests in flight.
+    pub(crate) fn is_pipelined(&self) -> bool {
+        self.peer.in_flight_bytes.get() > self.bytes
+    }
+
     /// Changes the counted memory of the request.
     pub fn change(&mut self, bytes: usize) {
         let of_peer = &self.peer.in_flight_bytes;

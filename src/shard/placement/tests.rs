@@ -6,8 +6,8 @@ use crate::node::calls::handover::Step;
 use crate::protocol::records::BatchBuilder;
 use crate::shard::handover::tests::{PARTITIONS, on_two_shards};
 
-fn placement_of(shard: &Rc<Shard>, open_files: usize) -> Rc<Placement> {
-    Placement::new(shard, ActiveSet::of(&shard.image()).unwrap(), open_files)
+fn placement_of(shard: &Rc<Shard>) -> Rc<Placement> {
+    Placement::new(shard, ActiveSet::of(&shard.image()).unwrap())
 }
 
 #[test]
@@ -16,7 +16,7 @@ fn a_refused_move_is_retried_after_growing_pauses() {
         let (shard, hosted) = (node.owner(PARTITIONS[0]), node.hosted(PARTITIONS[0]));
         hosted.load.home.set(Some(ShardId(1)));
         hosted.load.measure(1 << 20);
-        let placement = placement_of(&shard, 64);
+        let placement = placement_of(&shard);
         shard.spawn(placement.clone().run_moves());
         let ticked = placement.clone();
         shard.spawn(async move {
@@ -41,7 +41,8 @@ fn a_refused_move_is_retried_after_growing_pauses() {
 #[test]
 fn gathered_partitions_leave_files_for_the_journal() {
     on_two_shards(async |node| {
-        assert_eq!(placement_of(&node.shards[0], 64).partitions_max, 48);
+        // The journal has two of the eight.
+        assert_eq!(placement_of(&node.shards[0]).partitions_max, 6);
     });
 }
 
@@ -64,4 +65,18 @@ fn the_bytes_of_followers_count_as_load() {
             batch.len() as u64
         );
     });
+}
+
+#[test]
+fn bytes_that_bypass_the_journal_count_less() {
+    let usage = |now_us, appended_bytes, journal_bytes| Usage {
+        now_us,
+        cpu: Duration::ZERO,
+        idle: Duration::ZERO,
+        appended_bytes,
+        journal_bytes,
+    };
+    let second =
+        |journaled| usage(1_000_000, 64 << 20, journaled).utilization_since(&usage(0, 0, 0));
+    assert_eq!([0, 64 << 20].map(second), [250, 1000]);
 }

@@ -10,16 +10,19 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures_lite::future::{or, poll_once};
+
 use crate::base::{
     LeaderEpoch, LogLimit, MonoMs, NodeId, Offset, PartitionIndex, ShardId, TopicPartition,
 };
 use crate::io::clock;
 use crate::io::executor::yield_to_io;
-use crate::io::timer::{in_time, sleep};
+use crate::io::timer::{TaskBell, in_time, sleep};
 use crate::kraft::follower_fetch_version;
 use crate::limits::{
-    ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_IDLE_MS_MAX,
-    FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX, FOLLOWER_SURVEY_MS, SURVEYED_SEATS_MAX,
+    ASIDE_CHECK_MS, COPIED_BYTES_PER_TURN, COPIED_PARTITIONS_PER_TURN, FOLLOWER_HURRY_MS,
+    FOLLOWER_IDLE_MS_MAX, FOLLOWER_RETRY_MS, FOLLOWER_SAFE_MS_MAX, FOLLOWER_SURVEY_MS,
+    SURVEYED_SEATS_MAX,
 };
 use crate::metadata::ClusterImage;
 use crate::node::calls::shard::Follower;
@@ -47,6 +50,12 @@ pub(super) struct Leader {
     unsettled: RefCell<Vec<TopicPartition>>,
     /// The partitions that streams have given back. Its bell also rings when a partition is added.
     returned: Rc<Returned>,
+    /// Rings when a busy partition arrives that the fetch in flight does not ask for.
+    hurry: TaskBell,
+    /// True if the last response had no records, so that the fetch in flight is probably waiting for some.
+    is_quiet: Cell<bool>,
+    /// The session of an abandoned fetch. Kafka keeps it until a request replaces it.
+    abandoned: Cell<Session>,
     /// True while the leader cannot be reached. Only the first failure is logged.
     is_lost: Cell<bool>,
     /// The time of the next look at the partitions that cannot be copied for lack of space.
@@ -87,6 +96,9 @@ impl Replication {
                 followed: RefCell::default(),
                 unsettled: RefCell::default(),
                 returned: Returned::new(&self.late),
+                hurry: TaskBell::default(),
+                is_quiet: Cell::new(true),
+                abandoned: Cell::default(),
                 is_lost: Cell::new(false),
                 stalled_due: Cell::default(),
             });
@@ -116,6 +128,15 @@ impl Replication {
         }
     }
 
+    /// Ends a long poll that keeps a partition from being fetched. Its producers would wait for up to `replica.fetch.wait.max.ms`.
+    pub(crate) fn hurry(&self, id: TopicPartition) {
+        for leader in self.leaders.borrow().values() {
+            if leader.is_quiet.get() && leader.followed.borrow().contains_key(&id) {
+                leader.hurry.ring();
+            }
+        }
+    }
+
     /// Ends the copying of a partition.
     pub(crate) fn stop_fetching(&self, id: TopicPartition) {
         for leader in self.leaders.borrow().values() {
@@ -142,6 +163,7 @@ impl Leader {
                 streams.end();
                 bell.rung().await;
             }
+            poll_once(self.hurry.rung()).await; // The next request has all partitions that have arrived.
             self.refresh(&replication, &mut ready, &mut streams);
             let stalled = self.stalled();
             if ready.all.is_empty() && stalled.is_empty() {
@@ -166,6 +188,7 @@ impl Leader {
                     self.is_lost.set(false);
                     link_end = clock::now().mono.plus_ms(FOLLOWER_IDLE_MS_MAX);
                 }
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => link = None,
                 Err(error) => {
                     link = None;
                     if !self.is_lost.replace(true) {
@@ -286,7 +309,7 @@ impl Leader {
             Some(link) => link,
             None => {
                 let opened = Link::to_broker(&partitions.image(), self.node, "fetcher").await?;
-                link.insert((opened, Session::default()))
+                link.insert((opened, self.abandoned.take()))
             }
         };
         if !ready.all.is_empty() {
@@ -321,7 +344,15 @@ impl Leader {
         if ready.all.len() < self.followed.borrow().len() {
             request.max_wait_ms = request.max_wait_ms.min(FOLLOWER_RETRY_MS as i32);
         }
-        let answer = link.call(version, &request).await?;
+        // The only way to cancel a fetch is to close its connection.
+        let abandon = async {
+            self.hurry.rung().await;
+            sleep(Duration::from_millis(FOLLOWER_HURRY_MS)).await;
+            session.restart();
+            self.abandoned.set(std::mem::take(session));
+            Err(io::ErrorKind::Interrupted.into())
+        };
+        let answer = or(link.call(version, &request), abandon).await?;
         drop(request);
         let response: FetchResponse<'_> = answer.read()?;
         let error = ErrorCode::from_code(response.error_code);
@@ -346,6 +377,7 @@ impl Leader {
             .extend(results.iter().map(|it| it.0));
         let (mut unsafe_yet, mut out_of_range) = (Vec::new(), Vec::new());
         let (mut count, mut bytes) = (0, 0);
+        self.is_quiet.set(true);
         for &(id, data) in &results {
             let Some(asked) = ready.all.get(&id) else {
                 continue;
@@ -357,6 +389,7 @@ impl Leader {
             let len = data.records.map_or(0, |it| it.inline().len());
             if len > 0 {
                 ready.last_served = Some(id);
+                self.is_quiet.set(false);
             }
             match asked.take_in(partitions, data).await {
                 Ok(receiver) => unsafe_yet.extend(receiver.map(|safe| Copied {

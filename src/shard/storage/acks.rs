@@ -56,6 +56,10 @@ impl WaitingProduces {
         self.next.get()
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.open.borrow().is_empty()
+    }
+
     /// Registers a waiting request.
     pub fn open(&self, sink: AckSink) -> u64 {
         let token = self.next.get();

@@ -144,6 +144,7 @@ impl Storage {
         let mut effects = Effects::new();
         loop {
             self.disk.completions(&mut completions).await;
+            self.queue.announce_completions().await;
             let now_us = mono_us();
             for completion in completions.drain(..) {
                 self.complete(completion, now_us, &mut effects);
@@ -165,6 +166,8 @@ impl Storage {
             return;
         };
         let us = now_us.saturating_sub(at_us);
+        let directory = self.directory_index(&hosted.borrow_log_dir());
+        self.queue.observe(directory, us);
         if matches!(op, DiskOp::Write | DiskOp::DurableWrite) {
             self.metrics.disk_write_time.observe(us);
         }

@@ -23,6 +23,7 @@ mod journal;
 pub(crate) mod journaled_tail;
 pub(crate) mod open_files;
 pub(crate) mod producers;
+mod queue;
 mod recovery_points;
 pub(crate) mod remote_reserve;
 pub(crate) mod removal;
@@ -64,6 +65,7 @@ pub struct Storage {
     /// The memory of tails.
     pub pool: Arc<ChunkPool>,
     disk: DiskRing,
+    pub(crate) queue: queue::DiskQueue,
     disk_ops: apply::DiskOps,
     syncs: syncs::SyncRounds,
     write_backs: write_backs::WriteBacks,
@@ -103,6 +105,7 @@ impl Storage {
             files: open_files::OpenFiles::new(start.descriptors.segment_files - journal_files),
             pool: ChunkPool::new(buffers.tail_pool_bytes),
             disk: DiskRing::new(DISK_RING_ENTRIES),
+            queue: queue::DiskQueue::new(journals.len()),
             disk_ops: Default::default(),
             syncs: Default::default(),
             write_backs: Default::default(),

@@ -53,6 +53,10 @@ impl OpenFiles {
         }
     }
 
+    pub(crate) fn max(&self) -> usize {
+        self.files_max
+    }
+
     /// The segment's file, if it is open.
     pub fn get(&self, key: SegmentKey) -> Option<Arc<SegmentFile>> {
         let mut open = self.open.borrow_mut();

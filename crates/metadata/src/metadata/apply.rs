@@ -199,7 +199,7 @@ impl Draft {
             name,
             partitions: Vec::new(),
             ahead: BTreeMap::new(),
-            spread: self.image.spread.of_topic(&[]),
+            spread: self.image.spread.of_topic(id, &[]),
             overrides: BTreeMap::new(),
             config: None,
         };
@@ -215,7 +215,7 @@ impl Draft {
                 name: Arc::clone(&topic.name),
                 partitions: topic.partitions.clone(),
                 ahead: BTreeMap::new(),
-                spread: self.image.spread.of_topic(&topic.partitions),
+                spread: self.image.spread.of_topic(id, &topic.partitions),
                 overrides: topic.overrides.clone(),
                 config: Some(topic.config.clone()),
             };
@@ -332,11 +332,11 @@ impl Draft {
     fn remove_topic(&mut self, id: TopicId) -> Result<(), ApplyError> {
         self.image.deleted_topics.insert(id);
         if let Some(topic) = self.image.topics.remove(id) {
-            self.image.spread.remove(&topic.partitions);
+            self.image.spread.remove(id, &topic.partitions);
             return Ok(());
         }
         let draft = self.changed.remove(&id).ok_or(ApplyError::NoTopic(id))?;
-        self.image.spread.remove(&draft.partitions);
+        self.image.spread.remove(id, &draft.partitions);
         self.names.remove(&draft.name);
         Ok(())
     }

@@ -259,16 +259,21 @@ impl ClusterImage {
     pub fn placed_like(mut self, earlier: &ClusterImage) -> ClusterImage {
         self.change_partitions(|id, info| {
             if let Some(known) = earlier.partition(id.topic, id.partition) {
-                (info.shard, info.is_pinned) = (known.shard, true);
+                (info.shard, info.is_pinned) = (earlier.spread.home(id, known), true);
                 info.directory = known.directory;
             }
         });
         self.spread = spread(&mut self.topics, earlier.spread.shards());
         self.change_partitions(|id, info| {
             if let Some(known) = earlier.partition(id.topic, id.partition) {
-                info.is_pinned = known.is_pinned;
+                (info.shard, info.is_pinned) = (known.shard, known.is_pinned);
             }
         });
+        for (&id, &home) in earlier.spread.homes.iter() {
+            if let Some(owner) = self.partition(id.topic, id.partition).map(|it| it.shard) {
+                self.spread.lend(id, home, owner);
+            }
+        }
         self
     }
 
@@ -281,7 +286,10 @@ impl ClusterImage {
             for id in of_topic {
                 let index = usize::try_from(id.partition.get()).ok()?;
                 let before = std::mem::replace(&mut topic.partitions.get_mut(index)?.shard, owner);
-                image.spread.hand_over(before, owner)?;
+                match self.settings().has_adaptive_placement() {
+                    true => image.spread.lend(*id, before, owner)?,
+                    false => image.spread.hand_over(before, owner)?,
+                }
             }
             image.topics.remove(topic.id);
             image.topics.insert(Arc::new(topic));

@@ -85,6 +85,8 @@ pub struct Parcel {
     pub leader_core: Option<(NodeId, ShardId)>,
     /// Its share-partitions. Only the shards know their type.
     pub shares: Vec<Box<dyn Any + Send>>,
+    /// Set for a partition of an internal topic. Only the shards know its type.
+    pub coordinator: Option<Box<dyn Any + Send>>,
 }
 
 /// The end of a segment.

@@ -83,6 +83,15 @@ pub enum Message {
         token: u64,
         call: Call,
     },
+    /// One of many calls for the same request. Only the last of their replies wakes the caller.
+    #[doc(hidden)]
+    Part {
+        from: ShardId,
+        token: u64,
+        call: Call,
+        wake: ringlog_io::mesh::Wake,
+        caller: std::sync::Arc<ringlog_io::mesh::SharedWake>,
+    },
     /// The answer to a [`Message::Call`].
     Reply {
         /// The token of the call.

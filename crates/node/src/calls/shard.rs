@@ -4,6 +4,7 @@
 //! carries slices of tail buffers and ranges of open files.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 
@@ -67,6 +68,9 @@ pub enum Call {
     Group(Box<GroupJob>),
     /// A request to a transaction coordinator.
     Transaction(Box<TransactionJob>),
+    /// The same, but a coordinator that was loaded later refuses it.
+    #[doc(hidden)]
+    TransactionInTerm(Box<(Term, TransactionJob)>),
     /// A request to a share coordinator.
     ShareState(Box<ShareStateJob>),
 }
@@ -150,6 +154,20 @@ impl super::Question for (Writer, ProduceJob) {
     }
 }
 
+impl super::Question for (Term, TransactionJob) {
+    type Call = Call;
+    type Reply = Reply;
+    type Answer = Box<Result<transaction::Response, ErrorCode>>;
+
+    fn into_call(self) -> Call {
+        Call::TransactionInTerm(Box::new(self))
+    }
+
+    fn answer(reply: Reply) -> Option<Self::Answer> {
+        <Box<TransactionJob> as super::Question>::answer(reply)
+    }
+}
+
 impl super::Question for (FetchJob, Option<Subscription>) {
     type Call = Call;
     type Reply = Reply;
@@ -180,6 +198,21 @@ pub struct Subscription {
 impl Subscription {
     /// The end of a partition that the session must read again without news.
     pub const UNWATCHED: Offset = Offset(i64::MAX);
+}
+
+/// The life of a coordinator, from its load until it is unloaded. It can span several shards, whose messages order the accesses.
+#[doc(hidden)]
+#[derive(Clone, Default)]
+pub struct Term(Arc<AtomicBool>);
+
+impl Term {
+    pub fn end(&self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+
+    pub fn has_ended(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
 }
 
 /// A request to the group coordinator of one partition of `__consumer_offsets`.

@@ -14,6 +14,7 @@ use crate::fetch_session::partitions::View;
 use crate::fetch_session::{Context, FetchOutcome, Wanted};
 use crate::io::executor::yield_to_io;
 use crate::limits::{CROWDED_WATCH_MS, FOLLOWER_REPORTS_PER_LAG};
+use crate::mesh::Wake;
 use crate::metadata::Route;
 use crate::node::calls::shard::{
     FetchItem, FetchJob, FetchPart, FetchResult, Follower, Subscription, WatchJob,
@@ -262,16 +263,21 @@ impl PendingFetch {
         owners: &[(ShardId, Vec<usize>)],
         deadline: Option<MonoMs>,
     ) {
+        let fan_out = shard.fan_out(owners.len(), Wake::Now);
         let ask = |(owner, places): &(ShardId, Vec<usize>)| {
             let subscription = self.news.clone().map(|news| Subscription {
                 news,
                 slots: places.iter().map(|&at| self.parts[at].slot).collect(),
             });
-            shard.ask(*owner, (self.job(places, deadline), subscription))
+            let job = self.job(places, deadline);
+            shard.ask_in(fan_out.as_ref(), *owner, (job, subscription))
         };
-        let calls: Vec<_> = owners.iter().map(ask).collect();
+        let mut calls: Vec<_> = owners.iter().map(|it| (ask(it), &it.1)).collect();
+        if let Some(fan_out) = fan_out {
+            fan_out.close(&mut calls);
+        }
         self.available_bytes = 0;
-        for (call, (_, places)) in calls.into_iter().zip(owners) {
+        for (call, places) in calls {
             let reply = call.await;
             self.take_in(reply, places);
         }

@@ -29,7 +29,7 @@ use crate::telemetry::InstanceId;
 /// Tells when a connection checks its place.
 #[derive(Default)]
 pub(super) struct Traffic {
-    /// The Produce and Fetch requests since the last check, and the size of the active set at that time.
+    /// The requests that count as traffic since the last check, and the size of the active set at that time.
     requests: u32,
     set_size: u16,
 }
@@ -52,11 +52,19 @@ struct Moving {
     fetch_session: Option<MovedSession>,
 }
 
+/// True for the requests whose rate follows the load.
+fn is_traffic(api: ApiKey) -> bool {
+    use ApiKey::{EndTxn, Fetch, OffsetCommit, Produce, TxnOffsetCommit};
+    matches!(
+        api,
+        Produce | Fetch | OffsetCommit | TxnOffsetCommit | EndTxn
+    )
+}
+
 impl Connection {
     /// Counts a request that has just started.
     pub(super) fn should_move_after(&mut self, api: Option<ApiKey>) -> bool {
-        let (Some(set), Some(ApiKey::Produce | ApiKey::Fetch)) =
-            (&self.shard.clients.active_set, api)
+        let (Some(set), true) = (&self.shard.clients.active_set, api.is_some_and(is_traffic))
         else {
             return false;
         };

@@ -18,8 +18,8 @@ use crate::io::segment_file::SegmentFile;
 use crate::io::volume::volume_of;
 use crate::io::{blocking, clock, files, random};
 use crate::limits::{
-    JOURNAL_BLOCK_BYTES_MAX, JOURNAL_FILE_BYTES, JOURNAL_FREE_BYTES_MIN, JOURNAL_RETRY_MS,
-    PAGE_BYTES,
+    JOURNAL_BLOCK_BYTES_MAX, JOURNAL_FILE_BYTES, JOURNAL_FILLS_MAX, JOURNAL_FREE_BYTES_MIN,
+    JOURNAL_RETRY_MS, PAGE_BYTES,
 };
 use crate::log::files::{FRESH_SUFFIX, JOURNAL_SUFFIX};
 use crate::log::journal::{Lap, head};
@@ -127,12 +127,22 @@ impl Journal {
         {
             return;
         }
+        // A journal without files can wait, and its next small append asks again. One that is in use would stall its appends.
+        let one_more =
+            |fills| (fills < JOURNAL_FILLS_MAX || files.created > 0).then_some(fills + 1);
+        if (self.log_dir.journal_folder.fills)
+            .fetch_update(Relaxed, Relaxed, one_more)
+            .is_err()
+        {
+            return;
+        }
         files.is_growing = true;
         let name = format!("{}-{}{JOURNAL_SUFFIX}", self.shard, files.created);
         drop(files); // The task may run at once.
         let (journal, pool) = (self.clone(), pool.clone());
         spawn(async move {
             let created = create(&journal, name, &pool).await;
+            journal.log_dir.journal_folder.fills.fetch_sub(1, Relaxed);
             let mut files = journal.files.borrow_mut();
             files.is_growing = false;
             match created {

@@ -312,7 +312,11 @@ impl Writer {
         self.journal.busy_since_us.set(Some(began_us));
         let result = self.disk.completion().await;
         self.journal.busy_since_us.set(None);
-        result.map(|()| mono_us().saturating_sub(began_us))
+        let us = mono_us().saturating_sub(began_us);
+        let directory = self.storage.directory_index(&self.journal.log_dir);
+        self.storage.queue.observe(directory, us);
+        self.storage.queue.announce_completions().await;
+        result.map(|()| us)
     }
 
     fn tell(&mut self, result: Journaled) {

@@ -536,7 +536,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
         in_effect("Small batches that have lingered in their client wait at most this long to share a write with others. 0: never.");
     long "ringlog.balance.bytes.per.second" = "33554432", at_least(0),
         in_effect("Partitions move to another core if the loads of two cores differ by this much. A batch counts 4 KiB more. 0: never.");
-    string "ringlog.placement" = "even", one_of(&["even", "adaptive"]),
+    string "ringlog.placement" = "adaptive", one_of(&["even", "adaptive"]),
         in_effect("even: partitions and connections are always spread over all cores. adaptive: a light load gathers on few cores.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all segments are checked for damage once. 0 or less: only after failures.");
