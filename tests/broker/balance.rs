@@ -87,7 +87,11 @@ fn two_busy_partitions_of_one_core_get_a_core_each() {
     if !is_ringlog() {
         return;
     }
-    let mut broker = Broker::start(Options::default().set("ringlog.balance.bytes.per.second", 1));
+    let mut broker = Broker::start(
+        Options::default()
+            .two_shards()
+            .set("ringlog.balance.bytes.per.second", 1),
+    );
     let (mut connection, mut next) = (broker.connect(), 0);
     connection.create_topic("t", 4, &[]);
     let consumers = BUSY.map(|partition| {

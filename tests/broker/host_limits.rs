@@ -63,7 +63,7 @@ fn out_of_descriptors_those_that_are_there_are_served_and_others_wait() {
     if !is_ringlog() {
         return;
     }
-    let mut broker = Broker::start(Options::default());
+    let mut broker = Broker::start(Options::default().two_shards());
     let mut inside = broker.connect();
     inside.create_topic("served", 1, &[]);
     assert_eq!(inside.produce("served", 0, batch(&[b"before"])), (0, 0));

@@ -36,7 +36,11 @@ fn port_zero_picks_free_ports_and_the_ready_line_tells_them() {
     let address = |name: &str| field::<SocketAddr>(&line, name).expect("an address");
     let connected = ["kafka=", "admin="].map(|name| TcpStream::connect(address(name)).is_ok());
     let shards: Option<usize> = field(&line, "shards=");
-    assert_eq!((connected, shards), ([true, true], Some(2)), "{line}");
+    assert_eq!(
+        (connected, shards),
+        ([true, true], Some(Options::default().shards)),
+        "{line}"
+    );
     announce(&format!("ready {elapsed:.0?} after an empty start"));
 }
 

@@ -423,7 +423,9 @@ fn many_fetches_of_all_offsets_do_not_build_their_responses_at_once() {
 
 #[test]
 fn requests_for_many_groups_take_turns_across_cores() {
-    let options = Options::default().set("offsets.topic.num.partitions", 2);
+    let options = Options::default()
+        .two_shards()
+        .set("offsets.topic.num.partitions", 2);
     let broker = Broker::start_kind(Kind::Ringlog, options);
     let mut connection = broker.connect();
     connection.create_topic("t", 500, &[]);

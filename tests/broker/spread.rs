@@ -13,7 +13,7 @@ fn connections_made_one_after_the_other_are_spread_evenly() {
     if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(Options::default());
+    let broker = Broker::start(Options::default().two_shards());
     for count in COUNTS {
         let mut connections = Vec::new();
         for _ in 0..count {
@@ -31,7 +31,7 @@ fn connections_made_one_after_the_other_are_spread_evenly() {
 #[test]
 fn one_request_can_wait_for_tens_of_thousands_of_calls_to_other_shards() {
     const IDS: usize = 80_000;
-    let broker = Broker::start(Options::default());
+    let broker = Broker::start(Options::default().two_shards());
     let mut connection = broker.connect();
     await_coordinator(&mut connection, "any", 1);
     let ids = (0..IDS).map(|it| TransactionalId(text(&it.to_string())));
@@ -45,7 +45,7 @@ fn connections_made_at_once_are_spread_evenly() {
     if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(Options::default());
+    let broker = Broker::start(Options::default().two_shards());
     for _ in 0..5 {
         for count in COUNTS {
             let mut connections: Vec<_> = (0..count).map(|_| broker.connect()).collect();
@@ -63,7 +63,7 @@ fn connections_made_at_once_are_spread_evenly() {
 fn every_connection_reaches_every_partition() {
     const PARTITIONS: i32 = 12;
     const CONNECTIONS: i64 = 4;
-    let broker = Broker::start(Options::default());
+    let broker = Broker::start(Options::default().two_shards());
     let mut connections: Vec<_> = (0..CONNECTIONS).map(|_| broker.connect()).collect();
     connections[0].create_topic("wide", PARTITIONS, &[]);
     for (at, connection) in (0..).zip(&mut connections) {

@@ -39,7 +39,7 @@ fn wait_for_value(broker: &Broker, series: &str, fits: impl Fn(Option<f64>) -> b
 /// A broker whose group `shop` has not read the eight records in the four partitions of `orders`.
 fn broker_with_lag() -> (Broker, Connection) {
     let options = Options::quick_groups().with_registry().with_proxy();
-    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let broker = Broker::start_kind(Kind::Ringlog, options.two_shards());
     let mut connection = broker.connect();
     connection.create_topic("orders", 4, &[("max.message.bytes", "1000")]);
     for partition in 0..4 {

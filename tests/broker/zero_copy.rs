@@ -100,7 +100,7 @@ fn no_record_byte_is_copied_between_cores() {
     if !is_ringlog() {
         return;
     }
-    let mut broker = Broker::start(Options::default());
+    let mut broker = Broker::start(Options::default().two_shards());
     let mut connection = broker.connect();
     connection.create_topic("records", 4, &[]);
     let mut owners = Vec::new();

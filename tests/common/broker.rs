@@ -66,8 +66,9 @@ impl Options {
         Options::default().set("group.initial.rebalance.delay.ms", 0)
     }
 
-    /// Advertises every core as a node.
+    /// Advertises every core as a node. Each needs a port, and [`free_address`] leaves only a few after its own.
     pub fn per_core(mut self) -> Options {
+        self.shards = self.shards.min(2);
         self.per_core = true;
         self
     }

@@ -183,7 +183,8 @@ fn one_tenant_cannot_use_up_the_share_partitions() {
 
 #[test]
 fn one_tenant_cannot_use_up_the_fetch_sessions() {
-    let broker = with_logins("ringlog.fetch.sessions.max.bytes", 10_000);
+    let options = logins().set("ringlog.fetch.sessions.max.bytes", 10_000);
+    let broker = Broker::start_kind(Kind::Ringlog, options.two_shards());
     let gets_one = |connection: &mut Connection| {
         let request = fetch_request("t", 0, 0, 1000).with_max_wait_ms(0);
         connection
