@@ -102,7 +102,7 @@ ALL = (*USUAL, *SCALED, JAVA, *OPTIONAL)
 # What --server-table selects.
 SERVER_TABLE = ("java-100", "steady-100", "replicas-3", "spread-100", "spread-1000", "large-4", "large-4-write",
                 "spread-1000-write", "single-records", "retention")
-SERVER_SHARDS = "1,2,8,32,32:adaptive"
+SERVER_SHARDS = "1,2:adaptive,8:adaptive,32:adaptive,32"
 
 
 def selected(names: Sequence[str], scale: bool) -> list[Row]:
