@@ -9,11 +9,12 @@
 pub(super) mod tests;
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use crate::base::ShardId;
 use crate::base::defects::{Defect, has};
-use crate::io::executor;
-use crate::io::timer::in_time;
+use crate::io::timer::{in_time, sleep};
+use crate::io::{executor, random};
 use crate::limits::{HANDOVER_HOLD_MS_MAX, HANDOVER_QUEUE_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX};
 use crate::mesh::Address;
 use crate::metadata::ImageUpdate;
@@ -113,6 +114,13 @@ impl Shard {
     }
 
     async fn offer(&self, held: Vec<Rc<Hosted>>, to: ShardId, version: i64, if_busy: IfBusy) {
+        if cfg!(feature = "sim") && if_busy == IfBusy::Wait {
+            // A simulated handover would otherwise be too short to meet requests in flight.
+            sleep(Duration::from_millis(
+                u8::from_be_bytes(random::bytes()).into(),
+            ))
+            .await;
+        }
         let ask = Step::Ask(Offer {
             handover: Handover { from: self.id, to },
             partitions: held.iter().map(|it| it.id).collect(),

@@ -97,8 +97,14 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         let back_us = clock::mono_us() + random::below(20 * SECOND_US);
         executor::run(|| clock::mono_us() >= back_us);
     }
-    world.is_ending.set(true);
+    world.is_ending.set(!broker::IS_ADAPTIVE.get());
     let _running = start(&world, next_process()).expect("nothing ends the last process");
+    if !world.is_ending.get() {
+        // No restart follows, so none can heal a coordinator that a handover has left waiting.
+        let until_us = clock::mono_us() + end_us / 2;
+        executor::run(|| clock::mono_us() >= until_us);
+        world.is_ending.set(true);
+    }
     let calm_us = clock::mono_us() + CALM_US;
     executor::run(|| world.clients.get() == 0 || clock::mono_us() > calm_us);
     assert_eq!(world.clients.get(), 0, "clients do not come to their end");
