@@ -68,6 +68,8 @@ adaptive_proofs=(
     ConnectionLeavesFetchSession:1
     HandoverDropsShareLocks:1
     HandoverIgnoresShareWrites:4
+    HandoverDropsCoordinatorWrites:1
+    HandoverDropsEndings:4
 )
 # The same for aborted transactions that only their files have.
 eviction_proofs=(
