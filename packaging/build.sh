@@ -9,13 +9,14 @@ usage: packaging/build.sh [OPTION...] [tar] [deb] [rpm] [image] [chart]      (de
 
   --arch ARCH      x86_64 or aarch64; can be repeated (default: both)
   --profile NAME   cargo's profile (default: dist; release builds in half the time)
+  --no-pgo         skips profile-guided optimization, which compiles the binary for this host's architecture twice
   --binary FILE    packs this binary instead of building one; can be repeated, once for each architecture
   --to DIR         the directory for the results (default: target/packages)
 END
 }
 
 main() {
-    local arches=() binaries=() kinds=() profile=dist binary arch kind
+    local arches=() binaries=() kinds=() profile=dist uses_pgo=true binary arch kind
     source=$(realpath "$(dirname "$0")/..")
     target=$(realpath -m "${CARGO_TARGET_DIR:-$source/target}")
     out=$target/packages
@@ -23,6 +24,7 @@ main() {
         case $1 in
             --arch) arches+=("${2:?$1 needs a value}") && shift ;;
             --profile) profile=${2:?$1 needs a value} && shift ;;
+            --no-pgo) uses_pgo=false ;;
             --binary) binaries+=("$(realpath -e "${2:?$1 needs a value}")") && shift ;;
             --to) out=$(realpath -m "${2:?$1 needs a value}") && shift ;;
             tar | deb | rpm | image | chart) kinds+=("$1") ;;
@@ -43,7 +45,11 @@ main() {
     mkdir -p "$out"
 
     for arch in "${arches[@]}"; do
-        compile "$arch" "$profile"
+        if is_trained "$arch"; then
+            compile_with_pgo "$arch" "$profile"
+        else
+            compile "$arch" "$profile"
+        fi
         binaries+=("$target/$arch-unknown-linux-musl/$profile/ringlog")
     done
     generate "${binaries[@]}"
@@ -70,6 +76,11 @@ check_tools() {
     local tools=(cargo jq llvm-objcopy readelf syft) missing=() kind tool
     [[ " ${kinds[*]} " != *" image "* ]] || tools+=(apt-get dpkg-deb)
     ((${#arches[@]} == 0)) || tools+=(cargo-zigbuild patch)
+    for arch in "${arches[@]}"; do
+        is_trained "$arch" || continue
+        tools+=(python3)
+        [[ -x $(profdata) ]] || fail "run \"rustup component add llvm-tools\", or pass --no-pgo"
+    done
     for kind in "${kinds[@]}"; do
         tools+=("${tool_of[$kind]}")
     done
@@ -77,6 +88,26 @@ check_tools() {
         command -v "$tool" > /dev/null || missing+=("$tool")
     done
     ((${#missing[@]} == 0)) || fail "install ${missing[*]}: see \"Build the packages\" in docs/install.md"
+}
+
+# The training runs the binary, and a profile fits only its own architecture.
+is_trained() {
+    $uses_pgo && [[ $1 == "$(uname -m)" ]]
+}
+
+# The format of a profile changes with the version of LLVM, so this tool must come from Rust's toolchain.
+profdata() {
+    echo "$(dirname "$(rustc --print target-libdir)")/bin/llvm-profdata"
+}
+
+compile_with_pgo() {
+    # Zig's linker rejects the option with which rustc adds the profiler's runtime.
+    RUSTFLAGS="${RUSTFLAGS:-} -Cprofile-generate -Clinker=rust-lld" compile "$@"
+    # If the training fails, nobody must mistake this binary for the result.
+    mv "$target/$1-unknown-linux-musl/$2/ringlog" "$target/ringlog-instrumented"
+    python3 -B scripts/train-pgo.py --broker "$target/ringlog-instrumented" --directory "$target" "$work/profiles"
+    "$(profdata)" merge --output "$work/ringlog.profdata" "$work/profiles"
+    RUSTFLAGS="${RUSTFLAGS:-} -Cprofile-use=$work/ringlog.profdata" compile "$@"
 }
 
 compile() {
