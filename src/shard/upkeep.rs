@@ -309,7 +309,9 @@ pub(super) async fn run_group_timers(shard: Rc<Shard>) {
             sleep(Duration::from_millis(GROUP_CATCH_UP_MS)).await;
         }
         for host in hosts {
-            if !shard.transit.delays_coordinators() && host.on_timer(&shard) {
+            let is_paused =
+                shard.transit.delays_coordinators() && shard.config().has_adaptive_placement();
+            if !is_paused && host.on_timer(&shard) {
                 yield_to_io().await;
             }
         }

@@ -20,7 +20,7 @@ pub(crate) mod spread;
 mod tests;
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -65,7 +65,7 @@ pub struct Coordinators {
     transactions: Hosts<transaction::Coordinator>,
     shares: Hosts<shares::Coordinator>,
     /// Only for the partitions that other shards have handed over.
-    homes: RefCell<HashMap<TopicPartition, Home>>,
+    homes: RefCell<BTreeMap<TopicPartition, Home>>,
     pub(crate) shared: Rc<Shared>,
     pub(crate) budgets: Budgets,
     /// The producer ids that this shard may assign.
