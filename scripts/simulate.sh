@@ -69,7 +69,7 @@ adaptive_proofs=(
     HandoverDropsShareLocks:1
     HandoverIgnoresShareWrites:4
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:4
+    HandoverDropsEndings:1
 )
 # The same for aborted transactions that only their files have.
 eviction_proofs=(
