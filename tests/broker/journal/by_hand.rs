@@ -21,7 +21,11 @@ fn killed_with_two_directories(disks: &Path) -> Option<(Broker, [PathBuf; 2])> {
         options.set("metadata.log.dir", disks.join("m").display()),
         1,
     )?;
-    produce(&mut connection, 1, -1, 0..10);
+    produce(&mut connection, 1, -1, 0..1);
+    // The first records are acknowledged before the partition has its files.
+    let has_segment = |it: &PathBuf| it.join("t-0/00000000000000000000.log").exists();
+    wait_until("its files", LIMIT, || paths.iter().any(has_segment));
+    produce(&mut connection, 1, -1, 1..10);
     broker.kill();
     paths.sort_by_key(|it| !it.join("t-0").exists());
     Some((broker, paths))
@@ -267,7 +271,11 @@ fn giving_up_a_journal_file_overwrites_no_other_records() {
 
 /// A broker on a small disk of its own was killed with 200 records in each partition, the last of which has its files.
 fn killed_on_a_small_disk(test: &str, partitions: i32) -> Option<(Broker, mount::Mount)> {
-    let (mut broker, disk) = mount::broker_on(test, mount::Kind::Ext4(256), Options::default())?;
+    let (mut broker, disk) = mount::broker_on(
+        test,
+        mount::Kind::Ext4(256),
+        Options::default().two_shards(),
+    )?;
     warm_up(&broker);
     let mut connection = broker.connect();
     connection.create_topic("t", partitions, &[]);
