@@ -185,6 +185,17 @@ kafka_jars() {
     done_with kafka "$recipe"
 }
 
+# The tests only take longer without the archive.
+kafka_class_archive() {
+    local jars=$deps/kafka-$kafka_version recipe
+    [[ -d $jars ]] && recipe=$jars-$(java -version 2>&1 | cksum) || return 0
+    [[ -f $jars/classes.jsa ]] && fresh classes "$recipe" && return
+    say "an archive of Kafka's classes"
+    PYTHONPATH=scripts python3 -B -m lab.class_archive "$jars" > "$deps/log-classes" 2>&1 ||
+        { echo "!! cannot create it: see $deps/log-classes" >&2; return 0; }
+    done_with classes "$recipe"
+}
+
 avro_jars() {
     local recipe
     recipe=$(cksum < tests/clients/java/avro-pom.xml | tr -d ' ')
@@ -271,6 +282,7 @@ browser_tools
 go_client
 rdkafka_client
 kafka_jars
+kafka_class_archive
 avro_jars
 tiered_plugin
 s3_server

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from vs_kafka.kafka_jars import classpath
 
-from .kafka import SMALL_JVM, format_storage, member_settings
+from .kafka import SMALL_JVM, archive_options, format_storage, member_settings
 from .node import READY, serve_command
 from .process import Process
 
@@ -97,7 +97,8 @@ def java(directory: Path) -> list[str]:
     """The cluster keeps the release of Kafka with which it began."""
     if not (kept := directory / "class-path").exists():
         kept.write_text(f"{classpath(directory / 'kafka')}\n")
-    return ["java", *SMALL_JVM, "-cp", kept.read_text().rstrip("\n")]
+    jars = kept.read_text().rstrip("\n")
+    return ["java", *SMALL_JVM, *archive_options(Path(jars).parent), "-cp", jars]
 
 
 def configure(home: Path, settings: str) -> Path:

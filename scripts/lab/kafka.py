@@ -7,6 +7,7 @@ from .process import Failed, Process
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 # Many small JVMs start sooner without the optimizing compiler.
 SMALL_JVM = ("-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
+CLASS_ARCHIVE = "classes.jsa"
 
 LOG4J = """\
 rootLogger.level=INFO
@@ -25,12 +26,20 @@ log4j.appender.out.layout.ConversionPattern=%d{HH:mm:ss,SSS} %p %m (%c{1})%n
 """
 
 
+def archive_options(jars: Path) -> list[str]:
+    """Options for the archive of `class_archive.py`, if these jars have one. A JVM ignores an archive that does not match."""
+    archive = Path(jars, CLASS_ARCHIVE)
+    return [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off"] if archive.exists() else []
+
+
 def java_command(home: Path, jars: Path, *words: str) -> list[str]:
     """The command for a class of Kafka, which logs to its standard output. The settings for that are put into `home`."""
     for name, settings in (("log4j2.properties", LOG4J), ("log4j.properties", LOG4J_1)):
         if not (home / name).exists():
             (home / name).write_text(settings)
-    return ["java", f"-Dlog4j2.configurationFile={home}/log4j2.properties",
+    # Measurements use other options, and must start Kafka as its users do.
+    archive = archive_options(jars) if set(SMALL_JVM) <= set(words) else []
+    return ["java", *archive, f"-Dlog4j2.configurationFile={home}/log4j2.properties",
             f"-Dlog4j.configuration=file:{home}/log4j.properties", "-cp", f"{jars}/*", *words]
 
 

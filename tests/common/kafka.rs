@@ -76,11 +76,16 @@ pub fn is_by_chance(line: &str) -> bool {
     line.contains("(ControllerApis)") || line.contains("(EventPerformanceMonitor)")
 }
 
-/// `java` with Kafka's jars on the class path.
+/// `java` with Kafka's jars on the class path. Tests are too short to gain from the optimizing compiler.
 pub fn java() -> Command {
     let class_path = deps::kafka_class_path().expect("Apache Kafka in .test-deps");
     let mut command = Command::new("java");
-    command.args(["-XX:TieredStopAtLevel=4", "-cp", &class_path]);
+    command.args(["-XX:TieredStopAtLevel=1", "-cp", &class_path]);
+    let archive = deps::kafka().join("classes.jsa");
+    if archive.exists() {
+        command.arg(format!("-XX:SharedArchiveFile={}", archive.display()));
+        command.arg("-Xlog:cds*=off");
+    }
     command
 }
 

@@ -229,12 +229,8 @@ fn tool(broker: &Broker, class: &str, arguments: &[&str], input: &str) -> String
     client::tool(command, input)
 }
 
-/// Tools run for seconds, so use the fast compiler and a simple garbage collector.
-const JAVA_OPTIONS: [&str; 3] = [
-    "-XX:TieredStopAtLevel=1",
-    "-XX:+UseSerialGC",
-    "-Dlog4j2.level=OFF",
-];
+/// Tools run for seconds, so use a simple garbage collector.
+const JAVA_OPTIONS: [&str; 2] = ["-XX:+UseSerialGC", "-Dlog4j2.level=OFF"];
 
 fn java() -> Command {
     let mut command = kafka::java();
