@@ -170,35 +170,32 @@ class Contest:
     def play_round(self, entry: Entry) -> dict[str, float]:
         row = entry.row
         if not row.load.has_retention:
-            return self.play(entry, self.run_up(entry), self.plan.seconds)
+            return self.play(entry, self.run_up(row), self.plan.seconds)
         assert entry.player and entry.player.site.data
         oldest = partial(retention.oldest_segments, entry.player.site.data, row.name, row.load.partitions)
         before = oldest()
-        figures = self.play(entry, self.run_up(entry), self.plan.retention_seconds)
+        figures = self.play(entry, self.run_up(row), self.plan.retention_seconds)
         if why := retention.why_not_deleted(before, oldest()):
             raise Failed(why)
         return figures
 
-    def run_up(self, entry: Entry) -> int:
-        """Only a fixed rate is light enough to gather. All of Ringlog's contestants wait for that, so that their idle time weighs
-        the same. The idle time of Kafka does not count, and the floor does nothing while it is idle."""
-        mode = entry.row.load.mode
-        of_load = turn.JAVA_RUN_UP_SECONDS if mode == "java" else turn.RUN_UP_SECONDS
-        may_gather = mode in ("java", "e2e") and entry.kind not in ("kafka", "floor")
-        return max(of_load, *map(shards.run_up_seconds, self.plan.kinds)) if may_gather else of_load
+    def run_up(self, row: Row) -> int:
+        """The same for all contestants, so that their idle time weighs the same. Only a fixed rate is light enough to gather."""
+        of_load = client_run_up(row)
+        return max(of_load, *map(shards.run_up_seconds, self.plan.kinds)) if row.load.mode in ("java", "e2e") else of_load
 
     def warm_up(self, entry: Entry) -> None:
         begin, most = time.monotonic(), self.plan.warm_up_max * entry.row.load.replicas
         # Long run-ups must not use up the time for the runs that show steadiness.
-        most += 2 * warmth.RUNS * (self.run_up(entry) - turn.RUN_UP_SECONDS)
+        most += 2 * warmth.RUNS * (client_run_up(entry.row) - turn.RUN_UP_SECONDS)
         is_kafka = entry.kind == "kafka"
         if is_kafka:
             # A cold JVM may not answer in time at all.
             with suppress(LoadFailed):
                 self.play(entry, 0, FIRST_SECONDS)
         while True:
-            # Kafka's runs are those of the rounds, so that the CPU times can be compared.
-            lengths = (self.run_up(entry), self.plan.seconds) if is_kafka else (0, FIRST_SECONDS)
+            # Kafka's runs measure as long as those of the rounds, so that the CPU times can be compared.
+            lengths = (client_run_up(entry.row), self.plan.seconds) if is_kafka else (0, FIRST_SECONDS)
             entry.warm_up.append(sample(self.play(entry, *lengths)))
             entry.warm_up_seconds = seconds = time.monotonic() - begin
             last = entry.warm_up[-1]
@@ -230,6 +227,10 @@ class Contest:
         self.notes[entry.row.name] = f"**not steady** {after}: {why}" if why else f"steady {after}"
         for run in runs:
             run.driver = COLD if why else BENCH
+
+
+def client_run_up(row: Row) -> int:
+    return turn.JAVA_RUN_UP_SECONDS if row.load.mode == "java" else turn.RUN_UP_SECONDS
 
 
 def sample(figures: dict[str, float]) -> warmth.Sample:
