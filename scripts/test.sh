@@ -185,14 +185,14 @@ kafka_jars() {
     done_with kafka "$recipe"
 }
 
-# The tests only take longer without the archive.
+# The archive is optional: tests are slower without it.
 kafka_class_archive() {
     local jars=$deps/kafka-$kafka_version recipe
     [[ -d $jars ]] && recipe=$jars-$(java -version 2>&1 | cksum) || return 0
     [[ -f $jars/classes.jsa ]] && fresh classes "$recipe" && return
     say "an archive of Kafka's classes"
     PYTHONPATH=scripts python3 -B -m lab.class_archive "$jars" > "$deps/log-classes" 2>&1 ||
-        { echo "!! cannot create it: see $deps/log-classes" >&2; return 0; }
+        { echo "!! cannot create Kafka's class archive: see $deps/log-classes" >&2; return 0; }
     done_with classes "$recipe"
 }
 

@@ -39,8 +39,8 @@ pub(crate) const JOURNAL_PACED_BYTES_MAX: usize = 16 << 10;
 /// The small pieces after which a core creates a journal. A broker that gets only a handful of records needs none.
 pub(crate) const JOURNAL_DEMAND_MIN: u32 = if IS_SIMULATED { 2 } else { 64 };
 
-/// No shard begins its journal while this many files are being filled in the data directory. At the start of a burst, the zeros of
-/// many shards would otherwise take the whole disk from the records.
+/// A shard that can do without a journal does not create one while this many files are being filled in the data directory. At the start of a
+/// burst, the zeros of many shards would otherwise take the whole disk from the records.
 pub(crate) const JOURNAL_FILLS_MAX: usize = 3;
 
 /// A file is created only if the disk has this much space left. Records need the rest more.
@@ -71,6 +71,19 @@ pub(crate) const CHECKPOINT_PARTITIONS_IN_HASTE: usize = 128;
 
 /// How long entries wait for a checkpoint if the journal is full. Their own syncs would only slow it down, unless it hangs.
 pub(crate) const JOURNAL_WAIT_MS_MAX: u64 = 200;
+
+/// Shards contend for a disk if there are at least this many, and its operations take at least this long.
+pub(crate) const CONTENDED_SHARDS_MIN: usize = 4;
+pub(crate) const CONTENDED_LATENCY_US_MIN: u64 = 2_000;
+
+/// A contending shard with more pending writes, syncs and entries needs its journal to combine them.
+pub(crate) const CONTENDED_FEW_WRITERS_MAX: usize = 8;
+
+/// The entries of such a shard wait for a file for this multiple of the disk's latency, so that their syncs leave the disk mostly free.
+pub(crate) const CONTENDED_WAIT_FACTOR: u64 = 8;
+
+/// The total of these waits for one file. At 125 MB/s, one file for each of 32 shards takes 2.2 s. Offset commits time out after 5 s.
+pub(crate) const CONTENDED_WAIT_MS_MAX: u64 = 3_000;
 
 /// The interval at which segments get the records that only the journal has. Tools that read the files see them only then.
 pub(crate) const JOURNAL_WRITE_BACK_MS: i64 = 5_000;

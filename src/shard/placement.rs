@@ -247,7 +247,7 @@ impl Usage {
             idle: executor::idle_time(),
             appended_bytes: shard.metrics.record_bytes_in.get()
                 + shard.partitions.copied_bytes.get(),
-            journal_bytes: shard.metrics.journal_bytes.get(),
+            journal_bytes: shard.partitions.storage.journal_demand_bytes(),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Small appends are durable in the journal first, and reach their segments later. Nothing may show that, except the speed.
 
+mod bulk;
 mod by_hand;
 mod first_records;
 mod page_cache;

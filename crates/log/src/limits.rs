@@ -69,6 +69,13 @@ pub const POSTPONED_PRODUCERS_MAX: usize = 256;
 /// for each byte, and delays the journal's own writes for longer.
 pub(crate) const DEFERRED_BYTES_MAX: u32 = 256 << 10;
 
+/// A bulk load ends after this many writes without a piece that is too large for the journal. The size of pieces varies widely
+/// on a saturated disk.
+pub(crate) const BULK_WRITES: u8 = 32;
+
+/// During a bulk load, the size of the largest entry is divided by this. A smaller piece would fill only part of a page in its segment.
+pub(crate) const BULK_ENTRY_DIVISOR: u32 = 16;
+
 /// After so many small writes in a row, a partition syncs its segment, so that it can use the journal again.
 pub(crate) const SMALL_WRITES_MAX: u32 = 16;
 

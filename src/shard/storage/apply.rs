@@ -61,6 +61,10 @@ pub(crate) enum DiskOp {
 }
 
 impl DiskOps {
+    pub(super) fn in_flight(&self) -> usize {
+        self.open.borrow().len()
+    }
+
     /// Remembers the partition of an operation.
     pub(crate) fn open(&self, id: OpId, hosted: &Rc<Hosted>, op: DiskOp) {
         let mut open = self.open.borrow_mut();
@@ -297,6 +301,7 @@ impl Storage {
             (id, DiskOp::Write)
         };
         self.disk_ops.open(id, hosted, kind);
+        self.decide_bypass(hosted, op);
     }
 
     /// Takes a partition offline, because its files cannot be used.

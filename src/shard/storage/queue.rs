@@ -33,6 +33,11 @@ impl DiskQueue {
         self.latencies_us.iter().map(Cell::get).min().unwrap_or(0)
     }
 
+    /// The same for the disk of one data directory.
+    pub(super) fn latency_us_in(&self, directory: usize) -> u64 {
+        self.latencies_us[directory].get()
+    }
+
     /// One slow operation raises the average by at most an eighth, so only a lasting queue counts.
     pub(super) fn observe(&self, directory: usize, us: u64) {
         self.latencies_us[directory].update(|old| (7 * old + us.min(2 * old + 8)) / 8);

@@ -248,6 +248,7 @@ impl WriteQueue {
         });
         let bytes = data_end - lane.written;
         self.note_write(bytes);
+        self.note_bulk(bytes);
         self.plan_buffering(bytes);
         self.write
     }

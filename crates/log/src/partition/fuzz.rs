@@ -121,6 +121,7 @@ impl World {
         partition.set_write_bytes_max(12_000);
         let entry_bytes_max = if input.one_in(3) { 0 } else { 10_000 };
         partition.use_journal(entry_bytes_max);
+        partition.allow_bulk(input.one_in(2));
         if !input.one_in(4) {
             partition.use_durable_writes();
         }

@@ -11,6 +11,11 @@ impl Partition {
         self.admit_to_journal();
     }
 
+    /// Lets the pieces after a large one bypass the journal, too.
+    pub fn allow_bulk(&mut self, is_allowed: bool) {
+        self.writes.allow_bulk(is_allowed);
+    }
+
     /// Lets the first records go to the journal while the driver creates the files.
     pub fn precede_files(&mut self, out: &mut Effects) {
         self.writes.precede_files();

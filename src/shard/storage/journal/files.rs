@@ -8,8 +8,10 @@ use std::io;
 use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
+use super::contention::Contention;
 use super::{Journal, space};
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::chunk::ChunkPool;
@@ -25,6 +27,7 @@ use crate::log::files::{FRESH_SUFFIX, JOURNAL_SUFFIX};
 use crate::log::journal::{Lap, head};
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
+use crate::shard::storage::Storage;
 
 #[derive(Default)]
 pub(super) struct Files {
@@ -80,6 +83,14 @@ impl Files {
         self.used.back_mut().filter(|it| it.state == State::Open)
     }
 
+    /// Counts one more fill, or returns false if there are too many. The next small append then asks again. Journals that are in use
+    /// or have many writers are exempt, because a delay would stall their appends.
+    fn begin_fill(&self, fills: &AtomicUsize, contention: Contention) -> bool {
+        let is_urgent = self.created > 0 || matches!(contention, Contention::ManyWriters { .. });
+        let one_more = |it| (it < JOURNAL_FILLS_MAX || is_urgent).then_some(it + 1);
+        fills.fetch_update(Relaxed, Relaxed, one_more).is_ok()
+    }
+
     /// Opens a free file. False if there is none.
     pub(super) fn begin_lap(&mut self) -> bool {
         let Some(Free { file, lap }) = self.free.pop() else {
@@ -118,7 +129,7 @@ impl Files {
 
 impl Journal {
     /// Starts to create another file, if none is free and the journal may have more.
-    pub(super) fn grow(self: &Rc<Self>, pool: &Arc<ChunkPool>) {
+    pub(super) fn grow(self: &Rc<Self>, storage: &Storage) {
         let mut files = self.files.borrow_mut();
         let is_needed = files.free.is_empty() && !files.is_growing && !self.is_ending.get();
         if !is_needed
@@ -127,19 +138,13 @@ impl Journal {
         {
             return;
         }
-        // A journal without files can wait, and its next small append asks again. One that is in use would stall its appends.
-        let one_more =
-            |fills| (fills < JOURNAL_FILLS_MAX || files.created > 0).then_some(fills + 1);
-        if (self.log_dir.journal_folder.fills)
-            .fetch_update(Relaxed, Relaxed, one_more)
-            .is_err()
-        {
+        if !files.begin_fill(&self.log_dir.journal_folder.fills, storage.contention(self)) {
             return;
         }
         files.is_growing = true;
         let name = format!("{}-{}{JOURNAL_SUFFIX}", self.shard, files.created);
         drop(files); // The task may run at once.
-        let (journal, pool) = (self.clone(), pool.clone());
+        let (journal, pool) = (self.clone(), storage.pool.clone());
         spawn(async move {
             let created = create(&journal, name, &pool).await;
             journal.log_dir.journal_folder.fills.fetch_sub(1, Relaxed);
@@ -234,4 +239,17 @@ pub(super) async fn renew(
     let head = head(lap, JOURNAL_FILE_BYTES);
     disk.submit_durable_write(file, pool.pages_of(head.len(), [&*head]), 0);
     disk.completion().await.map(|()| lap)
+}
+
+#[test]
+fn only_an_unused_journal_with_few_writers_waits_for_the_fills_of_others() {
+    let (fills, mut files) = (AtomicUsize::new(0), Files::default());
+    let begun = (0..32)
+        .filter(|_| files.begin_fill(&fills, Contention::None))
+        .count();
+    assert_eq!(begun, JOURNAL_FILLS_MAX);
+    assert!(files.begin_fill(&fills, Contention::ManyWriters { wait_ms: 1 }));
+    files.created = 1;
+    assert!(files.begin_fill(&fills, Contention::None));
+    assert_eq!(fills.into_inner(), JOURNAL_FILLS_MAX + 2);
 }

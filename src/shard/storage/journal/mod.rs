@@ -8,12 +8,14 @@
 //! | the states of its files, and how they are made | [`files`] |
 //! | when it returns its disk space | [`space`] |
 //! | which appends become entries | [`write_plan`](crate::log::write_plan) |
+//! | what changes when many shards share a slow disk | [`contention`] |
 //! | the format, and the next start | [`journal`](crate::log::journal), [`replay`](crate::boot::replay) |
 //!
 //! An entry names a place in a segment's file. So a replay is right for as long as the bytes of that place do not change. Whatever
 //! could change them [waits](Journal::forget) until the journal has no entry of the partition.
 
 mod checkpoints;
+mod contention;
 mod files;
 mod pace;
 mod rounds;
@@ -61,6 +63,7 @@ impl EntriesKept {
 pub(crate) struct Journal {
     pub(super) log_dir: Arc<LogDir>,
     shard: ShardId,
+    shards: usize,
     files_max: usize,
     interval_us: u64,
     files: RefCell<Files>,
@@ -78,6 +81,8 @@ pub(crate) struct Journal {
     is_suspended: Cell<bool>,
     /// The small pieces that found no room.
     misses: Cell<u32>,
+    /// The bytes of small durable writes to segments while bulk loads may bypass the journal.
+    bypassed_bytes: Cell<u64>,
     /// No file is created before this time.
     next_growth: Cell<MonoMs>,
     /// No file is created with less free disk space.
@@ -103,6 +108,7 @@ impl Journal {
         Rc::new(Journal {
             log_dir: log_dir.clone(),
             shard: start.id,
+            shards: start.shards,
             files_max: Journal::files_max(start),
             interval_us: start.image.settings().journal_interval_us(),
             files: RefCell::default(),
@@ -114,6 +120,7 @@ impl Journal {
             is_ending: Cell::default(),
             is_suspended: Cell::default(),
             misses: Cell::default(),
+            bypassed_bytes: Cell::default(),
             next_growth: Cell::default(),
             free_bytes_min: JOURNAL_FREE_BYTES_MIN.into(),
             busy_since_us: Cell::default(),

@@ -59,8 +59,10 @@ struct Writer {
     /// The partitions with an entry in the block.
     begun: Vec<Rc<Hosted>>,
     effects: Effects,
-    /// False once it has waited in vain, until a block is written again.
+    /// False once it has waited for a checkpoint in vain, until a block is written again.
     is_patient: bool,
+    /// The time that it has waited for a new file since the last block.
+    waited_ms: u64,
     pace: Pace,
     alarm: Alarm,
 }
@@ -75,6 +77,7 @@ impl Journal {
             begun: Vec::new(),
             effects: Effects::new(),
             is_patient: false,
+            waited_ms: 0,
             pace: Pace::default(),
             alarm: Alarm::new(),
         };
@@ -128,16 +131,23 @@ impl Writer {
         files.open().is_some()
     }
 
-    /// True if a checkpoint has freed a file in time.
+    /// True if a file has become free in time.
     async fn wait_for_room(&mut self) -> bool {
         let journal = &self.journal;
         let has_room = || !journal.files.borrow().free.is_empty() && !journal.is_ending.get();
         let is_over = || has_room() || !journal.files.borrow().is_ending_laps_below(u64::MAX);
         if self.is_patient {
-            journal.grow(&self.storage.pool);
+            journal.grow(&self.storage);
             in_time(JOURNAL_WAIT_MS_MAX, journal.progress.until(is_over)).await;
         }
         self.is_patient = false;
+        let contention = self.storage.contention(journal);
+        let wait_ms = contention.file_wait_ms(&journal.files.borrow(), self.waited_ms);
+        if let Some(wait_ms) = wait_ms {
+            self.waited_ms += wait_ms;
+            let is_settled = || has_room() || !journal.files.borrow().is_growing;
+            in_time(wait_ms, journal.progress.until(is_settled)).await;
+        }
         has_room()
     }
 
@@ -151,14 +161,14 @@ impl Writer {
         let misses = &self.journal.misses;
         misses.update(|before| before.saturating_add(waiting.len() as u32));
         if misses.get() >= JOURNAL_DEMAND_MIN {
-            self.journal.grow(&self.storage.pool);
+            self.journal.grow(&self.storage);
         }
         self.begun.extend(waiting);
         self.tell(Journaled::Refused);
     }
 
     async fn round(&mut self) {
-        self.is_patient = true;
+        (self.is_patient, self.waited_ms) = (true, 0);
         let unsynced = self.journal.with_open(|it| it.end - it.durable_end);
         let wants_sync = self.fill() || unsynced >= JOURNAL_UNSYNCED_BYTES_MAX;
         let (began_us, bytes, entries) = (mono_us(), self.block.len_bytes(), self.begun.len());
@@ -184,7 +194,7 @@ impl Writer {
             .journal
             .with_open(|used| used.end > JOURNAL_FILE_BYTES / 2)
         {
-            self.journal.grow(&self.storage.pool);
+            self.journal.grow(&self.storage);
         }
     }
 

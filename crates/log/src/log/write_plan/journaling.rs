@@ -10,7 +10,7 @@
 use super::{Lane, WriteQueue};
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
-use crate::limits::{DEFERRED_BYTES_MAX, SMALL_WRITES_MAX};
+use crate::limits::{BULK_ENTRY_DIVISOR, BULK_WRITES, DEFERRED_BYTES_MAX, SMALL_WRITES_MAX};
 
 /// A range of a segment for the journal. It is empty if only earlier entries have to become durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -64,6 +64,9 @@ pub(super) struct Journaling {
     sync_wanted: Offset,
     /// The writes to the segment since the last one that was too large for an entry.
     small_writes: u32,
+    /// The remaining writes of a bulk load, during which the journal takes only tiny pieces.
+    bulk_writes: u8,
+    allows_bulk: bool,
     /// Entries need not wait for the reservation in flight, which creates the partition's files.
     may_precede_files: bool,
     /// The state of the files, for as long as the journal's last durable note may say that they are missing.
@@ -89,6 +92,8 @@ impl Journaling {
             write_wanted: end,
             sync_wanted: end,
             small_writes: 0,
+            bulk_writes: 0,
+            allows_bulk: false,
             may_precede_files: false,
             files: None,
         }
@@ -104,6 +109,13 @@ impl Journaling {
     pub(super) fn is_idle(&self) -> bool {
         self.entry == Entry::None
     }
+
+    fn piece_bytes_max(&self) -> u32 {
+        match self.bulk_writes {
+            0 => self.bytes_max,
+            _ => self.bytes_max / BULK_ENTRY_DIVISOR,
+        }
+    }
 }
 
 impl Lane {
@@ -118,6 +130,11 @@ impl WriteQueue {
     /// Sets the size of the largest entry. With 0, the segment gets all records at once.
     pub fn set_entry_bytes_max(&mut self, bytes: u32) {
         self.journal.bytes_max = bytes;
+    }
+
+    /// Lets the pieces after a large one bypass the journal, too. This takes effect at the next write.
+    pub(crate) fn allow_bulk(&mut self, is_allowed: bool) {
+        self.journal.allows_bulk = is_allowed;
     }
 
     /// Lets small entries begin while the first reservation is in flight.
@@ -269,7 +286,7 @@ impl WriteQueue {
             return false;
         }
         let from = self.next_entry_from(lane);
-        lane.appended - from <= self.journal.bytes_max
+        lane.appended - from <= self.journal.piece_bytes_max()
             && lane.position_of(self.journal.in_memory) <= from
     }
 
@@ -299,6 +316,21 @@ impl WriteQueue {
         Some(self.journal.sync_wanted).filter(|_| self.is_segment_sync_wanted())
     }
 
+    /// A write of records that the journal already has is no sign of a bulk load, whatever its size is.
+    pub(super) fn note_bulk(&mut self, bytes: u32) {
+        let is_large = |lane: &Lane| {
+            let piece = bytes.min(lane.appended - self.next_entry_from(lane));
+            self.journal.bytes_max > 0 && piece > self.journal.bytes_max
+        };
+        self.journal.bulk_writes = if !self.journal.allows_bulk {
+            0
+        } else if self.lanes.front().is_some_and(is_large) {
+            BULK_WRITES
+        } else {
+            self.journal.bulk_writes.saturating_sub(1)
+        };
+    }
+
     /// Only a sync leads back to the journal after a large write. With `acks=1`, nobody else may ever ask for one.
     pub(super) fn note_write(&mut self, bytes: u32) {
         let is_excluded = self
@@ -315,5 +347,55 @@ impl WriteQueue {
             journal.small_writes = 0;
             journal.sync_wanted = journal.sync_wanted.max(self.written_offset);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LARGE: u32 = 40_000;
+    const MEDIUM: u32 = 10_000;
+    const TINY: u32 = 500;
+
+    fn queue(allows_bulk: bool) -> WriteQueue {
+        let mut queue = WriteQueue::new(Offset(0), 0, Offset(0), 1 << 30);
+        queue.set_entry_bytes_max(32 << 10);
+        queue.allow_bulk(allows_bulk);
+        queue
+    }
+
+    /// Makes one more batch durable, and returns true if the journal took it.
+    fn is_journaled(queue: &mut WriteQueue, bytes: u32) -> bool {
+        let (offset, (_, position)) = queue.durable_end();
+        let end = Offset(offset.0 + 1);
+        queue.appended(position + bytes, end);
+        queue.want_sync(end);
+        let has_entry = queue.next_entry() && queue.begin_entry().is_some();
+        queue.on_journaled(Journaled::Durable);
+        queue.next_write_or_durable(1 << 20);
+        queue.on_written(Ok(()));
+        assert_eq!(queue.durable_offset(), end);
+        has_entry
+    }
+
+    #[test]
+    fn after_a_large_piece_only_tiny_ones_are_journaled_for_a_while() {
+        let queue = &mut queue(true);
+        assert!(!is_journaled(queue, LARGE));
+        assert!(is_journaled(queue, TINY));
+        assert!((0..BULK_WRITES).all(|_| !is_journaled(queue, MEDIUM)));
+        // These fill several deferred writes.
+        assert!((0..100).all(|_| is_journaled(queue, MEDIUM)));
+    }
+
+    #[test]
+    fn a_bulk_load_lasts_only_while_the_driver_allows_it() {
+        let queue = &mut queue(false);
+        assert!(!is_journaled(queue, LARGE) && is_journaled(queue, MEDIUM));
+        queue.allow_bulk(true);
+        assert!(!is_journaled(queue, LARGE));
+        queue.allow_bulk(false);
+        assert!(!is_journaled(queue, MEDIUM) && is_journaled(queue, MEDIUM));
     }
 }

@@ -93,6 +93,7 @@ impl World {
         self.partition = Partition::recovered(self.now, log, epoch, reserved);
         self.partition.set_write_bytes_max(12_000);
         self.partition.use_journal(self.entry_bytes_max);
+        self.partition.allow_bulk(log_end.0 % 2 == 1);
         self.acked_written = log_end;
         self.acked_durable = log_end;
         self.waiting.clear();
