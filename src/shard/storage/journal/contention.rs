@@ -1,10 +1,9 @@
 //! Decides how much a shard needs its journal while many shards share a slow or saturated disk.
 
 use super::Journal;
-use super::files::Files;
 use crate::limits::{
     CONTENDED_FEW_WRITERS_MAX, CONTENDED_LATENCY_US_MIN, CONTENDED_SHARDS_MIN,
-    CONTENDED_WAIT_FACTOR, CONTENDED_WAIT_MS_MAX, JOURNAL_ENTRY_BYTES_MAX,
+    CONTENDED_WAIT_FACTOR, JOURNAL_ENTRY_BYTES_MAX,
 };
 use crate::log::write_plan::WriteOp;
 use crate::shard::hosted::Hosted;
@@ -31,16 +30,6 @@ impl Contention {
             let wait_ms = CONTENDED_WAIT_FACTOR * latency_us / 1000;
             Contention::ManyWriters { wait_ms }
         }
-    }
-
-    /// How long entries without room may wait, after `waited_ms` without a block. They do not wait for checkpoints here, because
-    /// a checkpoint can depend on them. A journal needs two files to work without a pause.
-    pub(super) fn file_wait_ms(self, files: &Files, waited_ms: u64) -> Option<u64> {
-        let Contention::ManyWriters { wait_ms } = self else {
-            return None;
-        };
-        let left_ms = CONTENDED_WAIT_MS_MAX.saturating_sub(waited_ms);
-        (files.is_growing && files.created < 2 && left_ms > 0).then(|| wait_ms.min(left_ms))
     }
 }
 
@@ -79,16 +68,4 @@ fn only_many_shards_on_a_slow_disk_contend() {
     assert_eq!(Contention::of(32, 30, 1_000), Contention::None);
     assert_eq!(Contention::of(32, 3, 10_000), Contention::FewWriters);
     assert_eq!(Contention::of(32, 30, 10_000), many(80));
-}
-
-#[test]
-fn many_writers_wait_for_the_first_two_files_for_a_limited_time() {
-    let (many, mut files) = (Contention::ManyWriters { wait_ms: 2_000 }, Files::default());
-    assert_eq!(many.file_wait_ms(&files, 0), None);
-    files.is_growing = true;
-    let waits = [0, 2_000, 3_000].map(|waited_ms| many.file_wait_ms(&files, waited_ms));
-    assert_eq!(waits, [Some(2_000), Some(1_000), None]);
-    assert_eq!(Contention::FewWriters.file_wait_ms(&files, 0), None);
-    files.created = 2;
-    assert_eq!(many.file_wait_ms(&files, 0), None);
 }

@@ -20,8 +20,8 @@ use crate::io::segment_file::SegmentFile;
 use crate::io::volume::volume_of;
 use crate::io::{blocking, clock, files, random};
 use crate::limits::{
-    JOURNAL_BLOCK_BYTES_MAX, JOURNAL_FILE_BYTES, JOURNAL_FILLS_MAX, JOURNAL_FREE_BYTES_MIN,
-    JOURNAL_RETRY_MS, PAGE_BYTES,
+    CONTENDED_WAIT_MS_MAX, JOURNAL_BLOCK_BYTES_MAX, JOURNAL_FILE_BYTES, JOURNAL_FILLS_MAX,
+    JOURNAL_FREE_BYTES_MIN, JOURNAL_RETRY_MS, PAGE_BYTES,
 };
 use crate::log::files::{FRESH_SUFFIX, JOURNAL_SUFFIX};
 use crate::log::journal::{Lap, head};
@@ -89,6 +89,16 @@ impl Files {
         let is_urgent = self.created > 0 || matches!(contention, Contention::ManyWriters { .. });
         let one_more = |it| (it < JOURNAL_FILLS_MAX || is_urgent).then_some(it + 1);
         fills.fetch_update(Relaxed, Relaxed, one_more).is_ok()
+    }
+
+    /// How long entries without room may wait, after `waited_ms` without a block. They do not wait for checkpoints here, because
+    /// a checkpoint can depend on them. A journal needs two files to work without a pause.
+    pub(super) fn creation_wait_ms(&self, contention: Contention, waited_ms: u64) -> Option<u64> {
+        let Contention::ManyWriters { wait_ms } = contention else {
+            return None;
+        };
+        let left_ms = CONTENDED_WAIT_MS_MAX.saturating_sub(waited_ms);
+        (self.is_growing && self.created < 2 && left_ms > 0).then(|| wait_ms.min(left_ms))
     }
 
     /// Opens a free file. False if there is none.
@@ -252,4 +262,16 @@ fn only_an_unused_journal_with_few_writers_waits_for_the_fills_of_others() {
     files.created = 1;
     assert!(files.begin_fill(&fills, Contention::None));
     assert_eq!(fills.into_inner(), JOURNAL_FILLS_MAX + 2);
+}
+
+#[test]
+fn many_writers_wait_for_the_first_two_files_for_a_limited_time() {
+    let (many, mut files) = (Contention::ManyWriters { wait_ms: 2_000 }, Files::default());
+    assert_eq!(files.creation_wait_ms(many, 0), None);
+    files.is_growing = true;
+    let waits = [0, 2_000, 3_000].map(|waited_ms| files.creation_wait_ms(many, waited_ms));
+    assert_eq!(waits, [Some(2_000), Some(1_000), None]);
+    assert_eq!(files.creation_wait_ms(Contention::FewWriters, 0), None);
+    files.created = 2;
+    assert_eq!(files.creation_wait_ms(many, 0), None);
 }

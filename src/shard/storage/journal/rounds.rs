@@ -142,7 +142,7 @@ impl Writer {
         }
         self.is_patient = false;
         let contention = self.storage.contention(journal);
-        let wait_ms = contention.file_wait_ms(&journal.files.borrow(), self.waited_ms);
+        let wait_ms = (journal.files.borrow()).creation_wait_ms(contention, self.waited_ms);
         if let Some(wait_ms) = wait_ms {
             self.waited_ms += wait_ms;
             let is_settled = || has_room() || !journal.files.borrow().is_growing;
