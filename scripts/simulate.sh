@@ -50,7 +50,7 @@ proofs=(
 storm_proofs=(
     MetadataIsNotSynced:1
     AnswersBeforeCommit:2
-    EmptyNodesFoundAlone:757
+    EmptyNodesFoundAlone:881
     AnyReplicaIsElected:7
     EveryLeaverIsEligible:2
     StaleProposalsCount:809
