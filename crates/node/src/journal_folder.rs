@@ -42,6 +42,8 @@ pub struct JournalFolder {
     data_dir: PathBuf,
     /// Held during each change of `meta.properties`. True after a failed replacement, which a power cut may still undo.
     changing: Mutex<bool>,
+    /// The names of the files that wait in [`add`](Self::add).
+    queued: Mutex<BTreeSet<String>>,
     /// The size of the files that the running shards have created and not removed.
     #[doc(hidden)]
     pub bytes: AtomicU64,
@@ -58,6 +60,7 @@ impl JournalFolder {
         JournalFolder {
             data_dir: data_dir.to_owned(),
             changing: Mutex::default(),
+            queued: Mutex::default(),
             bytes: AtomicU64::default(),
             reclaimed_bytes: AtomicU64::default(),
             fills: AtomicUsize::default(),
@@ -66,24 +69,46 @@ impl JournalFolder {
 
     /// Creates the folder, unless another core has done so. Returns its path.
     pub fn create(&self) -> io::Result<PathBuf> {
-        let (_held, meta, text) = self.begin_change()?;
+        // An empty mount point must stay empty.
+        self.data_dir.join(META_PROPERTIES).metadata()?;
         let folder = self.data_dir.join(JOURNAL_FOLDER);
+        // This syncs, so the other cores must not wait for it.
         create_directory(&folder)?;
+        let (_held, meta, text) = self.begin_change()?;
         if !text.contains(&mark()) {
             replace(&meta, (text + &mark()).as_bytes())?;
         }
         Ok(folder)
     }
 
-    /// Notes a file of the folder as needed. Call this before its first entry.
+    /// Notes a file of the folder as needed. Call this before its first entry. After an error, it may be noted anyway, so
+    /// [remove](Self::remove) it.
+    ///
+    /// Concurrent calls share one replacement of `meta.properties`, because its two syncs are slow on a saturated disk.
     pub fn add(&self, file: &Path) -> io::Result<()> {
-        let (mut is_unsynced, meta, text) = self.begin_change()?;
+        let name = file.file_name().unwrap_or_default().display().to_string();
+        self.queued().insert(name.clone());
+        let change = self.begin_change();
+        if !self.queued().remove(&name) {
+            return Ok(()); // Another call has stored it.
+        }
+        let (mut is_unsynced, meta, mut text) = change?;
         // An editor may have dropped the end of the last line.
-        let gap = if text.ends_with('\n') { "" } else { "\n" };
-        let name = file.file_name().unwrap_or_default().display();
-        let replaced = replace(&meta, format!("{text}{gap}{NEEDED}{name}\n").as_bytes());
+        if !text.ends_with('\n') {
+            text.push('\n');
+        }
+        let others = self.queued().clone();
+        for name in others.iter().chain([&name]) {
+            text.extend([NEEDED, name, "\n"]);
+        }
+        let replaced = replace(&meta, text.as_bytes());
         *is_unsynced = replaced.is_err();
-        replaced
+        // After a failure, the others make their own attempts.
+        replaced.map(|()| self.queued().retain(|it| !others.contains(it)))
+    }
+
+    fn queued(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.queued.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes that a start may do without these files. This works on a full disk.
@@ -232,9 +257,58 @@ pub fn left(data_dir: &Path) -> BTreeSet<TopicPartition> {
 #[cfg(test)]
 mod tests {
     use std::fs;
+    use std::os::unix::fs::MetadataExt;
 
     use super::*;
     use crate::log::files::MetaProperties;
+
+    /// Adds files that all wait for the lock. Returns `meta.properties` as each call has left it.
+    fn add_together(folder: &JournalFolder, files: &[PathBuf; 4]) -> [io::Result<fs::File>; 4] {
+        let add = |file: &Path| {
+            folder.add(file)?;
+            fs::File::open(folder.data_dir.join(META_PROPERTIES))
+        };
+        std::thread::scope(|scope| {
+            let held = folder.changing.lock().unwrap();
+            let threads = files.each_ref().map(|file| scope.spawn(|| add(file)));
+            while folder.queued().len() < files.len() {
+                std::thread::yield_now();
+            }
+            drop(held);
+            threads.map(|it| it.join().unwrap())
+        })
+    }
+
+    #[test]
+    fn files_that_wait_together_share_one_replacement_unless_it_fails() {
+        let data = tempfile::tempdir().unwrap();
+        let meta = data.path().join(META_PROPERTIES);
+        fs::write(&meta, "directory.id=AAAAAAAAAAAAAAAAAAAAAQ\n").unwrap();
+        let folder = JournalFolder::of(data.path());
+        let files = [0, 1, 2, 3].map(|it| folder.create().unwrap().join(format!("{it}-0.journal")));
+
+        // The path of the file just fits into PATH_MAX, and that of its replacement does not.
+        let padding = "/".repeat(4096 - meta.as_os_str().len());
+        let long_path = format!("{}{padding}", data.path().display());
+        let failing = JournalFolder::of(Path::new(&long_path));
+        assert!(failing.begin_change().is_ok());
+        assert!(add_together(&failing, &files).iter().all(Result::is_err));
+
+        // An open file keeps its inode number from being used again.
+        let versions = add_together(&folder, &files).map(Result::unwrap);
+        let inodes = versions.each_ref().map(|it| it.metadata().unwrap().ino());
+        assert_eq!(inodes, [inodes[0]; 4]);
+        let mut listed = needed(data.path()).unwrap();
+        listed.sort();
+        assert_eq!(listed, files);
+    }
+
+    #[test]
+    fn a_directory_without_its_identity_gets_no_folder() {
+        let data = tempfile::tempdir().unwrap();
+        assert!(JournalFolder::of(data.path()).create().is_err());
+        assert_eq!(fs::read_dir(data.path()).unwrap().count(), 0);
+    }
 
     #[test]
     fn the_directory_is_as_before_once_the_journals_are_gone() {
