@@ -287,7 +287,7 @@ mod tests {
         let folder = JournalFolder::of(data.path());
         let files = [0, 1, 2, 3].map(|it| folder.create().unwrap().join(format!("{it}-0.journal")));
 
-        // The path of the file just fits into PATH_MAX, and that of its replacement does not.
+        // With this padding, `meta.properties` is readable, but the path of its temporary file exceeds PATH_MAX.
         let padding = "/".repeat(4096 - meta.as_os_str().len());
         let long_path = format!("{}{padding}", data.path().display());
         let failing = JournalFolder::of(Path::new(&long_path));
