@@ -121,9 +121,9 @@ pub const WRITE_BYTES_MAX: u64 = 4 << 20;
 /// memory.
 pub const TAIL_POOL_BYTES_MAX: usize = 32 << 20;
 
-/// The part of that memory, for all shards together, that partitions without readers may fill. A first consumer still finds a burst
-/// in memory, but many shards do not cycle through gigabytes that nobody reads.
-pub(crate) const UNREAD_TAILS_BYTES_MAX: usize = 192 << 20;
+/// The part of that memory, for all shards together, that partitions without readers may fill. A first consumer still finds a short
+/// burst in memory. A larger budget slows the start of a load, because requests wait while the kernel zeroes the new pages.
+pub(crate) const UNREAD_TAILS_BYTES_MAX: usize = 32 << 20;
 
 /// A partition counts as having readers for this many passes of upkeep after a read. Five minutes is the longest pause between
 /// two polls that a consumer allows itself by default.

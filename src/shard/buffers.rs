@@ -95,8 +95,8 @@ mod tests {
 
     #[test]
     fn more_shards_do_not_keep_more_unread_records() {
-        for shards in [12, 32, 256] {
-            assert!(shards * Buffers::of_shard(shards).unread_tail_bytes <= 192 << 20);
+        for shards in [2, 4, 12, 32, 256] {
+            assert!(shards * Buffers::of_shard(shards).unread_tail_bytes <= TAIL_POOL_BYTES_MAX);
         }
     }
 
