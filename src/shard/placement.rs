@@ -13,7 +13,7 @@ use std::time::Duration;
 use crate::base::ShardId;
 use crate::io::clock::mono_us;
 use crate::io::timer::{TaskBell, sleep};
-use crate::io::{cpu_clock, executor, random};
+use crate::io::{blocking, cpu_clock, executor, random};
 use crate::limits::{
     GATHERED_BUSY_SECONDS_MIN, GATHERED_PARTITIONS_MAX, PLACEMENT_RETRY_DOUBLINGS_MAX,
     PLACEMENT_RETRY_MS, SATURATED_UTILIZATION, SATURATED_WINDOWS_MIN, SATURATION_WINDOW_MS,
@@ -104,6 +104,8 @@ impl Placement {
         loop {
             let (size, is_active) = (set.size(), set.contains(shard.id));
             shard.metrics.active.set(is_active.into());
+            // Reads wait for the disk. Spreading the partitions for their sake would add the writes of further journals.
+            blocking::scale_reads(set.shards_served_by(shard.id));
             if !is_active || set.is_full() {
                 shard.new_work.rung().await;
                 continue;
@@ -233,8 +235,12 @@ struct Usage {
     now_us: u64,
     cpu: Duration,
     idle: Duration,
+    /// Large compressed batches keep another thread of the shard busy, while its own is idle.
+    decompression: Duration,
     appended_bytes: u64,
     journal_bytes: u64,
+    /// The thousandths of the budget for waiting fetches that are in use.
+    fetch_budget_used: u64,
 }
 
 impl Usage {
@@ -245,9 +251,11 @@ impl Usage {
             now_us: mono_us(),
             cpu: cpu.and_then(Result::ok).unwrap_or_default(),
             idle: executor::idle_time(),
+            decompression: blocking::decompression_time(),
             appended_bytes: shard.metrics.record_bytes_in.get()
                 + shard.partitions.copied_bytes.get(),
             journal_bytes: shard.partitions.storage.journal_demand_bytes(),
+            fetch_budget_used: shard.clients.responses.fetch_budget_used(),
         }
     }
 
@@ -256,9 +264,10 @@ impl Usage {
         let appended = self.appended_bytes.wrapping_sub(before.appended_bytes);
         let journaled = self.journal_bytes.wrapping_sub(before.journal_bytes);
         let busy = (self.cpu.saturating_sub(before.cpu))
+            .max(self.decompression.saturating_sub(before.decompression))
             .max(time(appended, SHARD_APPEND_BYTES_PER_SECOND))
             .max(time(journaled, SHARD_JOURNAL_BYTES_PER_SECOND));
-        self.thousandths(before, busy)
+        self.thousandths(before, busy).max(self.fetch_budget_used)
     }
 
     /// A shard that shares its core with another process can be without idle time, although it gets little CPU time.

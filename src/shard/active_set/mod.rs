@@ -58,6 +58,14 @@ impl ActiveSet {
         usize::from(self.size()) == self.shards.len()
     }
 
+    /// The number of shards whose partitions gather on this one, including itself.
+    pub(super) fn shards_served_by(&self, shard: ShardId) -> usize {
+        match self.contains(shard) {
+            true => self.shards.len().div_ceil(self.size().into()),
+            false => 1,
+        }
+    }
+
     /// Changes the size, unless another shard has just done so.
     pub(super) fn resize(&self, from: u16, to: u16) {
         let to = to.min(self.shards.len() as u16);

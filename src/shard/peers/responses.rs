@@ -141,6 +141,12 @@ impl Responses {
         self.fetch_bytes() <= self.memory.scaled(self.fetch_bytes_full)
     }
 
+    /// The thousandths of the budget for waiting fetches that are in use.
+    pub(crate) fn fetch_budget_used(&self) -> u64 {
+        let budget = self.memory.scaled(self.fetch_bytes_full).max(1);
+        (self.fetch_bytes() * 1000 / budget) as u64
+    }
+
     pub(crate) fn charge_fetch(&self, bytes: usize) -> FetchCharge<'_> {
         self.fetch_bytes.update(|it| it + bytes);
         let total = &self.fetch_bytes;

@@ -1,13 +1,78 @@
 //! Placement on real shards, with the test as the control thread.
 
+use std::sync::{Barrier, mpsc};
+
+use futures_util::future::{join, join_all};
+
 use super::*;
 use crate::base::{LeaderEpoch, Offset};
+use crate::io::timer::in_time;
 use crate::node::calls::handover::Step;
 use crate::protocol::records::BatchBuilder;
 use crate::shard::handover::tests::{PARTITIONS, on_two_shards};
 
 fn placement_of(shard: &Rc<Shard>) -> Rc<Placement> {
     Placement::new(shard, ActiveSet::of(&shard.image()).unwrap())
+}
+
+/// Makes this shard the only active one, and has it watch its load.
+async fn gather_on(shard: &Rc<Shard>) -> Arc<ActiveSet> {
+    let placement = placement_of(shard);
+    placement.set.resize(2, 1);
+    shard.spawn(placement.clone().watch_saturation());
+    executor::yield_to_io().await;
+    placement.set.clone()
+}
+
+async fn await_growth(set: &ActiveSet) {
+    let has_grown = in_time(30_000, async {
+        while !set.is_full() {
+            sleep(Duration::from_millis(SATURATION_WINDOW_MS)).await;
+        }
+    });
+    assert!(has_grown.await.is_some());
+}
+
+#[test]
+fn the_set_grows_while_batches_wait_for_their_decompression() {
+    on_two_shards(async |node| {
+        let set = gather_on(&node.shards[0]).await;
+        let (end, ended) = mpsc::channel();
+        let job = blocking::open(move || Ok(ended.recv().is_ok()));
+        let growth = async {
+            await_growth(&set).await;
+            end.send(()).unwrap();
+        };
+        assert!(join(job, growth).await.0.unwrap());
+        let total = blocking::decompression_time();
+        sleep(Duration::from_millis(1)).await;
+        assert_eq!(blocking::decompression_time(), total);
+    });
+}
+
+#[test]
+fn the_set_grows_while_waiting_fetches_fill_their_budget() {
+    on_two_shards(async |node| {
+        let set = gather_on(&node.shards[0]).await;
+        let (responses, mut charges) = (&node.shards[0].clients.responses, Vec::new());
+        while responses.may_fetches_wait() {
+            charges.push(responses.charge_fetch(1 << 20));
+        }
+        await_growth(&set).await;
+    });
+}
+
+#[test]
+fn a_gathered_load_keeps_the_reading_threads_of_all_shards() {
+    on_two_shards(async |node| {
+        gather_on(&node.shards[0]).await;
+        let barrier = Arc::new(Barrier::new(4));
+        let reads = [(); 4].map(|()| {
+            let barrier = barrier.clone();
+            blocking::read(move || Ok(barrier.wait()))
+        });
+        assert!(in_time(30_000, join_all(reads)).await.is_some());
+    });
 }
 
 #[test]
@@ -73,8 +138,10 @@ fn bytes_that_bypass_the_journal_count_less() {
         now_us,
         cpu: Duration::ZERO,
         idle: Duration::ZERO,
+        decompression: Duration::ZERO,
         appended_bytes,
         journal_bytes,
+        fetch_budget_used: 0,
     };
     let second =
         |journaled| usage(1_000_000, 64 << 20, journaled).utilization_since(&usage(0, 0, 0));

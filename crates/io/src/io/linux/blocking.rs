@@ -14,11 +14,15 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Poll, Waker};
+use std::time::{Duration, Instant};
 
 use super::event::{EventFd, EventWaiter};
 use super::threads::{Employer, Threads};
 use crate::io::condition::Condition;
 use crate::limits::{BLOCKING_JOBS_MAX, STRANGERS_MAX};
+
+/// The threads that read for the partitions of one shard.
+const READ_THREADS: usize = 2;
 
 thread_local! {
     static POOLS: RefCell<Option<Rc<Pools>>> = const { RefCell::new(None) };
@@ -50,6 +54,9 @@ struct Pool {
     next: Cell<u64>,
     /// Jobs that have not ended, including those whose caller was dropped.
     open: Cell<usize>,
+    /// The start of the current period with open jobs, and the length of all earlier ones.
+    busy_since: Cell<Option<Instant>>,
+    busy_before: Cell<Duration>,
     waiting: RefCell<HashMap<u64, Waker>>,
     turns: Condition,
 }
@@ -65,7 +72,7 @@ pub(super) fn start(employer: &Employer, spawn: Spawn) -> io::Result<()> {
     let pool = |kind, threads, nice| start_pool(employer.threads(kind, threads, nice), spawn);
     let pools = Pools {
         upkeep: pool("io", 2, 0)?,
-        reads: pool("read", 2, 0)?,
+        reads: pool("read", READ_THREADS, 0)?,
         searches: pool("find", 1, 0)?,
         batches: pool("open", 1, 0)?,
         // About a tenth of a core that another thread needs. So busy cores still accept clients.
@@ -89,6 +96,8 @@ fn start_pool(threads: Threads, spawn: Spawn) -> io::Result<Rc<Pool>> {
         }),
         next: Cell::new(0),
         open: Cell::new(0),
+        busy_since: Cell::default(),
+        busy_before: Cell::default(),
         waiting: RefCell::default(),
         turns: Condition::default(),
     });
@@ -123,7 +132,7 @@ async fn collect(pool: Rc<Pool>, waiter: EventWaiter) {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner),
         );
-        pool.open.set(pool.open.get() - jobs.len());
+        pool.end_jobs(jobs.len());
         for id in jobs {
             let waiting = pool.waiting.borrow_mut().remove(&id);
             waiting.into_iter().for_each(Waker::wake);
@@ -137,7 +146,40 @@ impl Pool {
     async fn turn(&self) {
         let has_room = || self.open.get() < BLOCKING_JOBS_MAX;
         self.turns.until(has_room).await;
-        self.open.set(self.open.get() + 1);
+        self.begin_job();
+    }
+
+    fn begin_job(&self) {
+        if self.open.replace(self.open.get() + 1) == 0 {
+            self.busy_since.set(Some(Instant::now()));
+        }
+    }
+
+    fn end_jobs(&self, count: usize) {
+        self.open.update(|open| open - count);
+        if self.open.get() == 0 {
+            self.busy_before.set(self.busy_time());
+            self.busy_since.set(None);
+        }
+    }
+
+    fn busy_time(&self) -> Duration {
+        let current = self.busy_since.get().map(|it| it.elapsed());
+        self.busy_before.get() + current.unwrap_or_default()
+    }
+}
+
+/// The total time for which the current shard has had jobs of [`open`], which share one thread.
+#[doc(hidden)]
+pub fn decompression_time() -> Duration {
+    pool(|pools| &pools.batches).map_or(Duration::ZERO, |it| it.busy_time())
+}
+
+/// Allows the current shard as many threads for [`read`] as this number of shards would have.
+#[doc(hidden)]
+pub fn scale_reads(shards: usize) {
+    if let Ok(pool) = pool(|pools| &pools.reads) {
+        pool.threads.set_max(READ_THREADS * shards);
     }
 }
 
@@ -232,7 +274,7 @@ where
     if pool.open.get() >= 4 * STRANGERS_MAX {
         return Err(io::Error::other("too many handshakes wait"));
     }
-    pool.open.set(pool.open.get() + 1);
+    pool.begin_job();
     submit(pool, erase(job)).await.map(restore)
 }
 

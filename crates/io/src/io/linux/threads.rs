@@ -5,7 +5,7 @@ use std::io;
 use std::mem::size_of;
 use std::os::unix::thread::JoinHandleExt;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, Once, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
@@ -59,7 +59,7 @@ impl Employer {
         Threads(Arc::new(Shared {
             name: format!("{}-{kind}", self.name),
             cores: self.cores,
-            max,
+            max: max.into(),
             nice,
             queue: Mutex::default(),
         }))
@@ -72,7 +72,7 @@ pub(super) struct Threads(Arc<Shared>);
 struct Shared {
     name: String,
     cores: libc::cpu_set_t,
-    max: usize,
+    max: AtomicUsize,
     nice: i32,
     queue: Mutex<Queue>,
 }
@@ -96,6 +96,11 @@ impl Queue {
 }
 
 impl Threads {
+    /// Threads beyond a lower limit end once they have been idle for long enough.
+    pub(super) fn set_max(&self, max: usize) {
+        self.0.max.store(max, Relaxed);
+    }
+
     pub(super) fn run(&self, job: Job) {
         let mut queue = self.0.queue();
         if let Some(idle) = queue.idle.pop() {
@@ -108,7 +113,7 @@ impl Threads {
                 .fetch_update(Relaxed, Relaxed, |it| it.checked_sub(1))
                 .is_ok()
         };
-        if queue.threads == 0 || queue.threads < self.0.max && take_extra() {
+        if queue.threads == 0 || queue.threads < self.0.max.load(Relaxed) && take_extra() {
             queue.threads += 1;
             if let Err(error) = self.start() {
                 queue.lose_thread();

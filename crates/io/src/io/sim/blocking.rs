@@ -6,6 +6,7 @@ use std::future::poll_fn;
 use std::io;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
+use std::time::Duration;
 
 use super::{executor, fs};
 
@@ -43,6 +44,16 @@ where
     })
     .await
 }
+
+/// Simulated jobs need no processor.
+#[doc(hidden)]
+pub fn decompression_time() -> Duration {
+    Duration::ZERO
+}
+
+/// Simulated jobs need no threads.
+#[doc(hidden)]
+pub fn scale_reads(_shards: usize) {}
 
 pub use run as read;
 pub use run as search;
