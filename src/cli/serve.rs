@@ -99,7 +99,10 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<Settled, BootError> {
         Some(text) => CoreChoice::parse(text)?,
         None => CoreChoice::All,
     };
-    let Placement { cores, is_pinned } = topology::place(&choice)?;
+    let Placement {
+        mut cores,
+        is_pinned,
+    } = topology::place(&choice)?;
     let mut flags = config::Flags {
         config: args.config,
         data_dir: args.data_dir,
@@ -128,6 +131,11 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<Settled, BootError> {
         loaded = joined;
     }
     let (broker, warnings) = loaded;
+    if is_pinned && !matches!(choice, CoreChoice::These(_)) {
+        // A light load gathers on the first shard, so brokers that share a host need different cores for it.
+        let first = (i64::from(broker.node_id.0) - 1).rem_euclid(cores.len() as i64);
+        cores.rotate_left(first as usize);
+    }
     let config = BootConfig {
         broker,
         warnings,

@@ -136,6 +136,11 @@ fn shards_are_pinned_only_if_they_have_all_cores() {
         cores_of_first_shard(Options::default()),
         cores[0].to_string()
     );
+    assert_eq!(
+        cores_of_first_shard(Options::default().set("node.id", 2)),
+        cores[1].to_string(),
+        "two nodes on a host gather their loads on different cores"
+    );
     assert!(cores_of_first_shard(Options::default().one_shard()).contains(['-', ',']));
 }
 
