@@ -241,6 +241,22 @@ impl TwoShards {
     }
 }
 
+#[test]
+fn a_partition_keeps_its_figures_of_remote_storage() {
+    on_two_shards(async |node| {
+        node.hosted(FIRST).remote.is_known.set(true);
+        node.hosted(FIRST).remote.is_troubled.set(true);
+        for _ in 0..2 {
+            node.hand_over(FIRST).await;
+            let remote = &node.hosted(FIRST).remote;
+            assert!(remote.has_sizes() && remote.is_troubled.get());
+        }
+        node.hosted(FIRST).remote.has_lost_copy.set(true);
+        node.hand_over(FIRST).await;
+        assert!(!node.hosted(FIRST).remote.has_sizes());
+    });
+}
+
 fn member() -> Arc<Member> {
     Arc::new(Member {
         group: "g".into(),

@@ -1,5 +1,8 @@
 //! Counts a partition's unsynced bytes in the page cache towards the limit of its data directory.
 
+#[cfg(all(test, not(feature = "sim")))]
+mod tests;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 

@@ -61,6 +61,9 @@ impl Hosted {
             load: self.load.get(),
             home: self.load.home.get(),
             leader_core: self.health.leader_core.get(),
+            // The next owner does not know of a lost copy, so it would report too little lag.
+            has_remote_sizes: self.remote.has_sizes() && !self.remote.has_lost_copy.get(),
+            has_remote_trouble: self.remote.is_troubled.get(),
             shares: Vec::new(),
             coordinator: None,
         }
@@ -86,6 +89,8 @@ impl Hosted {
         hosted.load.set(parcel.load);
         hosted.load.home.set(parcel.home);
         hosted.health.leader_core.set(parcel.leader_core);
+        hosted.remote.inherits_sizes.set(parcel.has_remote_sizes);
+        hosted.remote.is_troubled.set(parcel.has_remote_trouble);
         hosted
     }
 }

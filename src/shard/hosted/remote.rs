@@ -11,6 +11,8 @@ use crate::tier::segment::SegmentId;
 pub(crate) struct RemoteState {
     /// True once the catalog has all its segments. Before that, an offset without a segment is not out of range.
     pub is_known: Cell<bool>,
+    /// True if the catalog was complete for the previous shard. All shards share it.
+    pub inherits_sizes: Cell<bool>,
     /// True while the log start stays, although the catalog has no segment for it. The store may have one.
     pub doubts_start: Cell<bool>,
     /// Counts the local segments that were deleted.
@@ -59,6 +61,11 @@ pub(crate) enum Round {
 }
 
 impl RemoteState {
+    /// True if the catalog gives the size of all its segments.
+    pub(crate) fn has_sizes(&self) -> bool {
+        self.is_known.get() || self.inherits_sizes.get()
+    }
+
     /// True if a reader that has found nothing will hear of a change.
     pub(crate) fn is_loading(&self) -> bool {
         self.loads.get() > 0

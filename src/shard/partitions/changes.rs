@@ -236,6 +236,7 @@ impl Partitions {
         let parcel = hosted.pack(&mut effects);
         self.storage.apply(hosted, &mut effects);
         self.storage.count_unwritten(hosted);
+        hosted.count_buffered();
         self.storage.files.forget_partition(hosted.id);
         hosted.free_if_ended();
         self.metrics.collect(hosted.id.topic, &hosted.meter);
@@ -262,6 +263,7 @@ impl Partitions {
         let hosted = Hosted::unpack(parcel, topic, &self.storage.pool);
         self.insert(hosted.clone());
         self.storage.count_unwritten(&hosted);
+        hosted.count_buffered();
         self.storage.release(&hosted);
         self.storage.delete_files(&hosted);
         if hosted.epoch_file.get() != EpochFile::Current {

@@ -164,7 +164,7 @@ impl Remote {
             hosted.remote.has_lost_copy.get()
                 || remote.covered_end(Lineage::of(log), start, *end) < *end
         });
-        hosted.remote.is_known.get().then(|| Sizes {
+        hosted.remote.has_sizes().then(|| Sizes {
             bytes: remote.bytes(),
             lag_bytes: uncopied.map(|it| u64::from(it.0.size_bytes)).sum(),
         })

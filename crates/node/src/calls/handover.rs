@@ -83,6 +83,9 @@ pub struct Parcel {
     pub home: Option<ShardId>,
     /// The last leader that it has followed, and that leader's core for the partition.
     pub leader_core: Option<(NodeId, ShardId)>,
+    /// The status of tiered storage that the new owner reports until its first round.
+    pub has_remote_sizes: bool,
+    pub has_remote_trouble: bool,
     /// Its share-partitions. Only the shards know their type.
     pub shares: Vec<Box<dyn Any + Send>>,
     /// Set for a partition of an internal topic. Only the shards know its type.
