@@ -136,7 +136,7 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_shard_active",
-        "0 while adaptive placement moves busy partitions and connections away from the core, otherwise 1",
+        "1 if adaptive placement uses the core for busy partitions and connections, and 0 if the load does not need it",
         |m| &m.active,
     ),
     ("ringlog_share_sessions", "Open share sessions", |m| {

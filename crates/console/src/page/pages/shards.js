@@ -17,7 +17,7 @@ export function Shards() {
   return html`
     <${Heading}
       title="Shards"
-      about="Each shard is a thread on its own core. A tile is a partition, and its area is its size on disk."
+      about="Each shard is a thread on its own core. By default, a light load gathers on the first shards. A tile is a partition, and its area is its size on disk."
     />
     <${Loaded} from=${shards}>${({ shards }) => html`<${Maps} shards=${shards} />`}<//>
   `;

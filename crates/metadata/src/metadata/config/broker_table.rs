@@ -537,7 +537,7 @@ pub(super) const IN_EFFECT: &[ConfigDef] = defs! {
     long "ringlog.balance.bytes.per.second" = "33554432", at_least(0),
         in_effect("Partitions move to another core if the loads of two cores differ by this much. A batch counts 4 KiB more. 0: never.");
     string "ringlog.placement" = "adaptive", one_of(&["even", "adaptive"]),
-        in_effect("even: partitions and connections are always spread over all cores. adaptive: a light load gathers on few cores.");
+        in_effect("even: partitions and connections are always spread over all cores. adaptive: a light load gathers on few cores. The default is even if ringlog.balance.bytes.per.second is 0.");
     long "ringlog.scrub.interval.ms" = "2419200000",
         in_effect("The time in which all segments are checked for damage once. 0 or less: only after failures.");
     long "ringlog.scrub.max.bytes.per.second" = "2097152", at_least(1),
