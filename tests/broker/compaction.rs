@@ -36,6 +36,12 @@ fn eager() -> Options {
         .set("log.segment.delete.delay.ms", 0)
 }
 
+/// Without a delay, Kafka's cleaner can close a segment during a fetch, which then fails with UNKNOWN_SERVER_ERROR.
+fn delay_deletions(broker: &Broker, topic: &str) {
+    let mut connection = broker.connect();
+    connection.configure(TOPIC_RESOURCE, topic, "file.delete.delay.ms", Some("60000"));
+}
+
 fn compacted(broker: &Broker, topic: &str) -> Option<i64> {
     files::compacted(&broker.data_dir(), topic)
 }
@@ -100,6 +106,9 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
     }
     let config = [("cleanup.policy", "compact"), ("segment.bytes", "1048576")];
     broker.connect().create_topic("latest", 1, &config);
+    if broker.kind() == Kind::Kafka {
+        delay_deletions(&broker, "latest");
+    }
     let [first, middle, end] = VALUES;
     let (last, _) = run_client(&mut broker, &["churn", "latest", first, middle]);
     assert_eq!(last.len(), 40);
@@ -138,6 +147,7 @@ fn the_last_value_of_each_key_stays_while_clients_write_and_read() {
         !said.lines().any(is_error) && !said.contains("latest-0] WARN"),
         "{said}"
     );
+    delay_deletions(&broker, "latest");
     assert_eq!(
         run_client(&mut broker, &["read", "latest"]),
         (last.clone(), records)
