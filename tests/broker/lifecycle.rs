@@ -227,7 +227,7 @@ fn at_rest_it_is_small() {
     if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(Options::default());
+    let broker = Broker::start(Options::default().two_shards());
     let before = proc::cpu_ms(broker.pid());
     let watched = Instant::now();
     std::thread::sleep(Duration::from_secs(3));
