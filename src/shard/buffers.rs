@@ -4,7 +4,7 @@ use crate::io::memory;
 use crate::limits::{
     BUFFER_MEMORY_EIGHTHS, CROWDED_REQUESTS_DIVISOR, JOURNAL_FILE_BYTES,
     REMOTE_CACHE_MEMORY_DIVISOR, SHARD_ARRIVING_BYTES_MAX, SHARD_IN_FLIGHT_BYTES_MAX,
-    SHARD_MEMORY_BYTES_MIN, SHARD_UNWRITTEN_BYTES_MAX, TAIL_POOL_BYTES_MAX, UNREAD_TAILS_BYTES_MAX,
+    SHARD_MEMORY_BYTES_MIN, SHARD_UNWRITTEN_BYTES_MAX, TAIL_POOL_BYTES_MAX,
 };
 
 /// The default of `ringlog.journal.bytes`.
@@ -42,10 +42,7 @@ impl Buffers {
     pub(crate) fn of_shard(shards: usize) -> Buffers {
         // A simulation must not depend on its host.
         let allowed = memory::allowed_bytes().filter(|_| !cfg!(feature = "sim"));
-        let mut buffers = Buffers::within(allowed.unwrap_or(u64::MAX) / shards as u64);
-        buffers.unread_tail_bytes =
-            (buffers.unread_tail_bytes).min(UNREAD_TAILS_BYTES_MAX / shards);
-        buffers
+        Buffers::within(allowed.unwrap_or(u64::MAX) / shards as u64)
     }
 
     /// The buffers of a shard that has this much memory for everything.
@@ -90,13 +87,6 @@ mod tests {
             let work = it.compaction_keys_bytes + 2 * it.dead_letter_bytes;
             let all = requests + records + work + memory / STATE_MEMORY_DIVISOR;
             assert!(all + it.message_bytes <= memory, "{mib} MiB: {it:?}");
-        }
-    }
-
-    #[test]
-    fn more_shards_do_not_keep_more_unread_records() {
-        for shards in [2, 4, 12, 32, 256] {
-            assert!(shards * Buffers::of_shard(shards).unread_tail_bytes <= TAIL_POOL_BYTES_MAX);
         }
     }
 

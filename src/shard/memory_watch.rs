@@ -37,6 +37,7 @@ impl MemoryWatch {
         }
         publish(shard);
         shard.partitions.storage.pool.begin_second();
+        shard.partitions.storage.unread_tails.expire();
         if shard.id.index() == 0 {
             memory::expire_huge_pages();
             let limit = is_slow_check.then(memory::current_limit_bytes).flatten();

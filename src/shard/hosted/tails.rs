@@ -111,9 +111,9 @@ impl Hosted {
     }
 
     /// Frees written chunks, oldest first, while the shard uses too much memory. A partition without readers has the lower target.
-    pub fn release(&self, unread_target_bytes: usize) {
+    pub fn release(&self, unread_target_bytes: impl FnOnce() -> usize) {
         let target_bytes = match self.reader_passes.get() {
-            0 => unread_target_bytes,
+            0 => unread_target_bytes(),
             _ => self.pool.target_bytes(),
         };
         if self.pool.held_bytes() <= target_bytes {

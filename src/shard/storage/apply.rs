@@ -201,7 +201,7 @@ impl Storage {
             IoFailed
         });
         self.ended(&hosted, op, result, effects);
-        hosted.release(self.buffers.unread_tail_bytes);
+        hosted.release(|| self.unread_tails.claim());
     }
 
     /// Opens a segment's file, and waits for a free descriptor if necessary.

@@ -32,6 +32,7 @@ mod spare;
 pub(crate) mod stray;
 mod syncs;
 mod truncation;
+mod unread_tails;
 mod unwritten;
 pub(crate) mod watchers;
 mod write_backs;
@@ -67,6 +68,7 @@ pub struct Storage {
     pub files: open_files::OpenFiles,
     /// The memory of tails.
     pub pool: Arc<ChunkPool>,
+    pub(crate) unread_tails: unread_tails::UnreadTails,
     disk: DiskRing,
     pub(crate) queue: queue::DiskQueue,
     disk_ops: apply::DiskOps,
@@ -108,6 +110,10 @@ impl Storage {
             pump_buffers: Cell::default(),
             files: open_files::OpenFiles::new(start.descriptors.segment_files - journal_files),
             pool: ChunkPool::new(buffers.tail_pool_bytes),
+            unread_tails: unread_tails::UnreadTails::new(
+                start.memory.clone(),
+                buffers.unread_tail_bytes,
+            ),
             disk: DiskRing::new(DISK_RING_ENTRIES),
             queue: queue::DiskQueue::new(journals.len()),
             disk_ops: Default::default(),
