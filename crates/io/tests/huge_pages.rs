@@ -22,7 +22,8 @@ fn append_on_new_shard(batches: usize) -> TailBuffer {
 
 #[test]
 fn many_shards_with_a_moderate_throughput_write_from_huge_pages() {
-    if !are_allowed() {
+    let policy = std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled");
+    if !are_allowed() || policy.is_ok_and(|it| it.contains("[never]")) {
         return eprintln!("SKIPPED huge_pages: the host forbids them");
     }
     spare_huge_pages();

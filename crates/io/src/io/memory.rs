@@ -54,6 +54,9 @@ enum HugePages {
 
 static HUGE_PAGES: Mutex<HugePages> = Mutex::new(HugePages::Unmanaged);
 
+/// False if the kernel gives huge pages to no process. Mappings for them would then only add page faults.
+static KERNEL_OFFERS_HUGE_PAGES: AtomicBool = AtomicBool::new(false);
+
 /// True in the state `Allowed`, for readers that must not take the lock.
 static HAS_HUGE_PAGES: AtomicBool = AtomicBool::new(false);
 
@@ -98,15 +101,25 @@ fn change_huge_pages(change: fn(HugePages) -> HugePages) {
     HAS_HUGE_PAGES.store(is_allowed, Ordering::Relaxed);
 }
 
-/// True while a high throughput allows huge pages.
+/// True while a high throughput allows huge pages, if the kernel offers them.
 pub(crate) fn has_huge_pages() -> bool {
-    HAS_HUGE_PAGES.load(Ordering::Relaxed)
+    HAS_HUGE_PAGES.load(Ordering::Relaxed) && KERNEL_OFFERS_HUGE_PAGES.load(Ordering::Relaxed)
+}
+
+/// Reads the kernel's policy from its directory in sysfs. Since Linux 6.8, a policy for one size can override the general one.
+fn offers_huge_pages(directory: &Path) -> bool {
+    let policy = |name| fs::read_to_string(directory.join(name)).ok();
+    let for_size = policy("hugepages-2048kB/enabled").filter(|it| !it.contains("[inherit]"));
+    // A sandbox may hide these files, so only an explicit `never` counts.
+    !(for_size.or_else(|| policy("enabled"))).is_some_and(|it| it.contains("[never]"))
 }
 
 /// Forbids transparent huge pages except during high throughput. The kernel fills the gaps of a heap to make them, which can double
 /// the memory of a broker.
 #[doc(hidden)]
 pub fn spare_huge_pages() {
+    let is_offered = offers_huge_pages(Path::new("/sys/kernel/mm/transparent_hugepage"));
+    KERNEL_OFFERS_HUGE_PAGES.store(is_offered, Ordering::Relaxed);
     // If whoever started the process has forbidden them, that stays.
     if prctl(libc::PR_GET_THP_DISABLE, 0) == 0 {
         change_huge_pages(|_| HugePages::Forbidden);
@@ -282,6 +295,22 @@ pub(super) mod tests {
         assert!(matches!(renewed, HugePages::Allowed { .. }));
         assert_eq!(renewed.a_second_later(), HugePages::Forbidden);
         assert_eq!(wait(HugePages::Unmanaged.with_load()), HugePages::Unmanaged);
+    }
+
+    #[test]
+    fn a_kernel_with_the_policy_never_offers_no_huge_pages() {
+        let directory = tempfile::tempdir().unwrap();
+        let set = |name, text| {
+            fs::write(directory.path().join(name), text).unwrap();
+            offers_huge_pages(directory.path())
+        };
+        assert!(offers_huge_pages(directory.path()));
+        assert!(set("enabled", "always [madvise] never\n"));
+        assert!(!set("enabled", "always madvise [never]\n"));
+        fs::create_dir(directory.path().join("hugepages-2048kB")).unwrap();
+        let for_size = "hugepages-2048kB/enabled";
+        assert!(!set(for_size, "always [inherit] madvise never\n"));
+        assert!(set(for_size, "always inherit [madvise] never\n"));
     }
 
     #[test]
