@@ -1,5 +1,7 @@
 //! Huge pages are a state of the whole process, so this test has a process of its own.
 
+use std::path::Path;
+
 use ringlog_io::io::chunk::ChunkPool;
 use ringlog_io::io::memory::{expire_huge_pages, spare_huge_pages};
 use ringlog_io::io::tail_buffer::TailBuffer;
@@ -9,6 +11,11 @@ const MIB: usize = 1 << 20;
 fn are_allowed() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").expect("the status of the process");
     status.contains("THP_enabled:\t1")
+}
+
+fn is_never(policy: impl AsRef<Path>) -> bool {
+    let path = Path::new("/sys/kernel/mm/transparent_hugepage").join(policy);
+    std::fs::read_to_string(path).is_ok_and(|it| it.contains("[never]"))
 }
 
 /// Appends batches of one MiB on a shard of their own.
@@ -22,8 +29,7 @@ fn append_on_new_shard(batches: usize) -> TailBuffer {
 
 #[test]
 fn many_shards_with_a_moderate_throughput_write_from_huge_pages() {
-    let policy = std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled");
-    if !are_allowed() || policy.is_ok_and(|it| it.contains("[never]")) {
+    if !are_allowed() || ["enabled", "hugepages-2048kB/enabled"].iter().any(is_never) {
         return eprintln!("SKIPPED huge_pages: the host forbids them");
     }
     spare_huge_pages();
