@@ -121,9 +121,12 @@ pub const WRITE_BYTES_MAX: u64 = 4 << 20;
 /// memory.
 pub const TAIL_POOL_BYTES_MAX: usize = 32 << 20;
 
-/// The part of that memory, for all shards together, that partitions without readers may fill. A first consumer still finds a short
-/// burst in memory. A larger budget slows the start of a load, because requests wait while the kernel zeroes the new pages.
+/// The part of that memory that partitions without readers may fill, divided among the shards that need it. A first consumer still finds
+/// a short burst in memory. A larger budget slows the start of a load, because requests wait while the kernel zeroes the new pages.
 pub(crate) const UNREAD_TAILS_BYTES_MAX: usize = 32 << 20;
+
+/// A shard's claim to a part of that budget outlasts the tails of quiet partitions. Upkeep and the expiry of claims may each be a second off.
+pub(crate) const UNREAD_TAILS_CLAIM_SECONDS: u8 = (QUIET_MS / 1000) as u8 + 2;
 
 /// A partition counts as having readers for this many passes of upkeep after a read. Five minutes is the longest pause between
 /// two polls that a consumer allows itself by default.

@@ -38,8 +38,8 @@ pub(crate) struct Memory {
     copied: AtomicUsize,
     /// True if readers keep too many chunks that some shard's tails have released.
     pub has_pinned_chunks: AtomicBool,
-    /// The number of shards that have recently written records for a partition without readers.
-    pub unread_tail_writers: AtomicUsize,
+    /// The number of shards that claim a part of the budget for the tails of partitions without readers.
+    pub unread_tail_claims: AtomicUsize,
     /// The shards with a request about many groups, for each [`Bulk`]. The first one has the turn.
     bulk_queues: [Mutex<Vec<ShardId>>; 2],
 }
@@ -81,7 +81,7 @@ impl Memory {
             full_sockets: 0.into(),
             copied: 0.into(),
             has_pinned_chunks: false.into(),
-            unread_tail_writers: 0.into(),
+            unread_tail_claims: 0.into(),
             bulk_queues: Default::default(),
         }
     }

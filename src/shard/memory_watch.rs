@@ -22,6 +22,7 @@ impl MemoryWatch {
 
     /// Call this once a second, with the memory that the state of clients uses on all shards.
     pub(super) fn tick(&mut self, shard: &Shard, state_bytes: usize) {
+        shard.partitions.storage.unread_tails.expire();
         // A simulation must not depend on its host.
         if cfg!(feature = "sim") {
             return;
@@ -37,7 +38,6 @@ impl MemoryWatch {
         }
         publish(shard);
         shard.partitions.storage.pool.begin_second();
-        shard.partitions.storage.unread_tails.expire();
         if shard.id.index() == 0 {
             memory::expire_huge_pages();
             let limit = is_slow_check.then(memory::current_limit_bytes).flatten();

@@ -75,8 +75,16 @@ fn the_hot_tail_is_sent_from_memory() {
     if !is_ringlog() {
         return;
     }
-    for (batch_bytes, total_bytes) in [(64 << 10, 8 * MIB), (1 << 10, MIB)] {
-        let broker = Broker::start(Options::default());
+    let many_shards = Options {
+        shards: 8,
+        ..Options::default()
+    };
+    for (options, batch_bytes, total_bytes) in [
+        (Options::default(), 64 << 10, 8 * MIB),
+        (Options::default(), 1 << 10, MIB),
+        (many_shards, 64 << 10, 6 * MIB),
+    ] {
+        let broker = Broker::start(options);
         let mut connection = broker.connect();
         connection.create_topic("records", 1, &[]);
         fill(&mut connection, 0, batch_bytes, total_bytes);

@@ -201,7 +201,7 @@ impl Storage {
             IoFailed
         });
         self.ended(&hosted, op, result, effects);
-        hosted.release(|| self.unread_tails.claim());
+        hosted.release(|| self.unread_tails.target_bytes(self.pool.held_bytes()));
     }
 
     /// Opens a segment's file, and waits for a free descriptor if necessary.

@@ -112,6 +112,7 @@ impl Storage {
             pool: ChunkPool::new(buffers.tail_pool_bytes),
             unread_tails: unread_tails::UnreadTails::new(
                 start.memory.clone(),
+                start.shards,
                 buffers.unread_tail_bytes,
             ),
             disk: DiskRing::new(DISK_RING_ENTRIES),

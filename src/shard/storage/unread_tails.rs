@@ -1,46 +1,52 @@
-//! The memory in which partitions without readers keep their written records. The shards that write such records divide one budget.
+//! The memory in which partitions without readers keep their written records.
+//!
+//! Each shard may use an equal part of one budget. The shards that need more claim it, and divide the whole budget among them.
+//! This is a target: a shard frees memory only after its own writes, or when a partition becomes quiet.
 
 use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::limits::UNREAD_TAILS_BYTES_MAX;
+use crate::limits::{UNREAD_TAILS_BYTES_MAX, UNREAD_TAILS_CLAIM_SECONDS};
 use crate::shard::memory::Memory;
-
-/// A shard keeps its share for this many passes of upkeep after a write. The first pass may follow at once.
-const SHARE_PASSES: u8 = 2;
 
 pub(crate) struct UnreadTails {
     shared: Arc<Memory>,
-    /// The limit of this shard, however few others need a share.
+    /// What this shard may use without a claim.
+    equal_bytes: usize,
+    /// The limit of this shard, however few others have a claim.
     shard_bytes_max: usize,
-    passes_left: Cell<u8>,
+    claim_seconds_left: Cell<u8>,
 }
 
 impl UnreadTails {
-    pub(super) fn new(shared: Arc<Memory>, shard_bytes_max: usize) -> UnreadTails {
+    pub(super) fn new(shared: Arc<Memory>, shards: usize, shard_bytes_max: usize) -> UnreadTails {
         UnreadTails {
             shared,
+            equal_bytes: (UNREAD_TAILS_BYTES_MAX / shards).min(shard_bytes_max),
             shard_bytes_max,
-            passes_left: Cell::new(0),
+            claim_seconds_left: Cell::new(0),
         }
     }
 
-    /// Claims or renews this shard's share, and returns its current size.
-    pub(super) fn claim(&self) -> usize {
-        let writers = &self.shared.unread_tail_writers;
-        if self.passes_left.replace(SHARE_PASSES) == 0 {
-            writers.fetch_add(1, Relaxed);
+    /// How much this shard may keep. If it holds more than an equal part, this makes or renews its claim.
+    pub(super) fn target_bytes(&self, held_bytes: usize) -> usize {
+        if held_bytes <= self.equal_bytes {
+            return self.equal_bytes;
         }
-        (UNREAD_TAILS_BYTES_MAX / writers.load(Relaxed)).min(self.shard_bytes_max)
+        let claims = &self.shared.unread_tail_claims;
+        if self.claim_seconds_left.replace(UNREAD_TAILS_CLAIM_SECONDS) == 0 {
+            claims.fetch_add(1, Relaxed);
+        }
+        (UNREAD_TAILS_BYTES_MAX / claims.load(Relaxed)).min(self.shard_bytes_max)
     }
 
-    /// Gives up a share that was not renewed. Each pass of upkeep calls this.
+    /// Gives up a claim that was not renewed. Call this once a second.
     pub(crate) fn expire(&self) {
-        let before = self.passes_left.get();
-        self.passes_left.set(before.saturating_sub(1));
+        let before = self.claim_seconds_left.get();
+        self.claim_seconds_left.set(before.saturating_sub(1));
         if before == 1 {
-            self.shared.unread_tail_writers.fetch_sub(1, Relaxed);
+            self.shared.unread_tail_claims.fetch_sub(1, Relaxed);
         }
     }
 }
@@ -49,22 +55,35 @@ impl UnreadTails {
 mod tests {
     use super::*;
 
-    const SHARD_BYTES_MAX: usize = UNREAD_TAILS_BYTES_MAX / 2;
+    const SHARDS: usize = 32;
+    const EQUAL_BYTES: usize = UNREAD_TAILS_BYTES_MAX / SHARDS;
+    const BURST_BYTES: usize = UNREAD_TAILS_BYTES_MAX / 2;
+
+    fn shards() -> [UnreadTails; SHARDS] {
+        let shared = Arc::new(Memory::default());
+        [(); SHARDS].map(|()| UnreadTails::new(shared.clone(), SHARDS, BURST_BYTES))
+    }
+
+    fn write_on_all(shards: &[UnreadTails], held_bytes: usize) -> usize {
+        shards.iter().map(|it| it.target_bytes(held_bytes)).sum()
+    }
 
     #[test]
-    fn only_the_shards_that_write_divide_the_budget() {
-        let shared = Arc::new(Memory::default());
-        let shards = [(); 32].map(|()| UnreadTails::new(shared.clone(), SHARD_BYTES_MAX));
-        let claim_all = || shards.iter().map(UnreadTails::claim).sum::<usize>();
-        let pass = || shards.iter().for_each(UnreadTails::expire);
-        assert_eq!(shards[0].claim(), SHARD_BYTES_MAX);
-        claim_all();
-        assert_eq!(claim_all(), UNREAD_TAILS_BYTES_MAX);
-        pass();
-        assert_eq!(shards[0].claim(), UNREAD_TAILS_BYTES_MAX / 32);
-        pass();
-        assert_eq!(shards[0].claim(), SHARD_BYTES_MAX);
-        (0..5).for_each(|_| pass());
-        assert_eq!(shared.unread_tail_writers.load(Relaxed), 0);
+    fn shards_with_few_records_leave_the_budget_to_a_burst() {
+        let shards = shards();
+        assert_eq!(write_on_all(&shards, EQUAL_BYTES), UNREAD_TAILS_BYTES_MAX);
+        assert_eq!(shards[0].target_bytes(BURST_BYTES), BURST_BYTES);
+    }
+
+    #[test]
+    fn busy_shards_divide_the_budget_until_their_claims_expire() {
+        let shards = shards();
+        write_on_all(&shards, BURST_BYTES);
+        assert_eq!(write_on_all(&shards, BURST_BYTES), UNREAD_TAILS_BYTES_MAX);
+        for _ in 0..UNREAD_TAILS_CLAIM_SECONDS {
+            assert_eq!(shards[0].target_bytes(BURST_BYTES), EQUAL_BYTES);
+            shards.iter().for_each(UnreadTails::expire);
+        }
+        assert_eq!(shards[0].target_bytes(BURST_BYTES), BURST_BYTES);
     }
 }
