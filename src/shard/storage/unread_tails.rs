@@ -3,6 +3,9 @@
 //! Each shard may use an equal part of one budget. The shards that need more claim it, and divide the whole budget among them.
 //! This is a target: a shard frees memory only after its own writes, or when a partition becomes quiet.
 
+#[cfg(all(test, not(feature = "sim")))]
+mod tests;
+
 use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -48,42 +51,5 @@ impl UnreadTails {
         if before == 1 {
             self.shared.unread_tail_claims.fetch_sub(1, Relaxed);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SHARDS: usize = 32;
-    const EQUAL_BYTES: usize = UNREAD_TAILS_BYTES_MAX / SHARDS;
-    const BURST_BYTES: usize = UNREAD_TAILS_BYTES_MAX / 2;
-
-    fn shards() -> [UnreadTails; SHARDS] {
-        let shared = Arc::new(Memory::default());
-        [(); SHARDS].map(|()| UnreadTails::new(shared.clone(), SHARDS, BURST_BYTES))
-    }
-
-    fn write_on_all(shards: &[UnreadTails], held_bytes: usize) -> usize {
-        shards.iter().map(|it| it.target_bytes(held_bytes)).sum()
-    }
-
-    #[test]
-    fn shards_with_few_records_leave_the_budget_to_a_burst() {
-        let shards = shards();
-        assert_eq!(write_on_all(&shards, EQUAL_BYTES), UNREAD_TAILS_BYTES_MAX);
-        assert_eq!(shards[0].target_bytes(BURST_BYTES), BURST_BYTES);
-    }
-
-    #[test]
-    fn busy_shards_divide_the_budget_until_their_claims_expire() {
-        let shards = shards();
-        write_on_all(&shards, BURST_BYTES);
-        assert_eq!(write_on_all(&shards, BURST_BYTES), UNREAD_TAILS_BYTES_MAX);
-        for _ in 0..UNREAD_TAILS_CLAIM_SECONDS {
-            assert_eq!(shards[0].target_bytes(BURST_BYTES), EQUAL_BYTES);
-            shards.iter().for_each(UnreadTails::expire);
-        }
-        assert_eq!(shards[0].target_bytes(BURST_BYTES), BURST_BYTES);
     }
 }

@@ -311,6 +311,8 @@ pub(super) mod tests {
         let for_size = "hugepages-2048kB/enabled";
         assert!(!set(for_size, "always [inherit] madvise never\n"));
         assert!(set(for_size, "always inherit [madvise] never\n"));
+        set("enabled", "always [madvise] never\n");
+        assert!(!set(for_size, "always inherit madvise [never]\n"));
     }
 
     #[test]
