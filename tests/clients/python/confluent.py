@@ -98,6 +98,14 @@ class Confluent:
         ends = {p: self.reader.get_watermark_offsets(TopicPartition(topic, p), timeout=20) for p in partitions}
         return {p: high for p, (_, high) in ends.items()}
 
+    def prepare_group(self, group, topics):
+        """Commits offset 0, so that no member needs `auto.offset.reset`. ../README.md has the reason."""
+        starts = [TopicPartition(topic, p, 0) for topic in topics for p in self.end_offsets(topic)]
+        consumer = Consumer(COMMON | {"group.id": group, "enable.auto.commit": False})
+        results = consumer.commit(offsets=starts, asynchronous=False)
+        scenario.check(all(result.error is None for result in results), f"the first commit: {results}")
+        consumer.close()
+
     def committed(self, group, topic):
         wanted = [TopicPartition(topic, p) for p in self.end_offsets(topic)]
         admin = AdminClient(COMMON)

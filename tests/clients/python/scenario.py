@@ -9,6 +9,7 @@ An adapter has:
   member(group, topics) -> object with poll() -> [(topic, partition, offset, value)], commit({(topic, partition): next}),
                         on_revoked (a callable to set), assigned() -> number of partitions, close()
   committed(group, topic) -> {partition: offset}
+  prepare_group(group, topics), optional: called before the first member joins
 """
 
 import json
@@ -228,6 +229,8 @@ def group_of_three(client):
                  and sum(m.partitions for m in members) == 13)
 
     produced += produce("first", 600)
+    if hasattr(client, "prepare_group"):
+        client.prepare_group("matrix", ["group-one", "group-twelve"])
     a, b, c = (Member(client, ledger, name) for name in "ABC")
     settled([a, b, c], "three members to share the topics")
     produced += produce("second", 600, c.leave)

@@ -173,6 +173,7 @@ pub fn group_of_three() -> usize {
     let ledger = Arc::<Mutex<Ledger>>::default();
     let producer = producer("none", Acks::Idempotent);
     produce(&producer, "first", || ());
+    commit_zero();
     let [a, b, c] = [(); 3].map(|()| Member::join(&ledger));
     settled(
         "three members to share the topics",
@@ -242,12 +243,32 @@ fn restart_broker() {
     assert_eq!(line.trim(), "restarted");
 }
 
-/// The partitions with records, each with the group's offset and its end.
-fn commits() -> Vec<(Place, Offset, Offset)> {
-    let consumer: BaseConsumer = config()
+/// Commits offset 0, so that no member needs `auto.offset.reset`. tests/clients/README.md has the reason.
+fn commit_zero() {
+    let mut starts = TopicPartitionList::new();
+    for topic in TOPICS {
+        for partition in end_offsets(topic).into_keys() {
+            starts
+                .add_partition_offset(topic, partition, Offset::Offset(0))
+                .expect("an offset");
+        }
+    }
+    outsider()
+        .commit(&starts, CommitMode::Sync)
+        .expect("the first commit");
+}
+
+/// A consumer for the group's offsets that does not join it.
+fn outsider() -> BaseConsumer {
+    config()
         .set("group.id", "matrix")
         .create()
-        .expect("a consumer");
+        .expect("a consumer")
+}
+
+/// The partitions with records, each with the group's offset and its end.
+fn commits() -> Vec<(Place, Offset, Offset)> {
+    let consumer = outsider();
     let mut commits = Vec::new();
     for topic in TOPICS {
         for (partition, end) in end_offsets(topic).into_iter().filter(|(_, end)| *end > 0) {
