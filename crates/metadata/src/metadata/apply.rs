@@ -262,12 +262,13 @@ impl Draft {
         let spread = &mut self.image.spread;
         let topic = self.changed.get_mut(&id).ok_or(ApplyError::NoTopic(id))?;
         if let Some(known) = topic.partitions.get_mut(index) {
-            let (shard, is_pinned) = (known.shard, known.is_pinned);
+            let was_local = spread.is_local(known);
             *known = PartitionInfo {
-                shard,
-                is_pinned,
+                shard: known.shard,
+                is_pinned: known.is_pinned,
                 ..info
             };
+            spread.reassign(replica, was_local, known, &mut topic.spread);
             return Ok(());
         }
         topic.ahead.insert(index, info);
@@ -281,6 +282,7 @@ impl Draft {
     fn change(&mut self, record: &PartitionChangeRecord) -> Result<(), ApplyError> {
         let partition = PartitionIndex(record.partition_id);
         let topic = record.topic_id;
+        let id = TopicPartition { topic, partition };
         let index = usize::try_from(record.partition_id).unwrap_or(usize::MAX);
         let (me, is_alone) = (self.image.settings.node_id, self.image.is_alone());
         let partitions = &self.topic(topic)?.partitions;
@@ -293,13 +295,14 @@ impl Draft {
             // The controller may not know yet where the files are.
             match known_place {
                 Some(place) => info.directory = place,
-                None => {
-                    let id = TopicPartition { topic, partition };
-                    self.image.choose_directory(id, &mut info);
-                }
+                None => self.image.choose_directory(id, &mut info),
             }
         }
-        self.topic(topic)?.partitions[index] = info;
+        let spread = &mut self.image.spread;
+        let draft = (self.changed.get_mut(&topic)).ok_or(ApplyError::NoTopic(topic))?;
+        let was_local = spread.is_local(&draft.partitions[index]);
+        spread.reassign(id, was_local, &mut info, &mut draft.spread);
+        draft.partitions[index] = info;
         Ok(())
     }
 

@@ -144,7 +144,7 @@ impl ClusterImage {
             avoided_log_dirs: Vec::new(),
             epoch: LeaderEpoch(0),
             voter_directory: TopicId::ZERO,
-            spread: Spread::over(1),
+            spread: Spread::over(None, 1),
             handovers: HandoverHistory::default(),
         }
     }
@@ -162,7 +162,7 @@ impl ClusterImage {
         self.brokers.insert(broker.id, broker);
         self.directory = directory;
         self.log_dirs = vec![directory];
-        self.spread = spread(&mut self.topics, shards);
+        self.spread_over(shards);
         self
     }
 
@@ -197,8 +197,13 @@ impl ClusterImage {
     /// The same state with all partitions spread anew over the shards. For the start only: files stay where they are, so it
     /// costs nothing then.
     pub fn spread_anew(mut self) -> ClusterImage {
-        self.spread = spread(&mut self.topics, self.spread.shards());
+        self.spread_over(self.spread.shards());
         self
+    }
+
+    pub(super) fn spread_over(&mut self, shards: u16) {
+        let node = (!self.is_alone()).then_some(self.settings.node_id);
+        self.spread = spread(&mut self.topics, node, shards);
     }
 
     /// The id of the data directory with the metadata log.

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use super::directories::{INCOMPLETE, LOST, Places, is_named};
 use super::image::{ApiRanges, Broker, ClusterImage, Endpoint};
 use super::resource;
-use super::spread::{Spread, spread};
 use super::topic::{PartitionInfo, Topic};
 use crate::base::{NodeId, PartitionIndex, ShardId, TopicId, TopicPartition};
 use crate::kraft::Record;
@@ -238,7 +237,7 @@ impl ClusterImage {
             directory: self.directory,
             log_dirs: self.log_dirs.clone(),
             avoided_log_dirs: self.avoided_log_dirs.clone(),
-            spread: Spread::over(self.spread.shards()),
+            spread: self.spread.emptied(),
             handovers: self.handovers.clone(),
             ..empty
         }
@@ -257,18 +256,27 @@ impl ClusterImage {
     /// The same state with the replicas of this node where an earlier image has them. A snapshot of the metadata log does
     /// not name their shards.
     pub fn placed_like(mut self, earlier: &ClusterImage) -> ClusterImage {
+        let known = |id: TopicPartition| earlier.partition(id.topic, id.partition);
+        let placed = |id| known(id).filter(|it| earlier.spread.is_placed(id, it));
         self.change_partitions(|id, info| {
-            if let Some(known) = earlier.partition(id.topic, id.partition) {
-                (info.shard, info.is_pinned) = (earlier.spread.home(id, known), true);
+            if let Some(known) = known(id) {
                 info.directory = known.directory;
             }
-        });
-        self.spread = spread(&mut self.topics, earlier.spread.shards());
-        self.change_partitions(|id, info| {
-            if let Some(known) = earlier.partition(id.topic, id.partition) {
-                (info.shard, info.is_pinned) = (known.shard, known.is_pinned);
+            if let Some(placed) = placed(id) {
+                (info.shard, info.is_pinned) = (earlier.spread.home(id, placed), true);
             }
         });
+        self.spread_over(earlier.spread.shards());
+        let mut spread = self.spread.clone();
+        self.change_partitions(|id, info| {
+            if let Some(placed) = placed(id) {
+                (info.shard, info.is_pinned) = (placed.shard, placed.is_pinned);
+                if !spread.is_local(info) {
+                    spread.keep_shard(id);
+                }
+            }
+        });
+        self.spread = spread;
         for (&id, &home) in earlier.spread.homes.iter() {
             if let Some(owner) = self.partition(id.topic, id.partition).map(|it| it.shard) {
                 self.spread.lend(id, home, owner);
@@ -298,6 +306,12 @@ impl ClusterImage {
         Some(image)
     }
 
+    /// The home shard of a partition that adaptive placement has moved elsewhere.
+    #[doc(hidden)]
+    pub fn home_shard(&self, id: TopicPartition) -> Option<ShardId> {
+        self.spread.homes.get(&id).copied()
+    }
+
     /// The number of handovers between shards since the start of this node.
     #[doc(hidden)]
     #[inline]
@@ -318,7 +332,7 @@ impl ClusterImage {
         (owner != asked || self.handovers.has_moved_since(id, since)).then_some(owner)
     }
 
-    fn change_partitions(&mut self, change: impl Fn(TopicPartition, &mut PartitionInfo)) {
+    fn change_partitions(&mut self, mut change: impl FnMut(TopicPartition, &mut PartitionInfo)) {
         let all: Vec<Arc<Topic>> = self.topics.iter().cloned().collect();
         for topic in all {
             let mut topic = Topic::clone(&topic);
