@@ -37,6 +37,7 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
         }
         allow_stored_bytes(shard.config().limit(Limit::DecompressedBatch));
         let pool = size_budgets(&shard);
+        (shard.clients.sessions.borrow()).scale_slots(shards_served(&shard));
         memory.tick(&shard, pool.used);
         partitions.tick(&shard).await;
         for (&limit, log) in Limit::ALL.iter().zip(&mut logs) {
@@ -45,7 +46,7 @@ pub(crate) async fn run_limits(shard: Rc<Shard>) {
                 cells.used.set(usage.used as u64);
                 cells.max.set(usage.max as u64);
                 cells.refusals.set(usage.refusals);
-                let is_cut = usage.max < shard.config().limit(limit);
+                let is_cut = usage.max < configured_max(&shard, limit);
                 let cause = match limit {
                     Limit::Logins if is_cut => Limit::Connections,
                     _ if is_cut && budget(&shard, limit).is_some() => Limit::State,
@@ -88,9 +89,23 @@ fn size_budgets(shard: &Shard) -> Pool {
     }
     for (limit, budget) in budgets {
         let own = budget.ledger().used;
-        budget.set_max(config.limit(limit).min(pool.size_for(own)));
+        budget.set_max(configured_max(shard, limit).min(pool.size_for(own)));
     }
     pool
+}
+
+/// The value of a limit's setting. A shard also gets the memory for fetch sessions of the shards whose connections gather on it.
+fn configured_max(shard: &Shard, limit: Limit) -> usize {
+    let max = shard.config().limit(limit);
+    match limit {
+        Limit::FetchSessionMemory => max.saturating_mul(shards_served(shard)),
+        _ => max,
+    }
+}
+
+fn shards_served(shard: &Shard) -> usize {
+    let set = shard.clients.active_set.as_ref();
+    set.map_or(1, |set| set.shards_served_by(shard.id))
 }
 
 /// Reads the use of a limit. `None` if the first shard does that for the whole broker.

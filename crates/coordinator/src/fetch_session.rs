@@ -57,7 +57,7 @@ struct Session {
     last_used: MonoMs,
     /// The memory of its partitions, as far as the budget has admitted it.
     memory: Charge,
-    _slot: Charge,
+    slot: Charge,
     partitions: SessionPartitions,
 }
 
@@ -73,6 +73,7 @@ pub struct FetchSessions {
     pub memory: Budget,
     /// One principal may have all slots, as in Kafka. Others then get a reserve.
     slots: Budget,
+    slots_per_shard: usize,
     evict_after_ms: i64,
     ids: Range<u32>,
     /// The seed of the next id.
@@ -88,6 +89,7 @@ impl FetchSessions {
             sessions: HashMap::new(),
             memory: Budget::new(FETCH_SESSIONS_BYTES_MAX),
             slots: Budget::new(with_reserve(slots_max)),
+            slots_per_shard: slots_max,
             evict_after_ms: 120_000,
             ids: first..first + range,
             seed,
@@ -151,7 +153,7 @@ impl FetchSessions {
         }
         let held_bytes = session.partitions.held_bytes();
         let more = held_bytes.saturating_sub(session.memory.bytes());
-        if more > 0 && !self.memory.admits(session.memory.payer(), more) {
+        if more > 0 && !session.memory.budget().admits(session.memory.payer(), more) {
             // The session exceeds the memory limit. The response ends the client's session.
             let all = all_of(&mut session.partitions);
             self.close(id);
@@ -228,16 +230,24 @@ impl FetchSessions {
         Some(MovedSession(id, self.sessions.remove(&id)?))
     }
 
-    /// Continues such a session, which keeps its id and its slot. Returns the id, or 0 if the session is evicted for lack of memory.
+    /// Continues such a session. If this shard has no room, its slot or memory keeps counting for the previous shard. Returns the
+    /// session's id, or 0 in the unlikely case that another session has this id.
     #[doc(hidden)]
     pub fn attach(&mut self, MovedSession(id, mut session): MovedSession) -> i32 {
-        let (payer, bytes) = (session.memory.payer().clone(), session.memory.bytes());
-        if self.sessions.contains_key(&id) || !self.memory.admits(&payer, bytes) {
+        if self.sessions.contains_key(&id) {
             return 0;
         }
-        session.memory = self.memory.charge(&payer, bytes);
+        session.memory.try_move_to(&self.memory);
+        session.slot.try_move_to(&self.slots);
         self.sessions.insert(id, session);
         id
+    }
+
+    /// Gives this shard the slots of so many shards, because their connections gather on it.
+    #[doc(hidden)]
+    pub fn scale_slots(&self, shards: usize) {
+        let slots_max = self.slots_per_shard.saturating_mul(shards);
+        self.slots.set_max(with_reserve(slots_max));
     }
 
     /// The use of the slots, without their reserve in the limit.
@@ -269,7 +279,7 @@ impl FetchSessions {
             created: now,
             last_used: now,
             memory: self.memory.charge(payer, bytes),
-            _slot: self.slots.charge(payer, 1),
+            slot: self.slots.charge(payer, 1),
             partitions: SessionPartitions::default(),
         };
         for (wanted, outcome) in answers {
@@ -286,7 +296,7 @@ impl FetchSessions {
         let could_fit = bytes <= allowance(self.memory.ledger().max, 0);
         while could_fit
             && !self.memory.has_room(payer, bytes)
-            && let Some(id) = self.stale(now)
+            && let Some(id) = self.stale(now, |it| it.memory.counts_for(&self.memory))
         {
             self.close(id);
         }
@@ -294,25 +304,30 @@ impl FetchSessions {
             return false;
         }
         if !self.slots.has_room(payer, 1)
-            && let Some(id) = (self.stale(now)).or_else(|| self.older_and_smaller(payer, now, size))
+            && let Some(id) = (self.stale(now, |it| it.slot.counts_for(&self.slots)))
+                .or_else(|| self.older_and_smaller(payer, now, size))
         {
             self.close(id);
         }
         self.slots.admits(payer, 1)
     }
 
-    /// The session that has not been used for the longest time, if that is long enough.
-    fn stale(&self, now: MonoMs) -> Option<i32> {
+    /// The session that has not been used for the longest time, if that is long enough. It must free something on this shard.
+    fn stale(&self, now: MonoMs, frees_room: impl Fn(&Session) -> bool) -> Option<i32> {
         let by_use = |(id, session): &(&i32, &Session)| (session.last_used, **id);
-        let (id, session) = self.sessions.iter().min_by_key(by_use)?;
+        let candidates = self
+            .sessions
+            .iter()
+            .filter(|(_, session)| frees_room(session));
+        let (id, session) = candidates.min_by_key(by_use)?;
         self.is_long_ago(session.last_used, now).then_some(*id)
     }
 
     fn older_and_smaller(&self, payer: &Payer, now: MonoMs, size: usize) -> Option<i32> {
         self.sessions
             .iter()
-            // Evicting a session that has moved here would free a slot of another shard.
-            .filter(|(id, _)| self.ids.contains(&id.unsigned_abs()))
+            // Evicting any other session would free a slot of another shard.
+            .filter(|(_, session)| session.slot.counts_for(&self.slots))
             .filter(|(_, session)| session.memory.payer() == payer)
             .filter(|(_, session)| self.is_long_ago(session.created, now))
             .map(|(id, session)| (session.partitions.len(), *id))

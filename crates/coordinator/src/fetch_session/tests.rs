@@ -244,6 +244,40 @@ fn a_session_continues_on_a_shard_without_free_slots() {
         new.older_and_smaller(&Payer::default(), NOW.plus_ms(600_000), 9),
         None
     );
+    let answers = [(
+        wanted(0, 0),
+        FetchOutcome {
+            record_bytes: 0,
+            high_watermark: 0,
+            log_start_offset: 0,
+            failed: false,
+            redirects: false,
+        },
+    )];
+    assert_eq!(
+        new.create(&Payer::default(), NOW.plus_ms(600_000), false, &answers),
+        0
+    );
+    assert_eq!(
+        old.slots.ledger().used,
+        1,
+        "an eviction would have freed no slot here"
+    );
     new.close(id);
     assert_eq!(old.slots.ledger().used, 0);
+}
+
+#[test]
+fn a_session_continues_and_grows_on_a_shard_without_free_memory() {
+    let mut old = FetchSessions::new(0, 2, 1, 0);
+    let mut new = FetchSessions::new(1, 2, 1, 0);
+    new.memory.set_max(0);
+    let id = open(&mut old);
+    let bytes = old.memory.ledger().used;
+    assert_eq!(new.attach(old.detach(id).unwrap()), id);
+    let (context, _) = (new.begin(NOW, id, 1, false, vec![wanted(2, 0)], &[])).unwrap();
+    assert_eq!(context, Context::Incremental { id, epoch: 2 });
+    assert!(old.memory.ledger().used > bytes);
+    assert_eq!(new.memory.usage().refusals, 0);
+    assert_eq!([old.slot_usage().used, new.slot_usage().used], [0, 1]);
 }

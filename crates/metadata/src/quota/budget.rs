@@ -224,6 +224,25 @@ impl Charge {
         &self.payer
     }
 
+    /// The budget for which these bytes count.
+    #[doc(hidden)]
+    pub fn budget(&self) -> &Budget {
+        &self.budget
+    }
+
+    #[doc(hidden)]
+    pub fn counts_for(&self, budget: &Budget) -> bool {
+        Arc::ptr_eq(&self.budget.0, &budget.0)
+    }
+
+    /// Moves these bytes to another budget if it has room. Otherwise they keep counting for the present budget.
+    #[doc(hidden)]
+    pub fn try_move_to(&mut self, budget: &Budget) {
+        if budget.has_room(&self.payer, self.bytes) {
+            *self = budget.charge(&self.payer, self.bytes);
+        }
+    }
+
     /// Counts these bytes from now on. Ask [`Budget::admits`] before a client makes them grow.
     pub fn set(&mut self, bytes: usize) {
         if bytes == self.bytes {
