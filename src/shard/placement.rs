@@ -85,16 +85,16 @@ impl Placement {
 
     fn resize(&self, sizing: &mut Sizing) {
         let size = self.set.size();
-        let next = if cfg!(feature = "sim") {
+        let (next, reason) = if cfg!(feature = "sim") {
             // Simulated work takes no time, so the size is random.
             let power = u8::from_be_bytes(random::bytes()) % 16;
-            if power < 4 { 1 << power } else { size }
+            (if power < 4 { 1 << power } else { size }, "simulation")
         } else {
             let all = self.shard.metrics.of_all_shards().iter();
             let load = all.map(|it| it.partition_load.get()).sum();
             sizing.decide(size, &self.set.demands(), load)
         };
-        self.set.resize(size, next);
+        self.set.resize(size, next, reason);
     }
 
     /// Grows the set if this shard is saturated. The checks are frequent, so they run only while growth could help.

@@ -12,7 +12,7 @@ use crate::common::tls::certificate;
 use crate::common::wire::{
     Connection, batch, decode_records, fetch_request, produce_request, produce_to_all,
 };
-use crate::common::{Broker, Options, groups, transactions, wait_until};
+use crate::common::{Broker, Options, groups, metrics, transactions, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(180);
 const SHARDS: usize = 4;
@@ -105,10 +105,16 @@ impl Clients {
 
 #[test]
 fn a_light_load_gathers_and_a_heavy_one_spreads() {
-    let mut broker = start(Options::default());
+    let mut broker = start(Options::default().set("ringlog.fetch.sessions.max.bytes", 100_000));
     let mut clients = Clients::connect(&broker);
     let used = || ["ringlog_partitions", "ringlog_connections"].map(|it| shards_with(&broker, it));
     clients.run_until("the load to gather", || used() == [1, 1]);
+    broker.await_log(&["number of active cores", "the load is light"]);
+    clients.run_until("the active core to get all fetch sessions", || {
+        let page = broker.page();
+        let max = |limit| metrics::value(&page, &format!("ringlog_limit_max{{limit=\"{limit}\"}}"));
+        ["fetch_sessions", "fetch_session_memory"].map(max) == [Some(1000.0), Some(400_000.0)]
+    });
 
     let mut flooder = broker.connect();
     flooder.create_topic("flood", 1, &[]);
@@ -124,6 +130,7 @@ fn a_light_load_gathers_and_a_heavy_one_spreads() {
         }
     });
     clients.round();
+    broker.await_log(&["number of active cores", "a core is saturated"]);
 
     broker.kill_and_restart();
     for partition in 0..PARTITIONS {

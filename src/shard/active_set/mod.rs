@@ -67,15 +67,16 @@ impl ActiveSet {
     }
 
     /// Changes the size, unless another shard has just done so.
-    pub(super) fn resize(&self, from: u16, to: u16) {
+    pub(super) fn resize(&self, from: u16, to: u16, reason: &str) {
         let to = to.min(self.shards.len() as u16);
         if from != to && (self.size.compare_exchange(from, to, Relaxed, Relaxed)).is_ok() {
-            tracing::info!(from, to, "changed the number of active cores");
+            tracing::info!(from, to, reason, "changed the number of active cores");
         }
     }
 
     pub(super) fn grow(&self, from: u16) {
-        self.resize(from, from.saturating_mul(ACTIVE_SET_GROWTH_FACTOR));
+        let to = from.saturating_mul(ACTIVE_SET_GROWTH_FACTOR);
+        self.resize(from, to, "a core is saturated");
     }
 
     pub(super) fn report_utilization(&self, shard: ShardId, utilization: u64) {
@@ -150,7 +151,7 @@ mod tests {
             assert!(all.iter().all(|it| it.better_shard().is_none()));
             Vec::from_iter((0..6).map(|it| set.busy_connections(ShardId(it)).load(Relaxed)))
         };
-        set.resize(6, 1);
+        set.resize(6, 1, "test");
         assert_eq!(settle(), [8, 0, 0, 0, 0, 0]);
         set.grow(1);
         assert_eq!(settle(), [2, 2, 2, 2, 0, 0]);
@@ -159,7 +160,7 @@ mod tests {
     #[test]
     fn shards_that_are_saturated_together_grow_the_set_once() {
         let set = ActiveSet::new(24);
-        set.resize(24, 2);
+        set.resize(24, 2, "test");
         set.grow(2);
         set.grow(2);
         assert_eq!(set.size(), 8);

@@ -50,8 +50,13 @@ impl Sizing {
         }
     }
 
-    /// Returns the next size of the set. `load` is the total load of all partitions, in bytes per second.
-    pub(crate) fn decide(&mut self, size: u16, demands: &[Demand], load: u64) -> u16 {
+    /// Returns the next size of the set, and the reason for the log. `load` is the total load of all partitions, in bytes per second.
+    pub(crate) fn decide(
+        &mut self,
+        size: u16,
+        demands: &[Demand],
+        load: u64,
+    ) -> (u16, &'static str) {
         let shards = demands.len() as u16;
         self.adjust_wait(size > self.size);
         // The margins keep a load near a limit from moving back and forth.
@@ -72,17 +77,19 @@ impl Sizing {
             }
             None => (self.light_seconds, self.needed) = (0, 0),
         }
-        self.size = if load < GATHERED_BROKER_LOAD_MIN / 8 {
-            shards
+        let (next, reason) = if load < GATHERED_BROKER_LOAD_MIN / 8 {
+            (shards, "the broker is idle")
         } else if peak(demands, size).partitions > self.partitions_max {
-            size.saturating_mul(2).min(shards)
+            let doubled = size.saturating_mul(2).min(shards);
+            (doubled, "a core has too many busy partitions")
         } else if self.light_seconds >= self.wait_seconds {
             (self.light_seconds, self.seconds_since_shrink) = (0, Some(0));
-            std::mem::take(&mut self.needed)
+            (std::mem::take(&mut self.needed), "the load is light")
         } else {
-            size
+            (size, "no change")
         };
-        self.size
+        self.size = next;
+        (next, reason)
     }
 
     /// A load with regular bursts stays spread, because the wait grows beyond their period.
@@ -117,7 +124,7 @@ mod tests {
                 utilization: utilization / u64::from(size),
                 partitions: partitions / usize::from(size),
             });
-            size = sizing.decide(size, &demands, utilization << 16);
+            size = sizing.decide(size, &demands, utilization << 16).0;
         }
         size
     }

@@ -18,7 +18,7 @@ fn placement_of(shard: &Rc<Shard>) -> Rc<Placement> {
 /// Makes this shard the only active one, and has it watch its load.
 async fn gather_on(shard: &Rc<Shard>) -> Arc<ActiveSet> {
     let placement = placement_of(shard);
-    placement.set.resize(2, 1);
+    placement.set.resize(2, 1, "test");
     shard.spawn(placement.clone().watch_saturation());
     executor::yield_to_io().await;
     placement.set.clone()

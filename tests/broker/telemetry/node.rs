@@ -58,6 +58,7 @@ fn shards_show_their_partitions_and_the_host_its_findings() {
     let shard = shards.iter().find(is_first).expect("a shard has it");
     assert!(shard["biggest"][0]["size_bytes"].as_u64() > Some(9000));
     assert!(shard["leaders"].as_u64() > Some(1) && shard["followers"] == 0);
+    assert_eq!(shard["active"], true);
     assert!(shard["load"].is_f64() && shards.len() == 2, "{map}");
 
     let host = visitor.until("host", |_| true);

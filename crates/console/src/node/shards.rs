@@ -100,6 +100,7 @@ impl Window {
             "shard": shard,
             "core": core,
             "responsive": now.is_some(),
+            "active": metrics.active.get() == 1,
             "load": load,
             "connections": metrics.connections.get(),
             "leaders": now.map_or(led, |it| it.leaders),

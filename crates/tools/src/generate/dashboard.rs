@@ -107,6 +107,7 @@ const ROWS: [(&str, &[Chart]); 6] = [
             r#"sum by (api, version) (rate(ringlog_requests_by_version_total{@, api=~"Produce|Fetch"}[])) > 0"#)]),
         ("Led partitions", "short", &[("{{instance}}", "sum by (instance) (ringlog_leader_partitions{@})")]),
         ("CPU, in cores", "short", &[("{{instance}}", "rate(process_cpu_seconds_total{@}[])")]),
+        ("Active cores", "short", &[("{{instance}}", "sum by (instance) (ringlog_shard_active{@})")]),
         ("Memory", "bytes", &[("{{instance}}", "process_resident_memory_bytes{@}")]),
         ("Memory by use", "bytes", &[("{{use}}", "sum by (use) (ringlog_memory_bytes{@})")]),
         ("Time since the start", "s", &[("{{instance}}", "time() - process_start_time_seconds{@}")]),

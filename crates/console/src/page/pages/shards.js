@@ -17,7 +17,7 @@ export function Shards() {
   return html`
     <${Heading}
       title="Shards"
-      about="Each shard is a thread on its own core. By default, a light load gathers on the first shards. A tile is a partition, and its area is its size on disk."
+      about="Each shard is a thread on its own core. By default, a light load gathers on the first shards, and the others are on standby. A tile is a partition, and its area is its size on disk."
     />
     <${Loaded} from=${shards}>${({ shards }) => html`<${Maps} shards=${shards} />`}<//>
   `;
@@ -48,6 +48,7 @@ function largestTopics(shards) {
 function Shard(shard) {
   const aside = html`
     ${!shard.responsive && html`<${Badge} tone="bad">does not answer<//>`}
+    ${shard.responsive && !shard.active && html`<${Badge}>standby<//>`}
     ${shard.offline > 0 && html`<${Badge} tone="bad">${count(shard.offline)} offline<//>`}
     <span class="number">${shard.core === null ? "any CPU" : `CPU ${shard.core}`} at ${percent(shard.load)}</span>
     <${Meter} share=${shard.load} tone=${shard.load > 0.85 ? "warn" : "accent"} />
