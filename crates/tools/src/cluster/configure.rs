@@ -91,6 +91,7 @@ fn explain(file: &Path) -> Result<Table, CommandError> {
         let warning = parsed.warnings.iter().find(|warning| warning.pair == index);
         let effect = match warning {
             None if last[&**name] != index => "none: a later line replaces it",
+            None if name.starts_with("ringlog.") => "applies to Ringlog only",
             None => "as in Kafka",
             Some(warning) => warning.instead.as_deref().unwrap_or("none"),
         };
@@ -105,4 +106,20 @@ fn explain(file: &Path) -> Result<Table, CommandError> {
         columns: &["setting", "effect"],
         rows: given.iter().enumerate().map(row).collect(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ringlogs_own_settings_are_not_explained_as_kafkas() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("server.properties");
+        std::fs::write(&file, "num.partitions=3\nringlog.placement=even\n").unwrap();
+        let text = explain(&file).unwrap().text();
+        let lines = Vec::from_iter(text.lines());
+        assert!(lines[1].ends_with("as in Kafka"), "{text}");
+        assert!(lines[2].ends_with("applies to Ringlog only"), "{text}");
+    }
 }

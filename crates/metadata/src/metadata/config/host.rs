@@ -9,16 +9,16 @@ impl BrokerConfig {
         self.text("ringlog.io")
     }
 
-    /// True if a light load gathers on few cores. An operator who has turned balancing off expects no moves by default.
+    /// True if a light load gathers on few cores.
     #[doc(hidden)]
     pub fn has_adaptive_placement(&self) -> bool {
-        let may_move = self.balance_bytes_per_second() > 0 || self.is_given("ringlog.placement");
-        may_move && self.text("ringlog.placement") == "adaptive"
+        self.text("ringlog.placement") == "adaptive"
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::describe::describe_broker_config;
     use super::*;
 
     #[test]
@@ -32,5 +32,7 @@ mod tests {
             [0, 1, 2].map(|it| config(it).has_adaptive_placement()),
             [true, false, true]
         );
+        let described = describe_broker_config(&config(1), Some(&["ringlog.placement"]));
+        assert_eq!(described[0].value.as_deref(), Some("even"));
     }
 }

@@ -27,6 +27,11 @@ pub(super) struct Values(BTreeMap<&'static str, Option<Value>>);
 
 impl Values {
     pub(super) fn new(mut given: BTreeMap<&'static str, Value>) -> Values {
+        // An operator who has turned balancing off expects no moves by default.
+        if given.get("ringlog.balance.bytes.per.second") == Some(&Value::Number(0)) {
+            let even = Value::Text("even".to_owned());
+            given.entry("ringlog.placement").or_insert(even);
+        }
         let effective =
             all_defs().map(|d| (d.name, given.remove(d.name).or_else(|| d.default_value())));
         Values(effective.collect_map())
