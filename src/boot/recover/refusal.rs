@@ -16,7 +16,7 @@ pub(super) const LOST_MARKERS: &str = "Earlier records of transactions that were
 #[derive(Debug, Error)]
 pub(super) enum Refusal {
     /// The disk's error.
-    #[error("{}: {why}", path.display())]
+    #[error("{}: {why}{}", path.display(), advice_for(why))]
     Io { path: PathBuf, why: io::Error },
     /// Intact batches follow damaged ones.
     #[error(
@@ -90,5 +90,29 @@ impl Refusal {
             path: path.to_owned(),
             why,
         }
+    }
+}
+
+/// After a failed write-back, ext4 can fail all reads of a file until it is mounted again.
+fn advice_for(error: &io::Error) -> &'static str {
+    const EIO: i32 = 5;
+    match error.raw_os_error() {
+        Some(EIO) => {
+            ": check the kernel log. If a write has failed earlier, unmount and mount the file system, or reboot"
+        }
+        _ => "",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_io_error_of_the_disk_advises_a_new_mount() {
+        let text =
+            |code| Refusal::io(Path::new("a.log"), io::Error::from_raw_os_error(code)).to_string();
+        assert!(text(libc::EIO).contains("unmount and mount"));
+        assert!(text(libc::EACCES).ends_with("(os error 13)"));
     }
 }

@@ -18,7 +18,7 @@ use crate::log::index::{self, OffsetIndexFile, TimeIndexFile, index_files};
 use crate::log::locate::{BatchAt, Extent, ReadAt, Scan};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::waypoints::Waypoint;
-use crate::log::{ActiveSegment, Durability, LogConfig, OffsetEntry, Segment, SparseIndex};
+use crate::log::{ActiveSegment, LogConfig, OffsetEntry, Segment, SparseIndex};
 use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES, NO_TIMESTAMP};
 use crate::shard::storage::active_index;
 
@@ -72,9 +72,8 @@ impl Opened {
         config: &LogConfig,
         on_batch: impl FnMut(u32, &BatchView<'_>),
     ) -> io::Result<Recovered> {
-        if config.durability == Durability::Write {
-            self.file.drop_clean_pages(known.segment.size_bytes.into());
-        }
+        // This does not depend on the topic's durability: the earlier process may have had another one, or may have been Kafka.
+        self.file.drop_clean_pages(known.segment.size_bytes.into());
         let modified = self.modified;
         let found = recover(&self.file, self.len, known, end, config, modified, on_batch)?;
         if let Some(cut) = &found.cut

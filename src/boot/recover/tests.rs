@@ -12,6 +12,7 @@ use std::os::unix::fs::FileExt;
 
 use super::*;
 use crate::base::{MonoMs, ProducerEpoch, ProducerId, TimestampMs, TopicId};
+use crate::io::segment_file::assert_bypasses_cache;
 use crate::log::Producers;
 use crate::log::files::{
     FileKind, FileName, LEADER_EPOCHS, LOG_START_OFFSETS, PARTITION_METADATA, RECOVERY_POINT,
@@ -180,6 +181,19 @@ fn preallocated_zeros_are_not_a_loss() {
     let producer = log.producers().get(ProducerId(9)).unwrap();
     assert_eq!(producer.last_batch().unwrap().last_sequence, 199);
     assert_eq!(producer.batches().count(), 5);
+}
+
+/// After a failed write-back, the cache has pages that the disk lacks.
+#[test]
+fn a_scan_does_not_trust_the_page_cache_with_any_durability() {
+    let bench = Bench {
+        root: tempfile::tempdir().unwrap(),
+        config: LogConfig::default(),
+    };
+    let path = bench.path(0, FileKind::Log);
+    assert_bypasses_cache(&path, &batches(0, 1000), || {
+        bench.recover(None).unwrap();
+    });
 }
 
 #[test]

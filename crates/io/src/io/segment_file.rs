@@ -151,6 +151,26 @@ impl ReadAt for SegmentFile {
     }
 }
 
+/// Writes and syncs a file, which leaves its pages in the cache, and checks that `read` still gets them from the disk.
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub fn assert_bypasses_cache(path: &Path, bytes: &[u8], read: impl FnOnce()) {
+    let counter = |name: &str| -> Option<u64> {
+        let text = std::fs::read_to_string("/proc/thread-self/io").ok()?;
+        let value = text.lines().find_map(|line| line.strip_prefix(name));
+        value?.parse().ok()
+    };
+    let written_before = counter("write_bytes: ");
+    std::fs::write(path, bytes).expect("a temporary file");
+    let synced = File::open(path).and_then(|file| file.sync_all());
+    synced.expect("a temporary file");
+    let has_disk = counter("write_bytes: ") > written_before;
+    let expected = counter("read_bytes: ").map(|it| it + bytes.len() as u64);
+    read();
+    // A file system in memory has nothing but the cache.
+    assert!(!has_disk || counter("read_bytes: ") >= expected);
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs::OpenOptions;

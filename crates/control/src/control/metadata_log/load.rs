@@ -391,6 +391,8 @@ pub(super) fn read_batches<E: Into<ReadError>>(
 ) -> Result<(u64, Option<Cut>), MetadataLogError> {
     let io = io_error(path);
     let file = SegmentFile::open(path).map_err(io)?;
+    // A process that was killed after a failed sync may have left pages in the cache that the disk lacks.
+    file.drop_clean_pages(0);
     let len = file.len_bytes().map_err(io)?;
     let (time, config) = (TimestampMs(0), LogConfig::default());
     let segment = ActiveSegment::empty(base, time);

@@ -560,3 +560,15 @@ fn check_earlier(image: &ClusterImage) {
     let first = image.partition(orders.id, PartitionIndex(0)).unwrap();
     assert_eq!(first.leader_epoch, LeaderEpoch(1));
 }
+
+#[test]
+fn a_start_does_not_trust_the_page_cache() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = load::log_path(directory.path(), Offset::ZERO);
+    let mut batch = crate::protocol::records::BatchBuilder::new();
+    batch.push(NOW, None, Some(&[7; 100_000]), &[]);
+    crate::io::segment_file::assert_bypasses_cache(&path, &batch.build().unwrap(), || {
+        let skip = |_: &crate::protocol::records::BatchView<'_>| Ok::<(), load::ReadError>(());
+        load::read_batches(&path, Offset::ZERO, skip).unwrap();
+    });
+}
