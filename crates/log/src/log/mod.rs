@@ -262,6 +262,10 @@ impl Log {
         &self.producers
     }
 
+    pub(crate) fn producers_mut(&mut self) -> &mut Producers {
+        &mut self.producers
+    }
+
     /// Forgets producers that have been idle for `producer.id.expiration.ms`.
     pub fn expire_producers(&mut self, now: Now) {
         let expiration_ms = self.config.producer_id_expiration_ms;

@@ -11,6 +11,8 @@ impl Partition {
     /// [held](Self::hold) and [still](Self::is_still), and so is the successor.
     pub fn hand_over(&mut self, out: &mut Effects) -> Partition {
         assert!(self.is_held && self.is_still());
+        // A copy of many producers would block the core, and would live as long as the driver keeps this replica.
+        let producers = take(self.log.producers_mut());
         let mut successor = Partition {
             wait_written: take(&mut self.wait_written),
             wait_committed: take(&mut self.wait_committed),
@@ -20,6 +22,7 @@ impl Partition {
             is_awaited: false,
             ..self.clone()
         };
+        *successor.log.producers_mut() = producers;
         successor.log.abandon_dating();
         self.close(ErrorCode::NotLeaderOrFollower, out);
         successor

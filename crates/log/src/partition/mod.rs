@@ -176,10 +176,12 @@ impl Partition {
 
     /// Takes the topic's new settings.
     pub fn set_config(&mut self, config: LogConfig, out: &mut Effects) {
+        let has_new_durability = config.durability != self.log.config().durability;
         self.log.set_config(config);
         self.apply_config();
-        if self.wait_committed.len() > 0 || self.has_readers() {
-            self.make_readable(); // Waiting requests may now need a sync.
+        // Waiting requests may now need a sync, and so do the records that consumers could read without one.
+        if has_new_durability || self.wait_committed.len() > 0 || self.has_readers() {
+            self.make_readable();
         }
         self.progress(out); // With another durability, more may be readable.
     }

@@ -248,6 +248,36 @@ fn another_durability_makes_readable_what_it_finds() {
 }
 
 #[test]
+fn a_change_to_fsync_syncs_the_records_that_are_already_readable() {
+    let mut bench = Bench::new(LogConfig {
+        durability: Durability::Write,
+        ..LogConfig::default()
+    });
+    bench.append(Acks::All);
+    bench.reserved();
+    bench.written();
+    assert_eq!(bench.partition.writes().sync_target(), Offset(0));
+    (bench.partition).set_config(LogConfig::default(), &mut bench.out);
+    bench.synced();
+    assert_eq!(bench.partition.writes().synced_offset(), Offset(1));
+}
+
+#[test]
+fn a_handover_moves_the_producers_without_a_copy() {
+    let mut bench = Bench::new(LogConfig::default());
+    bench.append(Acks::Leader);
+    bench.reserved();
+    bench.written();
+    bench.partition.hold();
+    let producers = bench.partition.log().producers().clone();
+    assert_eq!(producers.len(), 1);
+    let successor = bench.partition.hand_over(&mut bench.out);
+    assert_eq!(successor.log().producers(), &producers);
+    assert!(bench.partition.log().producers().is_empty());
+    bench.partition.invariants();
+}
+
+#[test]
 fn without_space_to_seal_a_segment_appends_are_refused() {
     let mut bench = Bench::new(LogConfig {
         segment_bytes: 250,
