@@ -43,7 +43,8 @@ def arguments():
     parser.add_argument("--epoll", action="store_true", help="add Ringlog with ringlog.io=epoll to the overview")
     parser.add_argument("--baseline", metavar="FILE", type=program, help="add another ringlog binary to the overview")
     parser.add_argument("--shards", metavar="N[:adaptive],...", type=shards.kinds, default=[],
-                        help="add Ringlog with these numbers of shards to the overview; missing cores are emulated")
+                        help="add Ringlog with these numbers of shards to the overview; missing cores are emulated, and "
+                        "a plain number means ringlog.placement=even")
     parser.add_argument("--server-table", action="store_true", help=f"run {', '.join(rows.SERVER_TABLE)} with --shards "
                         f"{rows.SERVER_SHARDS}, which takes hours; --only and --shards replace these choices")
     parser.add_argument("--retention-seconds", metavar="N", type=positive, default=retention.SECONDS,
