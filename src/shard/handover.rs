@@ -181,9 +181,24 @@ impl Shard {
         for owner in [handover.to, handover.from] {
             match owner == self.id {
                 true => self.count_fence(handover),
-                false => self.send(owner, Step::Fence(handover).into()),
+                false => self.send_fence(owner, handover),
             }
         }
+    }
+
+    fn send_fence(self: &Rc<Self>, to: ShardId, handover: Handover) {
+        // Some simulated handovers stall for up to 15 seconds, as they do behind a blocked shard.
+        if cfg!(feature = "sim")
+            && self.config().has_adaptive_placement()
+            && let [0, steps] = random::bytes()
+        {
+            let shard = self.clone();
+            return self.spawn(async move {
+                sleep(Duration::from_millis(60) * steps.into()).await;
+                shard.send(to, Step::Fence(handover).into());
+            });
+        }
+        self.send(to, Step::Fence(handover).into());
     }
 
     fn count_fence(self: &Rc<Self>, handover: Handover) {
@@ -224,7 +239,7 @@ impl Shard {
         }
     }
 
-    fn receive(self: &Rc<Self>, from: ShardId, parcels: Vec<Parcel>) {
+    pub(super) fn receive(self: &Rc<Self>, from: ShardId, parcels: Vec<Parcel>) {
         for mut parcel in parcels {
             let (coordinator, mut owed) = (parcel.coordinator.take(), OwedAcks::default());
             for token in parcel.state.produce_tokens() {
@@ -247,6 +262,9 @@ impl Shard {
         }
         self.metrics.partitions.set(self.partitions.len() as u64);
         self.new_work.ring();
+        if let Some(since) = self.transit.holding_since.take() {
+            self.coordinators.catch_up_if_stalled(since, self.mono());
+        }
         let (images, calls) = self.transit.receive();
         for update in images {
             self.apply_image(&update);

@@ -4,6 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::pin::Pin;
 use std::rc::Rc;
 
+use crate::base::MonoMs;
+use crate::io::clock;
 use crate::io::condition::Condition;
 use crate::metadata::ImageUpdate;
 use crate::node::calls::shard::{Call, Reply};
@@ -21,6 +23,8 @@ pub(super) struct Transit {
     /// The fences that this shard has got as one of the two owners, its own included.
     pub fences: Cell<u16>,
     role: Cell<Role>,
+    /// The time at which this shard began to hold calls.
+    pub holding_since: Cell<Option<MonoMs>>,
     calls: RefCell<Vec<(Call, Sender<Work>)>>,
     /// The images after the one with the new owner. `None` unless they have to wait.
     images: RefCell<Option<Vec<ImageUpdate>>>,
@@ -50,6 +54,7 @@ impl Transit {
     pub(super) fn expect_parcel(&self) {
         if !self.has_received() {
             self.role.set(Role::Expecting);
+            self.holding_since.update(|it| it.or(Some(clock::mono())));
         }
     }
 

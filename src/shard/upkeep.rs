@@ -302,7 +302,7 @@ pub(super) async fn run_group_timers(shard: Rc<Shard>) {
         let wait = next.map(left);
         shard.coordinators.timer_change(now, wait).await;
         let latest = wait.map(|wait| now.plus_ms(wait as i64 + GROUP_TIMERS_LATE_MS));
-        let was_blocked = shard.coordinators.shared.has_overdue_arrival.take()
+        let was_blocked = shard.coordinators.shared.needs_catch_up.take()
             || latest.is_some_and(|latest| shard.now().mono > latest);
         if was_blocked && !has(Defect::LateMembersExpire) {
             // The core or the whole process was blocked. Handle heartbeats that arrived meanwhile before sessions
@@ -310,8 +310,8 @@ pub(super) async fn run_group_timers(shard: Rc<Shard>) {
             sleep(Duration::from_millis(GROUP_CATCH_UP_MS)).await;
         }
         for host in hosts {
-            let is_paused =
-                shard.transit.delays_coordinators() && shard.config().has_adaptive_placement();
+            let is_paused = shard.coordinators.shared.needs_catch_up.get()
+                || shard.transit.delays_coordinators() && !has(Defect::HandoverExpiresMembers);
             if !is_paused && host.on_timer(&shard) {
                 yield_to_io().await;
             }

@@ -130,6 +130,8 @@ defects! {
     HandoverIgnoresShareWrites: "A partition moves to another core while one of its share-partitions writes its state.";
     HandoverDropsCoordinatorWrites: "A coordinator that moves to another core never learns the results of its last writes.";
     HandoverDropsEndings: "A coordinator that moves to another core never learns that the markers in flight are written.";
+    HandoverDropsWaitingRequests: "A coordinator moves to another core without the requests that wait for its answer.";
+    HandoverExpiresMembers: "A group member expires while a handover holds its heartbeat.";
 }
 
 impl Defect {

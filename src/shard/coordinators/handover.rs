@@ -121,6 +121,14 @@ impl Coordinators {
             && is_settled(&self.shares, id)
     }
 
+    /// A handover has held the requests for this shard since that time. Heartbeats may wait behind them in their connections.
+    pub(crate) fn catch_up_if_stalled(&self, held_since: MonoMs, now: MonoMs) {
+        if held_since.plus_ms(GROUP_TIMERS_LATE_MS) < now {
+            self.shared.needs_catch_up.set(true);
+            self.shared.timers.ring();
+        }
+    }
+
     /// The partition leaves this shard.
     pub(crate) fn forget_home(&self, id: TopicPartition) {
         self.homes.borrow_mut().remove(&id);
@@ -183,6 +191,9 @@ fn pack<M: Relayed>(hosts: &Hosts<M>, hub: &Rc<Hub>, id: TopicPartition) -> Opti
     if has(Defect::HandoverDropsCoordinatorWrites) {
         host.awaited.take();
     }
+    if has(Defect::HandoverDropsWaitingRequests) {
+        host.replies.take();
+    }
     let replies = host.replies.take().into_iter();
     let batches = host.awaited.take().into_values().map(|it| {
         let commit = (it.result.get()).map_or(Commit::Pending(it.token), Commit::Ended);
@@ -236,7 +247,7 @@ impl Arrival<'_> {
             .next_deadline()
             .is_some_and(|due| due.plus_ms(GROUP_TIMERS_LATE_MS) < now)
         {
-            shared.has_overdue_arrival.set(true);
+            shared.needs_catch_up.set(true);
         }
         shared.timers.ring();
         host

@@ -54,8 +54,8 @@ pub(super) struct Awaited<M: Machine> {
 #[derive(Default)]
 pub struct Shared {
     pub group_memory: Memory,
-    /// A coordinator has come from a shard that was blocked, so the heartbeats of its members may still be unread.
-    pub(crate) has_overdue_arrival: Cell<bool>,
+    /// A coordinator has come from a shard that was blocked, or a handover has stalled. So heartbeats may still be unread.
+    pub(crate) needs_catch_up: Cell<bool>,
     pub(super) timers: TaskBell,
     /// The time until which the task of the timers sleeps.
     pub(super) next_check: Cell<Option<MonoMs>>,

@@ -2,7 +2,6 @@
 
 use std::rc::Rc;
 
-use crate::base::ShardId;
 use crate::group::{GroupRequest, partition_for};
 use crate::metadata::topic_name::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use crate::metadata::{ClusterImage, Elsewhere, Route};
@@ -27,12 +26,6 @@ pub(crate) fn find_coordinator(
     image.route(topic, partition_for(id, topic.partitions.len() as i32))
 }
 
-/// The coordinator may have moved to another shard since it was looked up.
-pub(super) fn present_owner(hub: &Hub, coordinator: Route) -> ShardId {
-    let owner = hub.partitions.owner(coordinator.partition);
-    owner.unwrap_or(coordinator.owner)
-}
-
 /// Asks the coordinator of a group.
 pub(crate) async fn ask<R: GroupRequest>(
     hub: &Rc<Hub>,
@@ -53,7 +46,7 @@ pub(crate) async fn ask_at<R: GroupRequest>(
         partition: coordinator.partition,
         request: request.into_request(),
     });
-    let reply = hub.ask(present_owner(hub, coordinator), job).await;
+    let reply = hub.ask(hub.present_owner(coordinator), job).await;
     let reply = reply.map_or(Err(ErrorCode::NotCoordinator), |reply| *reply)?;
     R::response(reply).ok_or(ErrorCode::UnknownServerError)
 }
@@ -79,7 +72,7 @@ pub(crate) async fn ask_transactions_at<R: TransactionRequest>(
         partition: coordinator.partition,
         request: request.into_request(),
     });
-    let reply = hub.ask(present_owner(hub, coordinator), job).await;
+    let reply = hub.ask(hub.present_owner(coordinator), job).await;
     let reply = reply.map_or(Err(ErrorCode::NotCoordinator), |reply| *reply)?;
     R::response(reply).ok_or(ErrorCode::UnknownServerError)
 }

@@ -15,7 +15,7 @@ use crate::node::calls::shard::ShareStateJob;
 use crate::protocol::ErrorCode;
 use crate::quota::budget::Payer;
 use crate::shard::calls::oneshot::join_all;
-use crate::shard::coordinators::route::{find_coordinator, present_owner};
+use crate::shard::coordinators::route::find_coordinator;
 use crate::shard::coordinators::share_peers::ask_peer;
 use crate::shard::hub::Hub;
 use crate::shard::hub::creation::Creator;
@@ -196,7 +196,7 @@ async fn ask_at(hub: &Rc<Hub>, route: Route, request: Request) -> Outcome {
         partition: route.partition,
         request,
     });
-    let reply = hub.ask(present_owner(hub, route), job).await;
+    let reply = hub.ask(hub.present_owner(route), job).await;
     match reply.map_or(Err(ErrorCode::NotCoordinator), |reply| *reply)? {
         Response::Operated(outcome) => outcome,
         Response::Renewed(_) => Err(ErrorCode::UnknownServerError.into()),

@@ -69,11 +69,19 @@ pub(crate) struct TwoShards {
 
 /// Runs a test with one record in each partition.
 pub(crate) fn on_two_shards(test: impl AsyncFnOnce(&mut TwoShards) + Send + 'static) {
+    on_two_shards_with("adaptive", test);
+}
+
+/// The same with this value of `ringlog.placement`.
+pub(crate) fn on_two_shards_with(
+    placement: &'static str,
+    test: impl AsyncFnOnce(&mut TwoShards) + Send + 'static,
+) {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().to_owned();
     run_on_shard(move || async move {
         executor::spawn(timer::start()).detach();
-        let mut node = TwoShards::start(&path);
+        let mut node = TwoShards::start(&path, placement);
         for id in PARTITIONS {
             node.produce(id).await;
         }
@@ -83,8 +91,8 @@ pub(crate) fn on_two_shards(test: impl AsyncFnOnce(&mut TwoShards) + Send + 'sta
     });
 }
 
-fn first_image(peer_port: u16) -> ClusterImage {
-    let (settings, _) = BrokerConfig::parse(&[("ringlog.placement", "adaptive")]).unwrap();
+fn first_image(peer_port: u16, placement: &str) -> ClusterImage {
+    let (settings, _) = BrokerConfig::parse(&[("ringlog.placement", placement)]).unwrap();
     let (image, states) = (ClusterImage::empty(Arc::new(settings)), SHARE_STATES.topic);
     let mut peer = testing::broker("127.0.0.1");
     (peer.id, peer.endpoints[0].port) = (NodeId(2), peer_port);
@@ -125,10 +133,10 @@ fn start_shard(start: ShardStart) -> Rc<Shard> {
 }
 
 impl TwoShards {
-    fn start(path: &std::path::Path) -> TwoShards {
+    fn start(path: &std::path::Path, placement: &str) -> TwoShards {
         let peer = TcpListener::bind("127.0.0.1:0").unwrap();
         peer.set_nonblocking(true).unwrap();
-        let image = first_image(peer.local_addr().unwrap().port());
+        let image = first_image(peer.local_addr().unwrap().port(), placement);
         let log_dirs = Arc::new(LogDirs::one(path, false));
         let mesh = connect(2, MeshBounds::for_shards(2)).unwrap();
         let starts = (0..).zip(mesh.shards).map(|(id, mesh)| ShardStart {
@@ -163,9 +171,12 @@ impl TwoShards {
     }
 
     async fn produce(&self, id: TopicPartition) {
+        self.produce_in(&self.shards[0].image(), id, b"value").await;
+    }
+
+    async fn produce_in(&self, image: &ClusterImage, id: TopicPartition, value: &[u8]) {
         let (shard, mut batch) = (&self.shards[0], BatchBuilder::new());
-        batch.push(shard.now().wall, None, Some(b"value"), &[]);
-        let image = shard.image();
+        batch.push(shard.now().wall, None, Some(value), &[]);
         let produce = Produce {
             topic: image.topic_by_id(TOPIC).unwrap(),
             partition: id.partition,
@@ -179,12 +190,16 @@ impl TwoShards {
 
     /// Makes another broker the leader of a partition.
     pub(crate) fn follow(&mut self, id: TopicPartition) {
+        self.reassign(id, &[1, 2], 2);
+    }
+
+    fn reassign(&mut self, id: TopicPartition, replicas: &[i32], leader: i32) {
         let change = PartitionChangeRecord {
             topic_id: id.topic,
             partition_id: id.partition.get(),
-            replicas: Some(vec![1, 2]),
-            isr: Some(vec![1, 2]),
-            leader: 2,
+            replicas: Some(replicas.to_vec()),
+            isr: Some(replicas.to_vec()),
+            leader,
             ..Default::default()
         };
         let old = self.controller.image().clone();
@@ -394,6 +409,57 @@ fn an_offer_is_withdrawn_while_another_handover_hangs() {
         node.take(withdrawal);
         // The shard offers it again only after it has released it.
         node.step(|it| matches!(it, Step::Ask(_))).await;
+    });
+}
+
+#[test]
+fn a_gathered_replica_keeps_its_home_if_it_is_reassigned_and_returns() {
+    on_two_shards(async |node| {
+        let id = PARTITIONS[1];
+        node.hand_over(id).await;
+        node.reassign(id, &[2], 2);
+        assert!(node.shards[0].partitions.get(id).is_none());
+        node.reassign(id, &[1], 1);
+        assert_eq!(node.owner(id).id, ShardId(0));
+        assert_eq!(node.hosted(id).load.home.get(), Some(ShardId(1)));
+    });
+}
+
+#[test]
+fn the_broker_writes_to_a_topic_that_it_has_looked_up_before_a_move() {
+    on_two_shards(async |node| {
+        let earlier = node.shards[0].image();
+        node.hand_over(FIRST).await;
+        node.produce_in(&earlier, FIRST, b"value").await;
+    });
+}
+
+#[test]
+fn a_scrub_reaches_the_end_of_a_partition_that_moves_after_each_step() {
+    on_two_shards(async |node| {
+        let image = node.shards[0].image();
+        for _ in 0..8 {
+            node.produce_in(&image, FIRST, &[7; 500_000]).await;
+        }
+        let progress = |node: &TwoShards, id| node.hosted(id).scrub_progress();
+        let created = progress(node, PARTITIONS[1]).last_pass;
+        assert!(created.is_some(), "a new partition waits for its turn");
+        let size = node.hosted(FIRST).state.borrow().log().size_bytes();
+        let mut checked = 0;
+        while checked == 0 || progress(node, FIRST).pass.is_some() {
+            assert!(checked < size, "the pass began again");
+            timer::sleep(Duration::from_millis(2)).await;
+            checked += u64::from(node.owner(FIRST).maintenance.scrub_step(TOPIC).await);
+            node.hand_over(FIRST).await;
+        }
+        assert_eq!(checked, size);
+
+        // Then a partition that has waited longer gets its turn.
+        if node.owner(FIRST).id == ShardId(0) {
+            node.hand_over(FIRST).await;
+        }
+        node.shards[1].maintenance.scrub_step(TOPIC).await;
+        assert!(progress(node, PARTITIONS[1]).last_pass > created);
     });
 }
 

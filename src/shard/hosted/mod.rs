@@ -30,6 +30,7 @@ use crate::limits::WRITE_BYTES_MAX;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
 use crate::log::journal::{Lap, NameHash};
+use crate::log::scrub::Progress;
 use crate::metadata::Topic;
 use crate::node::checkpoints::PartitionCheckpoint;
 use crate::node::log_dirs::LogDir;
@@ -99,6 +100,8 @@ pub struct Hosted {
     pub compaction: Cell<Compaction>,
     pub damages: Damages,
     pub(crate) suspects: Suspects,
+    /// The progress of the scrub, and the count of [replacements](Self::replacements) at which its place was valid.
+    scrub: Cell<(Progress, u32)>,
     pub health: Health,
     pub meter: Meter,
     pub(crate) load: Load,
@@ -250,6 +253,7 @@ impl Hosted {
             new_bytes: Cell::default(),
             compaction: Cell::default(),
             damages: Damages::default(),
+            scrub: Cell::default(),
             suspects: Suspects::default(),
             health: Health::default(),
             meter: Meter::default(),
@@ -338,7 +342,7 @@ impl Hosted {
     /// Begins a job that changes files in the directory. `None` once the partition has left the directory, and while
     /// it changes its place.
     pub fn begin_job(self: &Rc<Self>) -> Option<FileJob> {
-        if self.residence.get() != Residence::InPlace {
+        if !self.is_in_place() {
             return None;
         }
         self.jobs.set(self.jobs.get() + 1);
@@ -453,6 +457,25 @@ impl Hosted {
     pub(crate) fn note_moved_to_remote(&self) {
         self.remote.moved.update(|it| it + 1);
         self.changes.set(self.changes.get() + 1);
+    }
+
+    /// False while it changes its shard or its data directory.
+    pub(crate) fn is_in_place(&self) -> bool {
+        self.residence.get() == Residence::InPlace
+    }
+
+    pub(crate) fn scrub_progress(&self) -> Progress {
+        let (mut progress, replacements) = self.scrub.get();
+        if let Some(pass) = &mut progress.pass
+            && replacements != self.replacements()
+        {
+            pass.place = None;
+        }
+        progress
+    }
+
+    pub(crate) fn set_scrub_progress(&self, progress: Progress) {
+        self.scrub.set((progress, self.replacements()));
     }
 
     /// A number that changes when segments are replaced. A search that ran during a change may be wrong: repeat it.

@@ -44,6 +44,7 @@ impl Hosted {
     /// Closes this replica, which is [held](Self::begin_change_of_place) and has no I/O.
     pub(crate) fn pack(&self, effects: &mut Effects) -> Parcel {
         let unwritten = self.unwritten();
+        let scrub = self.scrub_progress();
         self.residence.set(Residence::Left);
         self.tenure.set(Tenure::HandedOver);
         // Reads that wait for the disk begin again, and find it closed.
@@ -57,6 +58,7 @@ impl Hosted {
             has_unwritten_epochs: self.epoch_file.get() != EpochFile::Current,
             may_have_removed: self.may_have_removed.get(),
             compacted: self.compacted.get(),
+            scrub,
             timeline: self.meter.timeline.take(),
             load: self.load.get(),
             home: self.load.home.get(),
@@ -85,6 +87,7 @@ impl Hosted {
         }
         hosted.may_have_removed.set(parcel.may_have_removed);
         hosted.compacted.set(parcel.compacted);
+        hosted.set_scrub_progress(parcel.scrub);
         hosted.meter.timeline.replace(parcel.timeline);
         hosted.load.set(parcel.load);
         hosted.load.home.set(parcel.home);

@@ -18,8 +18,8 @@ use crate::base::{MonoMs, Now, ShardId};
 use crate::io::{clock, timer};
 use crate::limits::{CONTROLLER_WAIT_MS_MAX, WIDE_REQUEST_OWNERS_MIN};
 use crate::mesh::{Address, Sender, SharedWake, Wake};
-use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
+use crate::metadata::{ClusterImage, Route};
 use crate::node::audit::Audit;
 use crate::node::calls::control::{ControlCall, ControlReply, ControlRequest};
 use crate::node::calls::shard::{Call, Reply};
@@ -102,6 +102,13 @@ impl Hub {
     /// Runs a task of this shard's until it ends.
     pub fn spawn(&self, task: impl Future<Output = ()> + 'static) {
         spawn(task);
+    }
+
+    /// The shard that owns a partition now. A route is outdated if it, or its topic, was looked up before a wait.
+    pub(crate) fn present_owner(&self, route: Route) -> ShardId {
+        self.partitions
+            .owner(route.partition)
+            .unwrap_or(route.owner)
     }
 
     /// Asks the owner of partitions. If that is this shard, changes are complete when this returns.

@@ -56,7 +56,10 @@ impl Produce<'_> {
                 checked: None,
             }],
         };
-        let results = hub.ask(route.owner, job).await.unwrap_or_default();
+        let results = hub
+            .ask(hub.present_owner(route), job)
+            .await
+            .unwrap_or_default();
         // A shard that is stopping gives no result.
         Ok(Produced {
             error: (results.first()).map_or(ErrorCode::NotLeaderOrFollower, |it| it.error),

@@ -8,39 +8,22 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{MonoMs, Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::base::{MonoMs, Offset, TopicId};
 use crate::io::clock;
 use crate::io::timer::sleep;
 use crate::io::{blocking, random};
 use crate::limits::{SCRUB_CHECK_MS_MAX, SCRUB_STEP_BYTES};
 use crate::log::Segment;
 use crate::log::files::{DAMAGED, parse_damage};
-use crate::log::scrub::{Place, start_of};
+use crate::log::scrub::{Pass, Progress, start_of};
 use crate::shard::hosted::Hosted;
 use crate::shard::maintenance::Maintenance;
 
-/// The next part to check.
-#[derive(Clone, Copy)]
-struct Next {
-    partition: TopicPartition,
-    segment: Offset,
-    /// The place in it, and the number of [changes](Hosted::changes) then: a compacted segment has other places. `None` if it
-    /// has not been begun.
-    place: Option<(Place, u32)>,
-}
-
 impl Maintenance {
-    /// Runs for as long as the shard does. After a start it begins anywhere, so that brokers that restart often check all
-    /// segments, too.
+    /// Runs for as long as the shard does. After a start it begins with a random topic, so that brokers that restart often check
+    /// all topics, too.
     pub(crate) async fn run_scrubs(self: Rc<Self>) {
-        let mut next = Next {
-            partition: TopicPartition {
-                topic: TopicId(random::bytes()),
-                partition: PartitionIndex(0),
-            },
-            segment: Offset::ZERO,
-            place: None,
-        };
+        let first_topic = TopicId(random::bytes());
         self.look_again().await;
         self.knows_damages.set(true);
         let (mut last, mut bytes) = (clock::now().mono, SCRUB_STEP_BYTES);
@@ -48,7 +31,7 @@ impl Maintenance {
             match self.rest_ms(last, bytes) {
                 0 => {
                     last = clock::now().mono;
-                    (next, bytes) = self.scrub(next).await;
+                    bytes = self.scrub_step(first_topic).await;
                 }
                 rest_ms => sleep(Duration::from_millis(rest_ms.min(SCRUB_CHECK_MS_MAX))).await,
             }
@@ -110,59 +93,62 @@ impl Maintenance {
         due.0.saturating_sub(clock::now().mono.0)
     }
 
-    /// Checks one part. Returns the next one, and the number of bytes.
-    async fn scrub(self: &Rc<Self>, next: Next) -> (Next, u32) {
-        let found = self.written_from(next);
-        let Some((hosted, segment, next_base)) = found else {
-            let first = Next {
-                partition: TopicPartition {
-                    topic: TopicId::ZERO,
-                    partition: PartitionIndex(0),
-                },
-                segment: Offset::ZERO,
-                place: None,
-            };
-            return (first, SCRUB_STEP_BYTES);
+    /// Checks the next part of the partition that has waited longest. Returns the number of bytes.
+    pub(crate) async fn scrub_step(self: &Rc<Self>, first_topic: TopicId) -> u32 {
+        let Some(hosted) = self.most_overdue(first_topic) else {
+            return SCRUB_STEP_BYTES;
         };
-        let is_same = (hosted.id, segment.base_offset) == (next.partition, next.segment);
-        let changes = hosted.changes();
-        let place = next.place.filter(|(_, then)| is_same && *then == changes);
-        let place = place.map_or(start_of(&segment), |(place, _)| place);
-        let end = self
-            .storage
-            .scrub_part(&hosted, segment, next_base, place)
-            .await;
-        let bytes = end.map_or(0, |end| end.position.saturating_sub(place.position));
-        let end = end.filter(|end| end.position < segment.size_bytes);
-        let next = Next {
-            partition: hosted.id,
-            segment: match end {
-                Some(_) => segment.base_offset,
-                None => segment.base_offset.next(),
-            },
-            place: end.map(|end| (end, changes)),
-        };
-        (next, bytes)
+        let mut progress = hosted.scrub_progress();
+        let pass = progress.pass.get_or_insert(Pass {
+            end: hosted.end().1,
+            segment: Offset::ZERO,
+            place: None,
+        });
+        let bytes = self.continue_pass(&hosted, pass).await;
+        if next_segment(&hosted, pass).is_none() {
+            progress.pass = None;
+            progress.last_pass = Some(clock::mono());
+        }
+        hosted.set_scrub_progress(progress);
+        bytes
     }
 
-    /// The written part of the next segment, with the offset after it.
-    fn written_from(&self, next: Next) -> Option<(Rc<Hosted>, Segment, Offset)> {
-        let hosted = self.hub.partitions.by_id();
-        let mut found: Option<(Rc<Hosted>, Segment, Offset)> = None;
-        for (id, hosted) in hosted.iter() {
-            let is_first = found.as_ref().is_none_or(|(found, ..)| *id < found.id);
-            let is_next = *id >= next.partition && is_first;
-            if !is_next || hosted.is_closed() || hosted.is_swapping() {
-                continue;
-            }
-            let from = match *id == next.partition {
-                true => next.segment,
-                false => Offset::ZERO,
-            };
-            if let Some((segment, next_base)) = hosted.written_segment(|base, _| base >= from) {
-                found = Some((hosted.clone(), segment, next_base));
-            }
-        }
-        found
+    async fn continue_pass(self: &Rc<Self>, hosted: &Rc<Hosted>, pass: &mut Pass) -> u32 {
+        let Some((segment, next_base)) = next_segment(hosted, pass) else {
+            return 0;
+        };
+        let from = pass.place.filter(|_| pass.segment == segment.base_offset);
+        let from = from.unwrap_or_else(|| start_of(&segment));
+        let changes = hosted.changes();
+        let end = self
+            .storage
+            .scrub_part(hosted, segment, next_base, from)
+            .await;
+        (pass.segment, pass.place) = match end {
+            // A compacted segment has other places, so its check begins again.
+            _ if hosted.changes() != changes => (segment.base_offset, None),
+            Some(end) if end.position < segment.size_bytes => (segment.base_offset, Some(end)),
+            _ => (segment.base_offset.next(), None),
+        };
+        end.map_or(0, |end| end.position.saturating_sub(from.position))
     }
+
+    /// The partition whose last pass is the oldest. Among equals, a pass that has begun continues, and the others take turns by id.
+    fn most_overdue(&self, first_topic: TopicId) -> Option<Rc<Hosted>> {
+        let all = self.hub.partitions.by_id();
+        let is_ready = |it: &&Rc<Hosted>| {
+            let has_records = || it.written_segment(|_, _| true).is_some();
+            it.is_in_place() && !it.is_closed() && !it.is_swapping() && has_records()
+        };
+        let order = |it: &&Rc<Hosted>| {
+            let Progress { last_pass, pass } = it.scrub_progress();
+            (last_pass, pass.is_none(), it.id.topic < first_topic, it.id)
+        };
+        all.values().filter(is_ready).min_by_key(order).cloned()
+    }
+}
+
+/// The written part of the next segment of a pass, with the offset after it.
+fn next_segment(hosted: &Hosted, pass: &Pass) -> Option<(Segment, Offset)> {
+    hosted.written_segment(|base, _| (pass.segment..pass.end).contains(&base))
 }

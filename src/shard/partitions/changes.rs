@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::base::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use crate::io::{blocking, clock};
 use crate::limits::WAYPOINT_DISTANCE_MIN;
+use crate::log::scrub;
 use crate::metadata::{PartitionInfo, Topic};
 use crate::node::calls::handover::{Handover, Parcel};
 use crate::node::log_dirs::LogDir;
@@ -106,6 +107,13 @@ impl Partitions {
         }
         let log_dir = self.log_dir(id, topic);
         let hosted = Hosted::new(id, topic.clone(), log_dir, state, &self.storage.pool, &[]);
+        // A replica that was reassigned while it was gathered returns here, and must still be able to spread.
+        hosted.load.home.set(self.image().home_shard(id));
+        // Otherwise a steady supply of new partitions would keep the scrub from the older ones.
+        hosted.set_scrub_progress(scrub::Progress {
+            last_pass: Some(clock::mono()),
+            pass: None,
+        });
         self.insert(hosted.clone());
         hosted
     }

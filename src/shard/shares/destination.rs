@@ -4,12 +4,10 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::{
-    LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, ShardId, TopicPartition,
-};
+use crate::base::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicPartition};
 use crate::io::blocking;
 use crate::limits::{DEAD_LETTER_READ_BYTES_MAX, DEAD_LETTER_WRITE_MS_MAX};
-use crate::metadata::Topic;
+use crate::metadata::{Route, Topic};
 use crate::node::calls::shard::{FetchItem, FetchJob, OffsetQuery, ProducersQuery};
 use crate::partition::Isolation;
 use crate::protocol::messages::describe_producers::{
@@ -38,7 +36,7 @@ pub(crate) struct Destination {
 
 #[derive(Clone, Copy)]
 enum Leader {
-    Here(ShardId),
+    Here(Route),
     Peer(NodeId),
 }
 
@@ -48,7 +46,13 @@ impl Destination {
         let partition = PartitionIndex(origin.get().checked_rem(topic.partitions.len() as i32)?);
         let info = topic.partition(partition)?;
         let leader = match info.leader == hub.image().settings().node_id {
-            true => Leader::Here(info.shard),
+            true => Leader::Here(Route {
+                owner: info.shard,
+                partition: TopicPartition {
+                    topic: topic.id,
+                    partition,
+                },
+            }),
             false => Leader::Peer(info.leader),
         };
         Some(Destination {
@@ -90,7 +94,8 @@ impl Destination {
         id: ProducerId,
     ) -> io::Result<Option<ProducerState>> {
         let all = match self.leader {
-            Leader::Here(owner) => {
+            Leader::Here(route) => {
+                let owner = hub.present_owner(route);
                 let answers = hub.ask(owner, vec![ProducersQuery(self.id())]).await;
                 let answer = self.only(answers.unwrap_or_default())?;
                 answer.map_err(|error| self.failed(error))?
@@ -120,7 +125,8 @@ impl Destination {
     ) -> io::Result<Offset> {
         let (image, current_leader_epoch) = (hub.image(), self.leader_epoch.get());
         let (error, offset) = match self.leader {
-            Leader::Here(owner) => {
+            Leader::Here(route) => {
+                let owner = hub.present_owner(route);
                 let query = OffsetQuery {
                     partition: self.id(),
                     timestamp,
@@ -160,7 +166,7 @@ impl Destination {
     /// Some batches, from the one with this offset on.
     pub(crate) async fn read(&self, hub: &Rc<Hub>, offset: Offset) -> io::Result<Vec<u8>> {
         let owner = match self.leader {
-            Leader::Here(owner) => owner,
+            Leader::Here(route) => hub.present_owner(route),
             Leader::Peer(node) => return self.read_at_peer(hub, node, offset).await,
         };
         let job = FetchJob {

@@ -182,7 +182,10 @@ impl Tiering {
                 current_leader_epoch: -1,
                 isolation: Isolation::ReadUncommitted,
             };
-            let answer = self.hub.ask(route.owner, vec![query]).await;
+            let answer = self
+                .hub
+                .ask(self.hub.present_owner(route), vec![query])
+                .await;
             let answer = answer.and_then(|mut it| it.pop());
             answer.map_or((ErrorCode::NotLeaderOrFollower, -1), |it| {
                 (it.error, it.offset)
@@ -223,7 +226,7 @@ impl Tiering {
         let (error, records) = match self.hub.image().route(topic, partition) {
             Ok(route) => {
                 let job = FetchJob::of_one(route.partition, from, REMOTE_PAGE_BYTES, false);
-                let result = self.hub.ask(route.owner, job).await;
+                let result = self.hub.ask(self.hub.present_owner(route), job).await;
                 let part = result.and_then(|mut it| it.parts.pop());
                 let part = part.ok_or_else(|| failed(ErrorCode::NotLeaderOrFollower))?;
                 (part.error, in_memory(part.pieces).await.map_err(failed)?)

@@ -2,7 +2,7 @@
 
 use super::locate::{Extent, ReadAt, Scan};
 use super::{LeaderEpochs, OffsetEntry, ReadStep, Segment};
-use crate::base::Offset;
+use crate::base::{MonoMs, Offset};
 use crate::protocol::records::BatchHeader;
 
 /// A place in a segment where a batch begins.
@@ -12,6 +12,28 @@ pub struct Place {
     pub position: u32,
     /// The offsets below it are before this position.
     pub offset: Offset,
+}
+
+/// How far the regular checks of a partition have come.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Progress {
+    /// The end of the last pass, or the creation of the partition. `None` if neither was after the start of the broker.
+    pub last_pass: Option<MonoMs>,
+    /// The pass that is under way.
+    pub pass: Option<Pass>,
+}
+
+/// One check of all segments of a partition.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct Pass {
+    /// The log end offset when the pass began. A pass that followed the appends of a busy partition might never end.
+    pub end: Offset,
+    /// All segments below this base offset are checked.
+    pub segment: Offset,
+    /// The next place in that segment, if its check has begun.
+    pub place: Option<Place>,
 }
 
 /// A part of a segment whose records cannot be read any more.

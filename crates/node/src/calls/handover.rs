@@ -8,6 +8,7 @@ use ringlog_metadata::metrics::Timeline;
 use crate::base::{NodeId, Offset, ShardId, TopicPartition};
 use crate::calls::Message;
 use crate::io::chunk::ChunkSlice;
+use crate::log::scrub;
 use crate::log_dirs::LogDir;
 use crate::metadata::ImageUpdate;
 use crate::partition::Partition;
@@ -77,6 +78,7 @@ pub struct Parcel {
     pub has_unwritten_epochs: bool,
     pub may_have_removed: bool,
     pub compacted: Option<Offset>,
+    pub scrub: scrub::Progress,
     pub timeline: Timeline,
     pub load: u64,
     /// The shard that the partition returns to when all shards are active. `None` if that is the new owner.

@@ -6,7 +6,9 @@ use crate::io::timer::in_time;
 use crate::node::calls::handover::IfBusy;
 use crate::node::calls::shard::{Term, TransactionJob};
 use crate::shard::coordinators::route::{ask_at, ask_transaction, coordinator_of};
-use crate::shard::handover::tests::{PARTITIONS, TRANSACTIONS, TwoShards, on_two_shards};
+use crate::shard::handover::tests::{
+    PARTITIONS, TRANSACTIONS, TwoShards, on_two_shards, on_two_shards_with,
+};
 use crate::transaction::{
     self, AddPartitions, DescribeTransaction, EndTransaction, InitProducerId, State,
 };
@@ -167,14 +169,18 @@ fn a_transaction_completes_with_one_marker_although_its_coordinator_moves() {
 
 #[test]
 fn timers_wait_while_a_handover_holds_requests() {
-    on_two_shards(async |node| {
+    // The balancer also hands partitions over if the placement is even.
+    on_two_shards_with("even", async |node| {
         let shard = first_owner(node).await;
         shard.spawn(crate::shard::upkeep::run_group_timers(shard.clone()));
         let mut joined = std::pin::pin!(ask(&shard, join()));
         shard.transit.expect_parcel();
         // The first rebalance of a group waits for three seconds.
         assert_eq!(in_time(3_500, &mut joined).await, None);
-        shard.transit.end();
+        let released = shard.mono();
+        shard.receive(crate::base::ShardId(1), Vec::new());
         assert!(joined.await.is_ok());
+        // Requests that were queued behind the held ones get their turn first.
+        assert!(shard.mono().0 - released.0 >= crate::limits::GROUP_CATCH_UP_MS - 1);
     });
 }
