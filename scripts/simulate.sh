@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:95
-    OrphansCount:145
+    OrphansCount:177
     RepairKeepsPrefix:466
     AbsenceKeepsPrefix:5
     CutKeepsProducers:288
@@ -23,7 +23,7 @@ proofs=(
     CheckpointIsNotSynced:16
     FailedPartitionsFreeTheJournal:89
     TornBlocksCount:52
-    EarlierLapsCount:17
+    EarlierLapsCount:19
     ReplayPassesHoles:27
     ReplayIsNotSynced:38
     ReplayIntoSealed:46
@@ -58,7 +58,7 @@ storm_proofs=(
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:1
-    HeirsLackProducers:59
+    HeirsLackProducers:61
     FailedCopiesCount:1
 )
 # The same for adaptive placement.
@@ -67,9 +67,12 @@ adaptive_proofs=(
     ConnectionLeavesUnreadBytes:1
     ConnectionLeavesFetchSession:1
     HandoverDropsShareLocks:1
-    HandoverIgnoresShareWrites:4
+    HandoverIgnoresShareWrites:7
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:4
+    HandoverDropsEndings:18
+    CallsOvertakeHandover:1
+    HandoverDropsWaitingRequests:2
+    HandoverExpiresMembers:1
 )
 # The same for aborted transactions that only their files have.
 eviction_proofs=(

@@ -88,10 +88,12 @@ impl Consumer {
         let safe_ends: Vec<i64> = partitions
             .map(|partition| self.world.safe_end((self.topic, partition)))
             .collect();
+        let asked = self.world.healthy_process.get();
         let answer = client.call(FETCH, &self.request()).await?;
         let response: FetchResponse<'_> = answer.read();
         let mut is_at_end = vec![false; self.readings.len()];
         for data in response.responses.iter().flat_map(|it| &it.partitions) {
+            self.world.check_not_redirected(asked, data.error_code);
             let index = data.partition_index as usize;
             is_at_end[index] = self.take(data, safe_ends[index]);
         }

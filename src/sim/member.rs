@@ -68,8 +68,11 @@ impl Member {
             }],
             ..JoinGroupRequest::default()
         };
+        // Before the first member id, the topic of the coordinator may not exist.
+        let asked = (self.world.healthy_process.get()).filter(|_| !self.id.is_empty());
         let answer = client.call(5, &request).await?;
         let response: JoinGroupResponse<'_> = answer.read();
+        self.world.check_not_redirected(asked, response.error_code);
         match ErrorCode::from_code(response.error_code) {
             Some(ErrorCode::MemberIdRequired) => self.id = response.member_id.to_owned(),
             Some(ErrorCode::None) => {
@@ -95,8 +98,10 @@ impl Member {
             }],
             ..SyncGroupRequest::default()
         };
+        let asked = self.world.healthy_process.get();
         let answer = client.call(3, &request).await?;
         let response: SyncGroupResponse<'_> = answer.read();
+        self.world.check_not_redirected(asked, response.error_code);
         let is_rebalancing = response.error_code == ErrorCode::RebalanceInProgress.code();
         let is_done = !is_rebalancing && has_succeeded(response.error_code);
         self.generation = is_done.then_some(generation);
@@ -110,8 +115,10 @@ impl Member {
             member_id: &self.id,
             ..HeartbeatRequest::default()
         };
+        let asked = self.world.healthy_process.get();
         let answer = client.call(3, &request).await?;
         let response: HeartbeatResponse = answer.read();
+        self.world.check_not_redirected(asked, response.error_code);
         match ErrorCode::from_code(response.error_code) {
             // The member of a lost answer expires, and the group rebalances.
             Some(ErrorCode::RebalanceInProgress) => self.generation = None,

@@ -106,6 +106,7 @@ impl Producer {
         }
         // An answer may arrive after the power cut that has removed the record.
         let (power_cuts, process) = (self.world.power_cuts(), self.world.process());
+        let asked = self.world.healthy_process.get();
         let wanted = random::between(1, IN_FLIGHT_MAX) as usize;
         while self.open.len() < wanted && self.may_add() && !self.world.is_ending() {
             let batch = self.batch();
@@ -131,6 +132,7 @@ impl Producer {
             let response: ProduceResponse<'_> = answer.read();
             let result = &response.responses[0].partition_responses[0];
             let code = ErrorCode::from_code(result.error_code).expect("a known error");
+            self.world.check_not_redirected(asked, result.error_code);
             let Some(batch) = self.open.pop_front() else {
                 break;
             };

@@ -98,7 +98,9 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
         executor::run(|| clock::mono_us() >= back_us);
     }
     world.is_ending.set(!broker::IS_ADAPTIVE.get());
-    let _running = start(&world, next_process()).expect("nothing ends the last process");
+    let last = next_process();
+    let _running = start(&world, last).expect("nothing ends the last process");
+    world.healthy_process.set(Some(last));
     if !world.is_ending.get() {
         // No restart follows, so none can heal a coordinator that a handover has left waiting.
         let until_us = clock::mono_us() + end_us / 2;
@@ -145,6 +147,7 @@ fn live(world: &World, process: Process, mut end: End) -> End {
             let latest_us = clock::mono_us() + 100 * SECOND_US;
             executor::run(|| fs::has_ended() || clock::mono_us() >= latest_us);
         }
+        world.healthy_process.set(None);
         if end == End::Stop {
             running.stop();
             executor::run(|| running.has_stopped());
@@ -210,7 +213,9 @@ fn disturb(world: &World, process: Process) -> bool {
         broken_until_us: until(10),
     };
     fs::trouble(trouble);
-    (world.has_disk_errors).set(trouble.full_until_us > 0 || trouble.broken_until_us > 0);
+    let has_disk_errors = trouble.full_until_us > 0 || trouble.broken_until_us > 0;
+    world.has_disk_errors.set(has_disk_errors);
+    (world.healthy_process).set((!has_disk_errors).then_some(process));
     if random::one_in(3) {
         // During the pause, group sessions end. The process should then run for a while before it ends.
         let pause_us = random::below(30 * SECOND_US);

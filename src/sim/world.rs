@@ -6,7 +6,9 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use crate::base::TopicId;
+use crate::io::executor::Process;
 use crate::io::{clock, fs, random};
+use crate::protocol::ErrorCode;
 use crate::sim::client::{Client, leader_of, pause};
 use crate::sim::cluster::port_of;
 use crate::sim::history::{Fact, History, Place, Record};
@@ -42,6 +44,8 @@ pub struct World {
     pub(crate) may_crash: Cell<bool>,
     /// True if the disk of a single node is full or broken at some time in its current process.
     pub(crate) has_disk_errors: Cell<bool>,
+    /// The process of a single node, unless it has disk errors or is stopping.
+    pub(super) healthy_process: Cell<Option<Process>>,
     /// The data directories of a single node.
     pub(crate) data_dirs: Vec<PathBuf>,
 }
@@ -65,6 +69,7 @@ impl World {
             deleted: RefCell::default(),
             may_crash: Cell::new(false),
             has_disk_errors: Cell::new(false),
+            healthy_process: Cell::new(None),
             data_dirs: Vec::new(),
         }
     }
@@ -82,6 +87,18 @@ impl World {
             fs::end_after(Some(random::below(1 << random::below(5))));
         }
         may_crash
+    }
+
+    /// Checks that a client has not noticed a handover. `asked` is the [healthy process](Self::healthy_process) at the time of
+    /// the request.
+    pub(super) fn check_not_redirected(&self, asked: Option<Process>, code: i16) {
+        let was_healthy = asked.is_some() && asked == self.healthy_process.get();
+        for error in [ErrorCode::NotLeaderOrFollower, ErrorCode::NotCoordinator] {
+            assert!(
+                !(was_healthy && code == error.code()),
+                "a healthy single node answers {error}"
+            );
+        }
     }
 
     /// True once clients should finish.
