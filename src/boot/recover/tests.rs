@@ -191,7 +191,9 @@ fn a_scan_does_not_trust_the_page_cache_with_any_durability() {
         config: LogConfig::default(),
     };
     let path = bench.path(0, FileKind::Log);
-    assert_bypasses_cache(&path, &batches(0, 1000), || {
+    // The search for data behind the last batch drops the last 2 MiB anyway.
+    let bytes = Vec::from_iter((0..80).flat_map(|it| batch(10 * it, &[7; 10_000])));
+    assert_bypasses_cache(&path, &bytes, || {
         bench.recover(None).unwrap();
     });
 }
