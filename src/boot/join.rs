@@ -150,7 +150,7 @@ impl Joining {
         image: ClusterImage,
         places: &Places,
     ) -> Result<Loaded, BootError> {
-        let image = Arc::new(image.with_places(places));
+        let image = Arc::new(image.with_places(places).spread_anew());
         // Only early releases of Ringlog have misplaced groups, and they were never in a cluster.
         note_placed(&self.log_dirs).map_err(BootError::Recovery)?;
         load_partitions(

@@ -16,6 +16,7 @@ mod memory;
 mod mishaps;
 mod oauth;
 mod old_certificates;
+mod placement;
 mod quorum;
 mod remote_index;
 mod repairs;

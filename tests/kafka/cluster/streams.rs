@@ -21,7 +21,7 @@ impl Cluster {
         cluster
     }
 
-    fn metrics(&self, broker: i32) -> Page {
+    pub(super) fn metrics(&self, broker: i32) -> Page {
         let log = self.data_dir(broker).with_file_name("log");
         let log = std::fs::read_to_string(log).expect("a log");
         let (_, rest) = log.rsplit_once(" admin=").expect("it is ready");
