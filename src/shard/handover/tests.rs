@@ -464,6 +464,26 @@ fn a_scrub_reaches_the_end_of_a_partition_that_moves_after_each_step() {
 }
 
 #[test]
+fn a_scrub_reaches_the_end_of_a_partition_whose_segments_change_after_each_step() {
+    on_two_shards(async |node| {
+        let image = node.shards[0].image();
+        for _ in 0..60 {
+            node.produce_in(&image, FIRST, &[7; 64_000]).await;
+        }
+        let size = node.hosted(FIRST).state.borrow().log().size_bytes();
+        let mut checked = 0;
+        while checked == 0 || node.hosted(FIRST).scrub_progress().pass.is_some() {
+            assert!(checked < 2 * size, "the pass began again");
+            timer::sleep(Duration::from_millis(2)).await;
+            checked += u64::from(node.owner(FIRST).maintenance.scrub_step(TOPIC).await);
+            node.hosted(FIRST).end_swap();
+            node.hand_over(FIRST).await;
+        }
+        assert!(checked >= size, "the pass skipped records");
+    });
+}
+
+#[test]
 fn a_follower_remembers_the_core_of_its_leader() {
     on_two_shards(async |node| {
         node.follow(FIRST);

@@ -469,7 +469,7 @@ impl Hosted {
         if let Some(pass) = &mut progress.pass
             && replacements != self.replacements()
         {
-            pass.place = None;
+            pass.is_position_stale = true;
         }
         progress
     }

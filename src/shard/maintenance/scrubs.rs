@@ -103,6 +103,7 @@ impl Maintenance {
             end: hosted.end().1,
             segment: Offset::ZERO,
             place: None,
+            is_position_stale: false,
         });
         let bytes = self.continue_pass(&hosted, pass).await;
         if next_segment(&hosted, pass).is_none() {
@@ -117,16 +118,27 @@ impl Maintenance {
         let Some((segment, next_base)) = next_segment(hosted, pass) else {
             return 0;
         };
-        let from = pass.place.filter(|_| pass.segment == segment.base_offset);
-        let from = from.unwrap_or_else(|| start_of(&segment));
         let changes = hosted.changes();
-        let end = self
-            .storage
-            .scrub_part(hosted, segment, next_base, from)
-            .await;
+        let from = match pass.place.filter(|_| pass.segment == segment.base_offset) {
+            // A pass that began the segment again after each compaction might never end, and keep other partitions waiting.
+            Some(place) if pass.is_position_stale => {
+                hosted.place_before(segment, next_base, place.offset).await
+            }
+            Some(place) => place,
+            None => start_of(&segment),
+        };
+        let mut end = None;
+        if hosted.changes() == changes {
+            end = self
+                .storage
+                .scrub_part(hosted, segment, next_base, from)
+                .await;
+        }
+        pass.is_position_stale = hosted.changes() != changes;
+        if pass.is_position_stale {
+            return 0;
+        }
         (pass.segment, pass.place) = match end {
-            // A compacted segment has other places, so its check begins again.
-            _ if hosted.changes() != changes => (segment.base_offset, None),
             Some(end) if end.position < segment.size_bytes => (segment.base_offset, Some(end)),
             _ => (segment.base_offset.next(), None),
         };

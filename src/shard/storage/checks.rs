@@ -71,14 +71,7 @@ impl Storage {
         let mut left = bytes.saturating_add(SCRUB_STEP_BYTES.into());
         let (mut at, changes) = (from, hosted.changes());
         while let Some((segment, next_base)) = hosted.written_segment(|_, next| next > at) {
-            let mut place = start_of(&segment);
-            if at > segment.base_offset {
-                let index = hosted.index_of(segment.base_offset).await;
-                let found = hosted.look_at(segment, next_base, move |closed| {
-                    closed.place_before(at, &index)
-                });
-                place = found.await.unwrap_or(place);
-            }
+            let mut place = hosted.place_before(segment, next_base, at).await;
             loop {
                 if left == 0 || hosted.changes() != changes {
                     return;
@@ -243,6 +236,23 @@ impl Hosted {
         let begun = begun.map(|it| (Segment { size_bytes, ..*it }, writes.written_offset()));
         let mut all = sealed.chain(begun);
         all.find(|(it, next)| is_wanted(it.base_offset, *next))
+    }
+
+    /// The place in a segment from which to check the batch with `offset`.
+    pub(crate) async fn place_before(
+        &self,
+        segment: Segment,
+        next_base: Offset,
+        offset: Offset,
+    ) -> Place {
+        if offset <= segment.base_offset {
+            return start_of(&segment);
+        }
+        let index = self.index_of(segment.base_offset).await;
+        let found = self.look_at(segment, next_base, move |closed| {
+            closed.place_before(offset, &index)
+        });
+        found.await.unwrap_or(start_of(&segment))
     }
 
     /// The offset index of a segment. It is empty if it cannot be read.

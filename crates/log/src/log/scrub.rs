@@ -34,6 +34,8 @@ pub struct Pass {
     pub segment: Offset,
     /// The next place in that segment, if its check has begun.
     pub place: Option<Place>,
+    /// True if segments were replaced after that place was reached. Only its offset is valid then.
+    pub is_position_stale: bool,
 }
 
 /// A part of a segment whose records cannot be read any more.
