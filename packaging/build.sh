@@ -88,6 +88,15 @@ check_tools() {
         command -v "$tool" > /dev/null || missing+=("$tool")
     done
     ((${#missing[@]} == 0)) || fail "install ${missing[*]}: see \"Build the packages\" in docs/install.md"
+    ((${#arches[@]} == 0)) || find_zig
+}
+
+# cargo-zigbuild looks for the command `zig` and for Python's module `ziglang`. An installation by pipx offers neither.
+find_zig() {
+    if ! command -v zig > /dev/null && command -v python-zig > /dev/null; then
+        export CARGO_ZIGBUILD_ZIG_PATH=${CARGO_ZIGBUILD_ZIG_PATH:-python-zig}
+    fi
+    cargo-zigbuild zig cc -- --version > /dev/null || fail "install zig: see \"Build the packages\" in docs/install.md"
 }
 
 # The training runs the binary, and a profile fits only its own architecture.

@@ -29,6 +29,7 @@ mod lifecycle;
 mod log_dirs;
 mod memory;
 mod neighbours;
+mod packaging;
 mod per_core;
 mod placement;
 mod power_cut;
