@@ -155,20 +155,27 @@ impl ReadAt for SegmentFile {
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub fn assert_bypasses_cache(path: &Path, bytes: &[u8], read: impl FnOnce()) {
-    let counter = |name: &str| -> Option<u64> {
+    let disk_bytes = || -> Option<usize> {
         let text = std::fs::read_to_string("/proc/thread-self/io").ok()?;
-        let value = text.lines().find_map(|line| line.strip_prefix(name));
+        let value = text.lines().find_map(|it| it.strip_prefix("read_bytes: "));
         value?.parse().ok()
     };
-    let written_before = counter("write_bytes: ");
+    let has_read_all_since =
+        |before: Option<usize>| before.is_some_and(|it| disk_bytes() >= Some(it + bytes.len()));
     std::fs::write(path, bytes).expect("a temporary file");
-    let synced = File::open(path).and_then(|file| file.sync_all());
-    synced.expect("a temporary file");
-    let has_disk = counter("write_bytes: ") > written_before;
-    let expected = counter("read_bytes: ").map(|it| it + bytes.len() as u64);
+    let file = File::open(path).expect("a temporary file");
+    file.sync_all().expect("a temporary file");
+
+    // A control read, which also fills the cache. File systems that compress or stay in memory read less from a disk.
+    // SAFETY: posix_fadvise takes no pointers, and the descriptor is open.
+    unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, libc::POSIX_FADV_DONTNEED) };
+    let before = disk_bytes();
+    std::fs::read(path).expect("a temporary file");
+    let is_measurable = has_read_all_since(before);
+
+    let before = disk_bytes();
     read();
-    // A file system in memory has nothing but the cache.
-    assert!(!has_disk || counter("read_bytes: ") >= expected);
+    assert!(!is_measurable || has_read_all_since(before));
 }
 
 #[cfg(test)]
