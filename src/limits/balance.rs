@@ -15,6 +15,12 @@ pub(crate) const HANDED_OVER_TOGETHER_MAX: usize = 32;
 /// The longest wait for the end of a partition's I/O. Its producers wait, too, so after that it stays.
 pub(crate) const HANDOVER_HOLD_MS_MAX: u64 = 100;
 
+/// A slow disk extends that wait to this many of its recent operations, because a busy partition nearly always has one in flight.
+pub(crate) const HANDOVER_HOLD_OPERATIONS: u64 = 3;
+
+/// If a write or sync has been in flight for this long, the partitions of its data directory stay, and no other partition waits for them.
+pub(crate) const HANDOVER_DISK_WAIT_MS_MAX: u64 = 2_000;
+
 /// The longest wait of held partitions for the handovers of other shards, for the same reason.
 pub(crate) const HANDOVER_QUEUE_MS_MAX: u64 = 250;
 

@@ -8,14 +8,20 @@
 #[cfg(all(test, not(feature = "sim")))]
 pub(super) mod tests;
 
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
+
+use futures_lite::future::or;
 
 use crate::base::ShardId;
 use crate::base::defects::{Defect, has};
 use crate::io::timer::{in_time, sleep};
 use crate::io::{executor, random};
-use crate::limits::{HANDOVER_HOLD_MS_MAX, HANDOVER_QUEUE_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX};
+use crate::limits::{
+    HANDOVER_DISK_WAIT_MS_MAX, HANDOVER_HOLD_MS_MAX, HANDOVER_HOLD_OPERATIONS,
+    HANDOVER_QUEUE_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX,
+};
 use crate::mesh::Address;
 use crate::metadata::ImageUpdate;
 use crate::node::calls::handover::{Handover, IfBusy, Offer, Parcel, Step};
@@ -25,23 +31,38 @@ use crate::shard::calls::oneshot::{join_all, oneshot};
 use crate::shard::coordinators::handover::OwedAcks;
 use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::hub::Owner;
+use crate::shard::storage::Storage;
 use crate::shard::storage::acks::AckSink;
+use crate::shard::storage::journal::EntriesKept;
 
 impl Shard {
     /// True if the partition could move now.
     pub(super) fn may_hand_over(&self, hosted: &Hosted) -> bool {
         let is_steady = self.maintenance.knows_damages.get() && !self.draining.get();
-        is_steady && hosted.fits_parcel() && self.coordinators.may_move(hosted.id)
+        is_steady
+            && hosted.fits_parcel()
+            && self.coordinators.may_move(hosted.id)
+            && !is_disk_hanging(&self.partitions.storage, hosted)
     }
 
     /// Has partitions leave the journal, with one checkpoint for all. Each must then be handed over, or [stay](Self::stay).
     pub(super) async fn prepare_handovers(&self, all: impl IntoIterator<Item = &Rc<Hosted>>) {
-        let leave = |hosted: &Rc<Hosted>| {
-            let (storage, hosted) = (self.partitions.storage.clone(), hosted.clone());
-            executor::spawn(async move { storage.leave_journal(&hosted).await })
-        };
-        if !has(Defect::HandoverKeepsEntries) {
-            join_all(all.into_iter().map(leave)).await;
+        if has(Defect::HandoverKeepsEntries) {
+            return;
+        }
+        let storage = &self.partitions.storage;
+        let leave = |it: &Rc<Hosted>| executor::spawn(leave_journal(storage.clone(), it.clone()));
+        let errors = join_all(all.into_iter().map(leave)).await;
+        if let Some(error) = errors
+            .iter()
+            .flatten()
+            .find(|it| EntriesKept::is_cause_of(it))
+            && !self.transit.has_warned_of_kept_entries.replace(true)
+        {
+            tracing::warn!(
+                %error,
+                "partitions cannot move to other cores, so the load may stay on fewer cores than it needs"
+            );
         }
     }
 
@@ -63,11 +84,11 @@ impl Shard {
     ) -> Vec<Rc<Hosted>> {
         // No partition is held yet, so a long job of one does not delay the producers of the others.
         let is_ready = |it: &Hosted| !self.may_hand_over(it) || !it.has_jobs();
-        wait_for_each(all, is_ready).await;
+        self.wait_for_each(all, is_ready).await;
         let version = self.image().version();
         let mut held = all.to_vec();
-        held.retain(|it| self.may_hand_over(it) && self.hold(it));
-        wait_for_each(&held, |it| self.is_still(it)).await;
+        held.retain(|it| self.may_hand_over(it) && !self.has_entries(it) && self.hold(it));
+        self.wait_for_each(&held, |it| self.is_still(it)).await;
         let mut unwritten_bytes = 0;
         held.retain(|hosted| {
             let fits = self.may_offer(hosted) && unwritten_bytes < HANDOVER_UNWRITTEN_BYTES_MAX;
@@ -106,11 +127,25 @@ impl Shard {
         hosted.state.borrow().is_still() && self.shares.are_paused(hosted.id)
     }
 
+    /// Only this shard's checkpoints could end the entries, and a truncation on the next shard would not wait for that.
+    fn has_entries(&self, hosted: &Hosted) -> bool {
+        self.partitions.storage.has_entries(hosted) && !has(Defect::HandoverKeepsEntries)
+    }
+
     fn may_offer(&self, hosted: &Hosted) -> bool {
-        // Only this shard's checkpoints could end them, and a truncation on the next one would not wait for that.
-        let has_entries =
-            self.partitions.storage.has_entries(hosted) && !has(Defect::HandoverKeepsEntries);
-        self.is_still(hosted) && !has_entries && self.may_hand_over(hosted)
+        self.is_still(hosted) && !self.has_entries(hosted) && self.may_hand_over(hosted)
+    }
+
+    /// Waits until a condition has held for each partition, within one time limit.
+    async fn wait_for_each(&self, all: &[Rc<Hosted>], condition: impl Fn(&Hosted) -> bool) {
+        let each = async {
+            for hosted in all {
+                hosted.progress.until(|| condition(hosted)).await;
+            }
+        };
+        let disk_ms = HANDOVER_HOLD_OPERATIONS * self.partitions.storage.queue.latency_us() / 1000;
+        let limit_ms = disk_ms.clamp(HANDOVER_HOLD_MS_MAX, HANDOVER_DISK_WAIT_MS_MAX);
+        in_time(limit_ms, each).await;
     }
 
     async fn offer(&self, held: Vec<Rc<Hosted>>, to: ShardId, version: i64, if_busy: IfBusy) {
@@ -295,12 +330,17 @@ impl Shard {
     }
 }
 
-/// Waits until a condition has held for each partition, within one time limit.
-async fn wait_for_each(all: &[Rc<Hosted>], condition: impl Fn(&Hosted) -> bool) {
-    let each = async {
-        for hosted in all {
-            hosted.progress.until(|| condition(hosted)).await;
+/// A checkpoint of many partitions may take long, so only a disk that does not respond ends the wait early.
+async fn leave_journal(storage: Rc<Storage>, hosted: Rc<Hosted>) -> Option<io::Error> {
+    let hang = async {
+        while !is_disk_hanging(&storage, &hosted) {
+            sleep(Duration::from_millis(HANDOVER_DISK_WAIT_MS_MAX / 4)).await;
         }
+        None
     };
-    in_time(HANDOVER_HOLD_MS_MAX, each).await;
+    or(storage.leave_journal(&hosted), hang).await
+}
+
+fn is_disk_hanging(storage: &Storage, hosted: &Hosted) -> bool {
+    storage.disk_wait_us_of(hosted) >= HANDOVER_DISK_WAIT_MS_MAX * 1000
 }

@@ -74,6 +74,7 @@ impl Placement {
             let before = Usage::of(shard);
             sleep(SECOND).await;
             set.report_utilization(shard.id, Usage::of(shard).utilization_since(&before));
+            set.report_failed_journal(shard.id, shard.partitions.storage.has_failed_journal());
             if let Some(sizing) = &mut sizing {
                 self.resize(sizing);
             }
@@ -239,6 +240,8 @@ struct Usage {
     decompression: Duration,
     appended_bytes: u64,
     journal_bytes: u64,
+    /// On a slow disk, this limits a journal before its bytes do.
+    journal_writes: Duration,
     /// The thousandths of the budget for waiting fetches that are in use.
     fetch_budget_used: u64,
 }
@@ -255,6 +258,7 @@ impl Usage {
             appended_bytes: shard.metrics.record_bytes_in.get()
                 + shard.partitions.copied_bytes.get(),
             journal_bytes: shard.partitions.storage.journal_demand_bytes(),
+            journal_writes: shard.partitions.storage.journal_write_time(),
             fetch_budget_used: shard.clients.responses.fetch_budget_used(),
         }
     }
@@ -265,6 +269,7 @@ impl Usage {
         let journaled = self.journal_bytes.wrapping_sub(before.journal_bytes);
         let busy = (self.cpu.saturating_sub(before.cpu))
             .max(self.decompression.saturating_sub(before.decompression))
+            .max(self.journal_writes.saturating_sub(before.journal_writes))
             .max(time(appended, SHARD_APPEND_BYTES_PER_SECOND))
             .max(time(journaled, SHARD_JOURNAL_BYTES_PER_SECOND));
         self.thousandths(before, busy).max(self.fetch_budget_used)

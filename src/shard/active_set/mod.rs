@@ -6,7 +6,7 @@ pub(super) mod sizing;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicU16, AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, AtomicUsize};
 
 use crate::base::ShardId;
 use crate::limits::ACTIVE_SET_GROWTH_FACTOR;
@@ -24,6 +24,7 @@ struct Report {
     utilization: AtomicU64,
     busy_partitions: AtomicUsize,
     busy_connections: AtomicUsize,
+    has_failed_journal: AtomicBool,
 }
 
 /// False with a single shard, and if cores are nodes, whose clients would see a new leader.
@@ -87,11 +88,16 @@ impl ActiveSet {
         (self.shards[shard.index()].busy_partitions).store(count, Relaxed);
     }
 
+    pub(super) fn report_failed_journal(&self, shard: ShardId, has_failed: bool) {
+        (self.shards[shard.index()].has_failed_journal).store(has_failed, Relaxed);
+    }
+
     /// The last reports of all shards.
     pub(super) fn demands(&self) -> Vec<Demand> {
         let demand = |it: &Report| Demand {
             utilization: it.utilization.load(Relaxed),
             partitions: it.busy_partitions.load(Relaxed),
+            has_failed_journal: it.has_failed_journal.load(Relaxed),
         };
         self.shards.iter().map(demand).collect()
     }

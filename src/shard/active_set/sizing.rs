@@ -12,6 +12,8 @@ pub(crate) struct Demand {
     pub utilization: u64,
     /// The busy partitions.
     pub partitions: usize,
+    /// Each partition on such a shard syncs its own segment, so gathering there multiplies the syncs.
+    pub has_failed_journal: bool,
 }
 
 /// The highest demands on any active shard, if each shard gave its work to the one with its number modulo `size`.
@@ -79,6 +81,8 @@ impl Sizing {
         }
         let (next, reason) = if load < GATHERED_BROKER_LOAD_MIN / 8 {
             (shards, "the broker is idle")
+        } else if demands.iter().any(|it| it.has_failed_journal) {
+            (shards, "a journal has failed")
         } else if peak(demands, size).partitions > self.partitions_max {
             let doubled = size.saturating_mul(2).min(shards);
             (doubled, "a core has too many busy partitions")
@@ -123,6 +127,7 @@ mod tests {
             demands[..size.into()].fill(Demand {
                 utilization: utilization / u64::from(size),
                 partitions: partitions / usize::from(size),
+                has_failed_journal: false,
             });
             size = sizing.decide(size, &demands, utilization << 16).0;
         }
@@ -151,6 +156,22 @@ mod tests {
         assert_eq!(run(sizing, SHARDS, 10, 480, 96), 1);
         assert_eq!(run(sizing, 1, 100, 480, 1500), 4);
         assert_eq!(run(sizing, 4, 100, 0, 0), SHARDS);
+    }
+
+    #[test]
+    fn the_load_stays_spread_after_a_journal_has_failed() {
+        let sizing = &mut Sizing::new(SHARDS, 512);
+        let mut size = run(sizing, SHARDS, 10, 480, 96);
+        let mut demands = [Demand::default(); SHARDS as usize];
+        demands[0] = Demand {
+            utilization: 480,
+            partitions: 96,
+            has_failed_journal: true,
+        };
+        for _ in 0..100 {
+            size = sizing.decide(size, &demands, 480 << 16).0;
+            assert_eq!(size, SHARDS);
+        }
     }
 
     #[test]

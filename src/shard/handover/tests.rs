@@ -170,11 +170,11 @@ impl TwoShards {
         self.owner(id).partitions.get(id).unwrap()
     }
 
-    async fn produce(&self, id: TopicPartition) {
+    pub(crate) async fn produce(&self, id: TopicPartition) {
         self.produce_in(&self.shards[0].image(), id, b"value").await;
     }
 
-    async fn produce_in(&self, image: &ClusterImage, id: TopicPartition, value: &[u8]) {
+    pub(crate) async fn produce_in(&self, image: &ClusterImage, id: TopicPartition, value: &[u8]) {
         let (shard, mut batch) = (&self.shards[0], BatchBuilder::new());
         batch.push(shard.now().wall, None, Some(value), &[]);
         let produce = Produce {

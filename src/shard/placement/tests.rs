@@ -141,9 +141,37 @@ fn bytes_that_bypass_the_journal_count_less() {
         decompression: Duration::ZERO,
         appended_bytes,
         journal_bytes,
+        journal_writes: Duration::ZERO,
         fetch_budget_used: 0,
     };
     let second =
         |journaled| usage(1_000_000, 64 << 20, journaled).utilization_since(&usage(0, 0, 0));
     assert_eq!([0, 64 << 20].map(second), [250, 1000]);
+}
+
+#[test]
+fn a_journal_that_writes_full_blocks_to_a_slow_disk_is_saturated() {
+    let usage = |ms| Usage {
+        now_us: ms * 1000,
+        cpu: Duration::ZERO,
+        idle: Duration::from_millis(ms),
+        decompression: Duration::ZERO,
+        appended_bytes: 0,
+        journal_bytes: 0,
+        journal_writes: Duration::from_millis(ms),
+        fetch_budget_used: 0,
+    };
+    assert!(usage(25).is_saturated_since(&usage(0)));
+}
+
+#[test]
+fn a_shard_reports_that_its_journal_has_ended() {
+    on_two_shards(async |node| {
+        let (shard, placement) = (&node.shards[1], placement_of(&node.shards[1]));
+        shard.partitions.storage.close_journals().await;
+        shard.spawn(placement.clone().run_reports());
+        placement.move_bell.rung().await;
+        let demands = placement.set.demands();
+        assert!(!demands[0].has_failed_journal && demands[1].has_failed_journal);
+    });
 }

@@ -171,6 +171,19 @@ impl Storage {
         oldest_us.map_or(0, |at_us| mono_us() - at_us)
     }
 
+    /// The same in the data directory of one partition.
+    pub(crate) fn disk_wait_us_of(&self, hosted: &Hosted) -> u64 {
+        let directory_of = |it: &Hosted| self.directory_index(&it.borrow_log_dir());
+        let directory = directory_of(hosted);
+        let open = self.disk_ops.open.borrow();
+        let own = open
+            .values()
+            .filter(|it| directory_of(&it.hosted) == directory);
+        let journal = self.journals[directory].busy_since_us();
+        let oldest_us = own.map(|it| it.at_us).chain(journal).min();
+        oldest_us.map_or(0, |at_us| mono_us() - at_us)
+    }
+
     fn complete(self: &Rc<Self>, completion: Completion, now_us: u64, effects: &mut Effects) {
         let begun = self.disk_ops.open.borrow_mut().remove(&completion.op);
         let Some(Begun { hosted, op, at_us }) = begun else {

@@ -19,7 +19,7 @@ pub(crate) mod checks;
 mod epochs;
 pub(crate) mod files;
 mod founding;
-mod journal;
+pub(super) mod journal;
 pub(crate) mod journaled_tail;
 pub(crate) mod open_files;
 pub(crate) mod producers;

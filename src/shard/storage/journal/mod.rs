@@ -10,6 +10,7 @@
 //! | which appends become entries | [`write_plan`](crate::log::write_plan) |
 //! | what changes when many shards share a slow disk | [`contention`] |
 //! | how checkpoints are staggered across shards | [`stagger`] |
+//! | how close it is to its highest throughput | [`utilization`] |
 //! | the format, and the next start | [`journal`](crate::log::journal), [`replay`](crate::boot::replay) |
 //!
 //! An entry names a place in a segment's file. So a replay is right for as long as the bytes of that place do not change. Whatever
@@ -22,6 +23,9 @@ mod pace;
 mod rounds;
 pub(super) mod space;
 mod stagger;
+#[cfg(all(test, not(feature = "sim")))]
+mod tests;
+mod utilization;
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -29,11 +33,13 @@ use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use thiserror::Error;
 
 use crate::base::{MonoMs, ShardId, TopicPartition};
 use crate::io::blocking;
+use crate::io::clock::mono_us;
 use crate::io::condition::Condition;
 use crate::io::files::is_write_without_space;
 use crate::io::timer::TaskBell;
@@ -47,6 +53,7 @@ use crate::shard::start::ShardStart;
 use crate::shard::storage::Storage;
 use crate::shard::storage::journaled_tail::JournaledTail;
 use files::{Files, State};
+use utilization::WriteClock;
 
 /// The disk that has failed may be another one than the partition's own.
 #[derive(Debug, Error)]
@@ -54,10 +61,10 @@ use files::{Files, State};
     "the journal in {} keeps earlier records of it after a disk error: repair that disk, and restart the broker",
     .0.display()
 )]
-pub(super) struct EntriesKept(PathBuf);
+pub(in crate::shard) struct EntriesKept(PathBuf);
 
 impl EntriesKept {
-    pub(super) fn is_cause_of(error: &io::Error) -> bool {
+    pub(in crate::shard) fn is_cause_of(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|it| it.is::<EntriesKept>())
     }
 }
@@ -93,6 +100,7 @@ pub(crate) struct Journal {
     free_bytes_min: Cell<u64>,
     /// The start of the write that is in flight.
     busy_since_us: Cell<Option<u64>>,
+    write_clock: Cell<WriteClock>,
 }
 
 impl Journal {
@@ -129,6 +137,7 @@ impl Journal {
             next_growth: Cell::default(),
             free_bytes_min: JOURNAL_FREE_BYTES_MIN.into(),
             busy_since_us: Cell::default(),
+            write_clock: Cell::default(),
         })
     }
 
@@ -145,6 +154,11 @@ impl Journal {
     /// True if a block is being written, or entries wait for one.
     pub(super) fn is_busy(&self) -> bool {
         self.busy_since_us.get().is_some() || !self.waiting.borrow().is_empty()
+    }
+
+    /// True if it takes no entries until the next start.
+    fn has_ended(&self) -> bool {
+        self.is_ending.get() && !self.is_suspended.get()
     }
 
     /// Waits until no replay can find an entry of the partition. It must get no new ones meanwhile.
@@ -166,7 +180,7 @@ impl Journal {
         self.progress.until(is_over).await;
         let files = self.files.borrow();
         let mut kept = files.used.iter().filter(|it| it.members.contains_key(&id));
-        let has_ended = self.is_ending.get() && !self.is_suspended.get();
+        let has_ended = self.has_ended();
         match files.last_lap_with(id) {
             None => Ok(()),
             Some(_) if kept.all(|it| it.may_become_free(has_ended)) => Err(io::Error::new(
@@ -205,7 +219,7 @@ impl Journal {
 
     /// Gives the journal up after a failed write. Its records are still in memory, so the segments can take them.
     fn fail(&self, error: &io::Error) {
-        let has_ended = self.is_ending.get() && !self.is_suspended.get();
+        let has_ended = self.has_ended();
         let is_full = is_write_without_space(error);
         if is_full && !self.is_ending.get() {
             tracing::warn!(
@@ -273,13 +287,27 @@ impl Storage {
     }
 
     /// Has the segments take all records of a partition that is about to move, until it is [admitted](Self::admit) again.
-    pub(crate) async fn leave_journal(self: &Rc<Self>, hosted: &Rc<Hosted>) {
+    ///
+    /// Returns the reason if entries of it have to stay. The segment has their records nevertheless, so the partition can still leave a
+    /// disk that fails.
+    pub(crate) async fn leave_journal(self: &Rc<Self>, hosted: &Rc<Hosted>) -> Option<io::Error> {
         self.change(hosted, |state, effects| {
             state.use_journal(0);
             state.sync_journaled(effects);
         });
-        // Entries may stay on a disk that fails, but the segment has them. A move is how the partition gets away from it.
-        let _ = self.forget_entries(hosted.id).await;
+        self.forget_entries(hosted.id).await.err()
+    }
+
+    /// True if a journal was given up after a disk error.
+    pub(crate) fn has_failed_journal(&self) -> bool {
+        self.journals.iter().any(|it| it.has_ended())
+    }
+
+    /// The total time of the journals' writes, [weighted](utilization) by the sizes of their blocks.
+    pub(crate) fn journal_write_time(&self) -> Duration {
+        let now_us = mono_us();
+        let clocks = self.journals.iter().map(|it| it.write_clock.get());
+        Duration::from_micros(clocks.map(|it| it.weighted_us(now_us)).sum())
     }
 
     /// Takes a partition offline although its disk works. Its segment first gets what the journal has.

@@ -31,7 +31,8 @@ use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
 
 /// The room that any entry fits into, with a note that has the name of a topic.
-const ENTRY_ROOM: usize = 2 * ENTRY_HEADER_BYTES + JOURNAL_ENTRY_BYTES_MAX as usize + 256;
+pub(super) const ENTRY_ROOM: usize =
+    2 * ENTRY_HEADER_BYTES + JOURNAL_ENTRY_BYTES_MAX as usize + 256;
 
 /// Some bytes of an entry.
 enum Part {
@@ -172,7 +173,10 @@ impl Writer {
         let unsynced = self.journal.with_open(|it| it.end - it.durable_end);
         let wants_sync = self.fill() || unsynced >= JOURNAL_UNSYNCED_BYTES_MAX;
         let (began_us, bytes, entries) = (mono_us(), self.block.len_bytes(), self.begun.len());
-        let result = match self.write(wants_sync).await {
+        (self.journal.write_clock).update(|it| it.with_block(bytes, began_us));
+        let written = self.write(wants_sync).await;
+        (self.journal.write_clock).update(|it| it.with_block(0, mono_us()));
+        let result = match written {
             Ok(()) if wants_sync => Journaled::Durable,
             Ok(()) => Journaled::Written,
             Err(error) => {
