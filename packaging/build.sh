@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds the packages of Ringlog. docs/install.md says what they contain, and which tools this script needs.
+# Builds the packages of Ringlog. docs/deploy/build-packages.md lists the tools that this script needs.
 set -euo pipefail
 umask 022
 
@@ -87,7 +87,7 @@ check_tools() {
     for tool in "${tools[@]}"; do
         command -v "$tool" > /dev/null || missing+=("$tool")
     done
-    ((${#missing[@]} == 0)) || fail "install ${missing[*]}: see \"Build the packages\" in docs/install.md"
+    ((${#missing[@]} == 0)) || fail "install ${missing[*]}: see docs/deploy/build-packages.md"
     ((${#arches[@]} == 0)) || find_zig
 }
 
@@ -96,7 +96,7 @@ find_zig() {
     if ! command -v zig > /dev/null && command -v python-zig > /dev/null; then
         export CARGO_ZIGBUILD_ZIG_PATH=${CARGO_ZIGBUILD_ZIG_PATH:-python-zig}
     fi
-    cargo-zigbuild zig cc -- --version > /dev/null || fail "install zig: see \"Build the packages\" in docs/install.md"
+    cargo-zigbuild zig cc -- --version > /dev/null || fail "install zig: see docs/deploy/build-packages.md"
 }
 
 # The training runs the binary, and a profile fits only its own architecture.
@@ -151,7 +151,7 @@ generate() {
         [[ $(arch_of "$binary") != "$(uname -m)" ]] || ringlog=("$binary")
     done
     command -v "${ringlog[0]}" > /dev/null || fail "install qemu-user, or also build for $(uname -m)"
-    [[ $("${ringlog[@]}" --version) == "ringlog $version" ]] || fail "${ringlog[-1]} is not ringlog $version"
+    [[ $("${ringlog[@]}" --version) == "ringlog $version ("*")" ]] || fail "${ringlog[-1]} is not ringlog $version"
     "${ringlog[@]}" generate man --to "$work/man"
     gzip -9n "$work"/man/*
     for shell in bash fish zsh; do
@@ -218,8 +218,8 @@ install_service() {
     install -D -m 644 -t "$1/etc/ringlog" packaging/server.properties packaging/systemd/environment
     install -D -m 644 -t "$1/$2" packaging/systemd/ringlog.service tuning/ringlog-tuning.service
     install -D -m 644 -t "$1/usr/share/man/man1" "$work"/man/*
-    install -D -m 644 -t "$1/usr/share/doc/ringlog" README.md CHANGELOG.md SECURITY.md
-    install -D -m 644 -t "$1/usr/share/doc/ringlog/docs" docs/*.md
+    install -D -m 644 -t "$1/usr/share/doc/ringlog" ./*.md
+    find docs -type f -exec install -D -m 644 {} "$1/usr/share/doc/ringlog/{}" \;
     install -D -m 644 -t "$1/usr/share/doc/ringlog/tuning" tuning/README.md tuning/limits.conf
     install -D -m 644 "$work/completion.bash" "$1/usr/share/bash-completion/completions/ringlog"
     install -D -m 644 "$work/completion.fish" "$1/usr/share/fish/vendor_completions.d/ringlog.fish"

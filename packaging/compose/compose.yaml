@@ -11,7 +11,7 @@ name: ringlog
 services:
   ringlog:
     # packaging/build.sh builds the image, and `docker load` reads it.
-    image: ${RINGLOG_IMAGE:-localhost/ringlog:0.1.0}
+    image: ${RINGLOG_IMAGE:-localhost/ringlog:0.1.1}
     environment:
       RINGLOG_LISTENERS: HOST://:9092,CONTAINERS://:19092
       RINGLOG_ADVERTISED_LISTENERS: HOST://127.0.0.1:9092,CONTAINERS://ringlog:19092

@@ -470,7 +470,10 @@ fn load_partitions(
 fn log_start(image: &ClusterImage, log_dirs: &LogDirs, shards: usize) {
     let (version, node_id) = (env!("CARGO_PKG_VERSION"), image.settings().node_id.get());
     let (cluster_id, topics) = (image.cluster_id(), image.topics().len());
-    tracing::info!(version, node_id, cluster_id, shards, topics, "starting");
+    let commit = crate::node::build_info::commit();
+    tracing::info!(
+        version, commit, node_id, cluster_id, shards, topics, "starting"
+    );
     for log_dir in log_dirs.iter().filter(|it| !it.was_clean && topics > 0) {
         tracing::info!(
             directory = %log_dir.path.display(),

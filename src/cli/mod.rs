@@ -26,9 +26,12 @@ use crate::tools::cluster::{self, ClusterCommand, CommandError};
 use crate::tools::{debug, generate, health, top};
 pub(crate) use check::all_findings;
 
+const COMMIT: &str = env!("BUILD_COMMIT");
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILD_COMMIT"), ")");
+
 /// A Kafka-compatible broker for Linux.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "ringlog", version, args_conflicts_with_subcommands = true)]
+#[command(name = "ringlog", version = VERSION, args_conflicts_with_subcommands = true)]
 pub struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
@@ -200,6 +203,7 @@ impl CliError {
 
 /// Runs the command. The console builds on this module, so the broker gets it as an argument.
 pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
+    crate::node::build_info::set_commit(COMMIT);
     crate::net::settings::adopt_kerberos_file();
     match cli.command {
         None => serve::serve(cli.serve, console),

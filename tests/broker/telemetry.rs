@@ -203,8 +203,14 @@ fn the_dashboard_the_alerts_and_the_manual_name_metrics_that_exist() {
     for text in [
         &*dashboard,
         &alerts,
-        include_str!("../../docs/operations.md"),
-        include_str!("../../docs/metrics.md"),
+        concat!(
+            include_str!("../../docs/reference/alerts.md"),
+            include_str!("../../docs/reference/limits.md"),
+            include_str!("../../docs/reference/operations.md"),
+            include_str!("../../docs/concepts/placement.md"),
+            include_str!("../../docs/operate/monitor.md"),
+        ),
+        include_str!("../../docs/reference/metrics.md"),
     ] {
         assert!(metric_names(text).count() > 10);
         for name in metric_names(text) {
@@ -292,7 +298,7 @@ fn the_log_tells_the_story() {
     assert_eq!(topics::delete(&mut connection, "orders"), 0);
     let silence = "a group rebalances: a member sent no heartbeat within its session timeout";
     for fields in [
-        json!({ "message": "starting", "version": env!("CARGO_PKG_VERSION") }),
+        json!({ "message": "starting", "version": env!("CARGO_PKG_VERSION"), "commit": env!("BUILD_COMMIT") }),
         json!({ "message": "created a topic", "topic": "orders", "settings": "max.message.bytes=1000" }),
         json!({ "message": "changed the settings of a topic", "settings": "retention.ms=86400000" }),
         json!({ "message": "added partitions to a topic", "from": 1, "to": 3 }),

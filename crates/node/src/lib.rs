@@ -14,6 +14,8 @@
 
 pub mod answers;
 pub mod audit;
+#[doc(hidden)]
+pub mod build_info;
 pub mod calls;
 pub mod checkpoints;
 pub mod ids;

@@ -25,7 +25,7 @@ x-settings: &settings
 
 x-node: &node
   # packaging/build.sh builds the image, and `docker load` reads it.
-  image: ${RINGLOG_IMAGE:-localhost/ringlog:0.1.0}
+  image: ${RINGLOG_IMAGE:-localhost/ringlog:0.1.1}
   security_opt:
     # Optional. Docker's own profile refuses io_uring, so the broker would use epoll.
     - seccomp=./seccomp.json

@@ -1,6 +1,7 @@
 //! What a release has offered keeps working: its names, and the data directories that it has written.
 //! The manual lists its settings and metrics.
 
+mod build;
 mod directories;
 mod names;
 mod tables;

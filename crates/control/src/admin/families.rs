@@ -159,8 +159,12 @@ impl OfBroker {
 
     fn node(&self, page: &mut Page<'_>) -> fmt::Result {
         let node = &self.findings.node;
-        let version = [("version", env!("CARGO_PKG_VERSION"))];
-        page.gauges("ringlog_build_info", "The release", [(version, 1u64)])?;
+        let build = [
+            ("version", env!("CARGO_PKG_VERSION")),
+            ("commit", crate::node::build_info::commit()),
+        ];
+        let help = "The version and the commit of the binary";
+        page.gauges("ringlog_build_info", help, [(build, 1u64)])?;
         let backends = Backend::in_use().map(|it| ([("backend", it.name())], 1u64));
         page.gauges(
             "ringlog_io_info",

@@ -12,7 +12,7 @@ use crate::protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
     DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
 };
-use crate::split;
+use crate::{build_info, split};
 
 /// The resource type of topics.
 const TOPIC: i8 = 2;
@@ -21,8 +21,9 @@ const BROKER: i8 = 4;
 /// The resource type of a node's loggers.
 pub(super) const BROKER_LOGGER: i8 = 8;
 
-/// No request of Kafka's tells a node's release. This is no setting, so only a client that names it gets it.
+/// Kafka's protocol has no request for a node's build. These are not settings, so only a client that names them gets them.
 const VERSION: &str = "ringlog.version";
+const COMMIT: &str = "ringlog.commit";
 
 /// The resources without duplicates. A resource needs a hundred times more bytes in the response than in the request.
 pub fn once_each<'r, 'a>(
@@ -73,6 +74,9 @@ pub fn describe(
         |fact| kind == BROKER && !name.is_empty() && only.is_some_and(|it| it.contains(&fact));
     if is_named(VERSION) {
         entries.push(fact(VERSION, env!("CARGO_PKG_VERSION")));
+    }
+    if is_named(COMMIT) {
+        entries.push(fact(COMMIT, build_info::commit()));
     }
     if is_named(SPLIT_CLUSTER) {
         entries.extend(split::finding().map(|it| fact(SPLIT_CLUSTER, &it)));

@@ -16,7 +16,10 @@ use crate::protocol::ErrorCode;
 
 pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
     let health = Health::read(cluster)?;
-    let shown = server.show(&server.sparse(nodes(cluster, &health, Versions::OfAll)?, &["rack"]));
+    let shown = server.show(&server.sparse(
+        nodes(cluster, &health, Versions::OfAll)?,
+        &["commit", "rack"],
+    ));
     health
         .failures()
         .iter()
@@ -89,7 +92,7 @@ pub fn nodes(
             Cell::text(state(health, cluster, id, &own)),
             text(broker.and_then(|it| it.address.as_ref()).or(of_controller)),
         ];
-        row.extend(versions.remove(&id).unwrap_or([const { Cell::None }; 3]));
+        row.extend(versions.remove(&id).unwrap_or([const { Cell::None }; 4]));
         row.extend(
             loads
                 .get(&id)
@@ -107,8 +110,8 @@ pub fn nodes(
     });
     Ok(Table {
         columns: &[
-            "node", "roles", "state", "address", "software", "version", "protocol", "replicas",
-            "leaders", "size", "free", "quorum", "lag", "rack",
+            "node", "roles", "state", "address", "software", "version", "commit", "protocol",
+            "replicas", "leaders", "size", "free", "quorum", "lag", "rack",
         ],
         rows: rows.collect(),
     })

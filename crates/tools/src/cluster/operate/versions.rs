@@ -1,10 +1,10 @@
-//! The make and the version of each node.
+//! The software of each node: Kafka or Ringlog, its version and its commit.
 
 use std::collections::BTreeMap;
 
-use crate::cluster::config::Resource;
 use crate::cluster::health::Health;
 use crate::cluster::nodes::Cluster;
+use crate::cluster::config::Resource;
 use crate::cluster::table::Cell;
 use crate::kraft::{METADATA_VERSION, oldest_kafka};
 use crate::net::client::{Client, ClientError};
@@ -17,15 +17,16 @@ use crate::protocol::messages::{
 /// The first `metadata.version` of Kafka 3.5. The levels before it do not tell one release.
 const FIRST_TOLD_LEVEL: i16 = 9;
 
-/// A setting that every node of Ringlog describes, and the name under which it tells its version.
+/// A setting that every node of Ringlog describes, and the names under which it reports its build.
 const OWN_SETTING: &str = "ringlog.durability";
 const OWN_VERSION: &str = "ringlog.version";
+const OWN_COMMIT: &str = "ringlog.commit";
 
 /// The newest version of ApiVersions that names no broker.
 const VERSIONS_OF_ANY: i16 = 4;
 
-/// The software, its version, and the protocol.
-pub(super) type Cells = [Cell; 3];
+/// The software, its version, its commit, and the protocol.
+pub(super) type Cells = [Cell; 4];
 
 pub(super) fn of_brokers(cluster: &mut Cluster) -> Result<BTreeMap<i32, Cells>, ClientError> {
     let mut all = BTreeMap::new();
@@ -53,35 +54,36 @@ pub(super) fn of_controllers(cluster: &Cluster, health: &Health) -> BTreeMap<i32
 }
 
 fn ask(client: &mut Client, node: i32) -> Result<Cells, ClientError> {
-    let [software, version] = match client.version_of(ApiKey::DescribeConfigs) {
+    let [software, version, commit] = match client.version_of(ApiKey::DescribeConfigs) {
         Ok(_) => software(client, node)?,
         // Only the controllers of Kafka before 3.7 lack it.
-        Err(_) => [Cell::text("Kafka"), Cell::None],
+        Err(_) => [Cell::text("Kafka"), Cell::None, Cell::None],
     };
-    Ok([software, version, protocol(client)?])
+    Ok([software, version, commit, protocol(client)?])
 }
 
-/// No request tells the make of a node, but its settings do.
-fn software(client: &mut Client, node: i32) -> Result<[Cell; 2], ClientError> {
+/// No request tells whether a node is Kafka or Ringlog, but its settings do.
+fn software(client: &mut Client, node: i32) -> Result<[Cell; 3], ClientError> {
     let (resource_type, name) = Resource::Node(node).address();
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
             resource_type,
             resource_name: &name,
-            configuration_keys: Some(vec![OWN_SETTING, OWN_VERSION]),
+            configuration_keys: Some(vec![OWN_SETTING, OWN_VERSION, OWN_COMMIT]),
         }],
         ..DescribeConfigsRequest::default()
     };
     let answer = client.call(ApiKey::DescribeConfigs, &request)?;
     let results = answer.read::<DescribeConfigsResponse<'_>>()?.results;
     let Some(result) = results.first().filter(|it| it.error_code == 0) else {
-        return Ok([Cell::None, Cell::None]);
+        return Ok([const { Cell::None }; 3]);
     };
     // Kafka lists such a line of its settings, but hides the value.
     let value = |name| result.configs.iter().find(|it| it.name == name)?.value;
     Ok([
         Cell::text(value(OWN_SETTING).map_or("Kafka", |_| "Ringlog")),
         value(OWN_VERSION).map_or(Cell::None, Cell::text),
+        value(OWN_COMMIT).map_or(Cell::None, Cell::text),
     ])
 }
 
