@@ -34,7 +34,10 @@ const IMPURE: [&str; 6] = [
 
 /// The maximum number of lines in a file, except for generated code.
 const LINES_MAX: usize = 600;
-const GENERATED: &str = "crates/protocol/src/messages/";
+const GENERATED: [&str; 2] = [
+    "crates/protocol/src/messages/",
+    "tests/released_paths/paths.rs",
+];
 
 /// The maximum distance between an `unsafe` and the comment with its reason.
 const SAFETY_WITHIN_LINES: usize = 8;
@@ -113,7 +116,7 @@ fn safety(file: &Source) -> Vec<Fault> {
 
 fn length(file: &Source) -> Vec<Fault> {
     let lines = file.text.lines().count();
-    let long = lines > LINES_MAX && !file.path.starts_with(GENERATED);
+    let long = lines > LINES_MAX && !GENERATED.iter().any(|it| file.path.starts_with(it));
     let fault = || {
         (
             LINES_MAX,
@@ -165,7 +168,7 @@ fn left_behind(file: &Source) -> Vec<Fault> {
         if words.any(|word| MARKS.iter().any(|mark| word == mark.concat())) {
             faults.push((
                 at + 1,
-                "fix it, or write it down in docs/compatibility.md".to_owned(),
+                "fix it, or write it down in docs/reference/compatibility.md".to_owned(),
             ));
         }
     }

@@ -1,8 +1,8 @@
 //! The remote segments of all partitions, as far as a node has read `__remote_log_metadata`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::base::{Offset, TopicPartition};
+use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::event::{Event, Page, State};
 use crate::limits::ABANDONED_COPIES_MAX;
 use crate::remote_log::RemoteLog;
@@ -20,6 +20,8 @@ pub struct Catalog {
     abandoned: VecDeque<SegmentId>,
     has_unreadable: bool,
     segment_count: usize,
+    /// Only for the released methods below.
+    deleted: BTreeSet<TopicId>,
 }
 
 impl Catalog {
@@ -104,10 +106,48 @@ impl Catalog {
     }
 }
 
+/// Released methods that the broker no longer calls. It takes the deleted topics from the cluster's image.
+#[doc(hidden)]
+impl Catalog {
+    pub fn has_topic(&self, topic: TopicId) -> bool {
+        let partition = PartitionIndex(i32::MIN);
+        let mut from = self.partitions.range(TopicPartition { topic, partition }..);
+        from.next().is_some_and(|it| it.0.topic == topic)
+    }
+
+    pub fn note_deleted(&mut self, topic: TopicId) {
+        self.deleted.insert(topic);
+    }
+
+    pub fn deleted(&self) -> &BTreeSet<TopicId> {
+        &self.deleted
+    }
+
+    /// Forgets those of these deleted topics that have no segments.
+    pub fn forget_emptied(&mut self, topics: &BTreeSet<TopicId>) {
+        for topic in topics {
+            if !self.has_topic(*topic) {
+                self.deleted.remove(topic);
+            }
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::testing::{PARTITION, records, segment};
+
+    #[test]
+    fn a_deleted_topic_is_remembered_while_it_has_segments() {
+        let mut catalog = Catalog::default();
+        let bytes = records(0, &segment(1, 0..9, &[(0, 0)]), &[State::Copying]);
+        catalog.apply(PARTITION, Page::read(Offset::ZERO, &bytes).unwrap());
+        let topics = BTreeSet::from([PARTITION.topic, TopicId([99; 16])]);
+        topics.iter().for_each(|it| catalog.note_deleted(*it));
+        catalog.forget_emptied(&topics);
+        assert_eq!(catalog.deleted(), &BTreeSet::from([PARTITION.topic]));
+    }
 
     #[test]
     fn only_a_recorded_deletion_abandons_a_copy() {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{DEFAULT_SOURCE, Resource, check_name, describe, listed};
+use super::resource_settings::{DEFAULT_SOURCE, Resource, check_name, describe, listed};
 use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs, expiry};
 use crate::io::terminal;
@@ -47,7 +47,7 @@ enum ConfigCommand {
     Explain { file: PathBuf },
 }
 
-pub(super) fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
+pub fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
     let server = &args.server;
     match &args.command {
         ConfigCommand::Show { node, all } => {

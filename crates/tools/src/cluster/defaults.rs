@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::CommandError;
-use super::config::{Resource, Setting, describe_visible};
 use super::nodes::Cluster;
+use super::resource_settings::{Resource, Setting, describe_visible};
 
 pub(super) const POLICY: &str = "cleanup.policy";
 pub(super) const RETENTION_MS: &str = "retention.ms";

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
-use super::config::{
-    CLUSTER_SOURCE, NODE_SOURCE, Resource, Setting, alter, describe, describe_each,
-};
 use super::defaults::{
     BrokerSettings, COMPACTION_LAG_MS, LOCAL_BYTES, LOCAL_MS, RETENTION_BYTES, RETENTION_MS,
     SYNONYMS, TOMBSTONE_MS, TopicValues, UNCLEAN,
 };
 use super::nodes::{Cluster, Place, Topic};
 use super::offsets::{Offsets, places};
+use super::resource_settings::{
+    CLUSTER_SOURCE, NODE_SOURCE, Resource, Setting, alter, describe, describe_each,
+};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, tiers, values};
 use crate::io::terminal;
 

@@ -5,12 +5,12 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{Resource, alter, describe, listed, overrides};
 use super::fetch::time_of_record;
 use super::groups::Group;
 use super::members::{Member, members};
 use super::nodes::{Cluster, EARLIEST, LATEST, Place, Topic};
 use super::offsets::{Offsets, unknown_ends};
+use super::resource_settings::{Resource, alter, describe, listed, overrides};
 use super::table::{Cell, Table};
 use super::topic::{check_led, narrow};
 use super::values::{self, Position};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::config::{Resource, describe_each};
 use super::nodes::{Cluster, Partition, Place, Topic};
+use super::resource_settings::{Resource, describe_each};
 use super::roster::{Broker, Control};
 use super::sizes::Disk;
 use super::{CommandError, operate};

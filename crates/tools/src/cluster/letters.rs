@@ -6,9 +6,9 @@ use std::ops::Range;
 use clap::Args;
 
 use super::CommandError;
-use super::config::{Resource, Setting, describe, describe_visible};
 use super::fetch::{each_batch, fetch_from};
 use super::nodes::{Cluster, EARLIEST, LATEST, Topic};
+use super::resource_settings::{Resource, Setting, describe, describe_visible};
 use super::routes::leaderless;
 use super::topic::delete_before;
 use crate::limits::STORED_INFLATED_BYTES_MAX;

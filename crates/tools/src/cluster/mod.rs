@@ -41,6 +41,7 @@ mod reader;
 pub mod redrive;
 mod redriven;
 mod registry;
+mod resource_settings;
 pub mod roster;
 #[doc(hidden)]
 pub mod routes;

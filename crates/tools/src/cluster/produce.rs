@@ -15,9 +15,9 @@ use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
 
-use super::config::{Resource, describe_visible};
 use super::nodes::{Cluster, Topic};
 use super::registry::with_stack;
+use super::resource_settings::{Resource, describe_visible};
 use super::values::now_ms;
 use super::writer::{Batch, Queues, Writer};
 use super::{CommandError, ServerArgs};

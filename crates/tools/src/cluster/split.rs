@@ -1,7 +1,7 @@
 //! Finds addresses that lead to different clusters: those on the command line, and the controller addresses of the brokers.
 
-use super::config::{Resource, describe_visible};
 use super::nodes::Cluster;
+use super::resource_settings::{Resource, describe_visible};
 use crate::metadata::config::SPLIT_CLUSTER;
 use crate::net::leaders::{self, Metadata};
 

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::config::{Resource, Setting, describe_visible};
 use super::nodes::{Cluster, Partition, Place, Topic};
 use super::offsets::places;
+use super::resource_settings::{Resource, Setting, describe_visible};
 use super::values::some;
 use super::{CommandError, operate};
 use crate::base::{Offset, PartitionIndex, TopicPartition};

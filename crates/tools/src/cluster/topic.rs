@@ -5,10 +5,10 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::config::{Resource, Setting, describe_visible, overrides};
 use super::groups::{Group, lag, lags_by_topic};
 use super::nodes::{Cluster, EARLIEST, Place, Topic};
 use super::offsets::{Offsets, places, records, unknown_ends};
+use super::resource_settings::{Resource, Setting, describe_visible, overrides};
 use super::table::{Cell, Table};
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, expiry, name_before_command, tiers};

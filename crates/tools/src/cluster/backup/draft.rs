@@ -1,8 +1,8 @@
 //! Decides whether a run continues a copy of a topic, or begins a new copy.
 
 use super::manifest::{Manifest, Part, SavedTopic, furthest};
-use crate::cluster::config::Setting;
 use crate::cluster::nodes::Topic;
+use crate::cluster::resource_settings::Setting;
 
 /// What this run goes on with: an interrupted copy of the topic, a finished one, or nothing.
 pub(super) fn draft(

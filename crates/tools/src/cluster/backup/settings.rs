@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::manifest::SavedTopic;
 use crate::cluster::CommandError;
-use crate::cluster::config::{Resource, Setting, applied, describe, store, submit};
 use crate::cluster::defaults::{
     LOCAL_BYTES, LOCAL_MS, POLICY, RETENTION_BYTES, RETENTION_MS, TopicValues,
 };
 use crate::cluster::nodes::Cluster;
+use crate::cluster::resource_settings::{Resource, Setting, applied, describe, store, submit};
 use crate::cluster::tiers;
 use crate::cluster::topic::submit_creation;
 use crate::cluster::values::{self, now_ms};

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::NodeId;
 use crate::cluster::CommandError;
-use crate::cluster::config::{Resource, describe_each};
 use crate::cluster::nodes::{Cluster, Partition, Place, Topic};
+use crate::cluster::resource_settings::{Resource, describe_each};
 use crate::cluster::tiers;
 use crate::cluster::topic::narrow;
 use crate::cluster::values::some;

@@ -15,9 +15,9 @@ use clap::Args;
 
 use crate::base::Offset;
 use crate::cluster::backup::objects::{Objects, ask};
-use crate::cluster::config::{Resource, describe};
 use crate::cluster::fetch::{each_batch, fetch_from};
 use crate::cluster::nodes::{Cluster, EARLIEST, Topic};
+use crate::cluster::resource_settings::{Resource, describe};
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values::{self, some};
 use crate::cluster::writer::{Batch, Queues, Writer};

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
 use super::layout::{Layout, Targets};
-use crate::cluster::config::{Resource, Setting, describe, store};
 use crate::cluster::health::are_down;
 use crate::cluster::nodes::Cluster;
+use crate::cluster::resource_settings::{Resource, Setting, describe, store};
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;

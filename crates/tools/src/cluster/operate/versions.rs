@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::cluster::health::Health;
 use crate::cluster::nodes::Cluster;
-use crate::cluster::config::Resource;
+use crate::cluster::resource_settings::Resource;
 use crate::cluster::table::Cell;
 use crate::kraft::{METADATA_VERSION, oldest_kafka};
 use crate::net::client::{Client, ClientError};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::requests::{self, Unended};
 use crate::cluster::CommandError;
-use crate::cluster::config::of_any_node;
 use crate::cluster::nodes::{Cluster, Topic};
+use crate::cluster::resource_settings::of_any_node;
 use crate::cluster::values::{now_ms, some};
 use crate::metadata::topic_name::TRANSACTION_STATE;
 use crate::net::client::ClientError;

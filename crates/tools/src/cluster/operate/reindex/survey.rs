@@ -132,7 +132,7 @@ fn offsets(
     let offset = |place| match found.get(&place) {
         Some(offset) => Ok((place.1, Offset(*offset))),
         None => Err(CommandError::Usage(format!(
-            "{}-{} has no leader: start its brokers. If all its replicas are lost, follow \"The index of a bucket is lost\" in docs/on-call.md",
+            "{}-{} has no leader: start its brokers. If all its replicas are lost, follow docs/operate/rebuild-tiered-index.md",
             place.0, place.1
         ))),
     };

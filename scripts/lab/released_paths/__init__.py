@@ -1,0 +1,1 @@
+"""Adds the public Rust paths of releases to the test that compiles them."""
