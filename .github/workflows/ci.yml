@@ -1,0 +1,30 @@
+name: CI
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  checks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - name: Install Rust
+        run: |
+          version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
+          rustup toolchain install "$version" --profile minimal --component clippy,rustfmt
+          rustup default "$version"
+      # The tests install MinIO and the dependency checkers from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+      # The tests of full disks and power cuts mount file systems, which needs root.
+      - name: Run the checks
+        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run
