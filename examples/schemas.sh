@@ -1,5 +1,6 @@
 #!/bin/sh
-# Register a schema, let the broker enforce it, and read a record back over HTTP. docs/registry.md says how to start the broker.
+# Register a schema, let the broker enforce it, and read a record back over HTTP.
+# The broker needs the registry and the proxy: see docs/start/schema-registry.md and docs/start/http-proxy.md.
 set -e
 proxy=${PROXY:-http://127.0.0.1:8082}
 

@@ -244,7 +244,7 @@ try_chart_cluster() {
     try_protected_chart
 }
 
-# With the values of docs/install.md.
+# With the values of docs/deploy/helm-tls.md.
 try_protected_chart() {
     local keys=$work/keys login='org.apache.kafka.common.security.plain.PlainLoginModule required'
     echo "a new cluster of four, with TLS and logins"
@@ -258,7 +258,7 @@ try_protected_chart() {
     printf '%s\n' security.protocol=SASL_SSL sasl.mechanism=PLAIN ssl.truststore.type=PEM ssl.truststore.location=/keys/ca.pem \
         "sasl.jaas.config=$login username=\"node\" password=\"a secret\";" > "$keys/client.properties"
     kubectl create secret generic ringlog-keys "--from-file=$keys/"{node.pem,ca.pem,jaas.conf} > /dev/null
-    sed -n '/^protocol: SASL_SSL/,/^volumeMounts:/p' "$(dirname "$0")/../docs/install.md" > "$work/values.yaml"
+    sed -n '/^protocol: SASL_SSL/,/^volumeMounts:/p' "$(dirname "$0")/../docs/deploy/helm-tls.md" > "$work/values.yaml"
     release safe-ringlog --set brokers=4,networkPolicy.enabled=true --values "$work/values.yaml" > /dev/null
     rolled_out safe-ringlog
     start_client --network pods --volume "$keys:/keys:ro" --env "RINGLOG_SERVER=$(pods_of safe-ringlog)" \

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Tries the results of build.sh as a user would. It needs root, but installs nothing on this host: deb and rpm go into a new
-# Debian root with its own systemd. docs/install.md lists the tools.
+# Debian root with its own systemd. docs/reference/packages.md lists the tools.
 #
 #   packaging/try.sh [DIR] [tar] [deb] [rpm] [image] [compose] [chart] [compose_cluster] [chart_cluster]
 #

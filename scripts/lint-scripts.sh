@@ -16,4 +16,7 @@ checked '*.py' ':!tests' | xargs -r $tools/mypy --strict --allow-untyped-calls -
 checked '*.sh' .ci/run 'packaging/deb/*' | xargs -r shellcheck || status=1
 git grep -l argparse 'scripts/*.py' ':!scripts/*/*' | xargs -I{} $tools/python -B {} --help > /dev/null || status=1
 PYTHONPATH=scripts $tools/python -B -m vs_kafka --help > /dev/null || status=1
+for package in guides released_paths; do
+    PYTHONPATH=scripts $tools/python -B -m "lab.$package" --help > /dev/null || status=1
+done
 exit $status

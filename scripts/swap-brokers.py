@@ -272,7 +272,7 @@ class Trial:
             wait_for(f"an answer to the producer of {writer.topic}", CLIENT_LIMIT, lambda: is_new(writer.answer_times[-1]))
         for error in set(self.fatal_errors()).difference(errors):
             if may_double and "OUT_OF_ORDER_SEQUENCE" in error:
-                print("    Kafka rejected a retry, which ended a producer: see docs/from-kafka.md", flush=True)
+                print("    Kafka rejected a retry, which ended a producer: see docs/reference/migration.md", flush=True)
             else:
                 faults.append(error)
         complaints = self.node.complaints() if kind == "kafka" else []

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Moves three controllers from Kafka to Ringlog and back under transactions, node by node, as docs/cluster.md describes.
+"""Moves three controllers from Kafka to Ringlog and back under transactions, node by node, as docs/migrate/cluster.md describes.
 
     scripts/swap-controllers.py [--separate] [--leader last] [--static-voters] [--secure] [--kills]
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Stands in for the start scripts and the tools that set-ups for Kafka's images call, under each of their names. It does only what
-# starts, health checks and the creation of topics need. docs/install.md has the list.
+# starts, health checks and the creation of topics need. docs/reference/packages.md has the list.
 set -euo pipefail
 
 readonly tool=${0##*/}

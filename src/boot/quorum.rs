@@ -91,7 +91,7 @@ pub(super) fn warn_if_open(config: &BrokerConfig, listener: &str, address: Socke
             "this listener has no authentication, so ACLs for User:ANONYMOUS and User:* apply to all of its clients"
         }
     };
-    tracing::warn!(target: "ringlog::boot", %address, "{exposure}: see docs/security.md");
+    tracing::warn!(target: "ringlog::boot", %address, "{exposure}: see docs/security/cluster.md");
 }
 
 /// True if each client of a listener must use SASL or mTLS.

@@ -16,7 +16,7 @@ fn the_api_table_is_documented() {
         };
         format!("{} | {} | {versions}", api.code(), spec.name)
     });
-    let page = read("docs/compatibility.md");
+    let page = read("docs/reference/compatibility.md");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| "));
     let documented = rows
         .filter(|row| row.starts_with(|c: char| c.is_ascii_digit()))
@@ -24,7 +24,7 @@ fn the_api_table_is_documented() {
     assert_eq!(
         documented.collect::<Vec<_>>(),
         served.collect::<Vec<_>>(),
-        "the first table of docs/compatibility.md lists every API that is served"
+        "the first table of docs/reference/compatibility.md lists every API that is served"
     );
 }
 
@@ -61,13 +61,13 @@ fn the_file_of_an_api_names_its_versions() {
 
 #[test]
 fn the_quickstart_shows_the_examples_as_they_are() {
-    let quickstart = read("docs/quickstart.md");
+    let quickstart = read("docs/start/quickstart.md");
     for file in ["kafka_python.py", "KafkaQuickstart.java", "kcat.sh"] {
         let example = read(&format!("examples/{file}"));
         let is_shown = quickstart.contains(&format!("\n{example}```\n"));
         assert!(
             is_shown,
-            "docs/quickstart.md should contain examples/{file} word for word"
+            "docs/start/quickstart.md should contain examples/{file} word for word"
         );
     }
 }
@@ -153,21 +153,73 @@ fn check(find: impl Fn(&Path, &str) -> Vec<String>) {
 
 /// All Markdown files of the project.
 fn documents() -> Vec<PathBuf> {
+    let top = fs::read_dir(root()).expect("the folder exists");
+    let top = top.map(|file| file.expect("a readable folder").path());
+    let nested = ["docs", "crates/protocol/schema", "tuning"].map(files_in);
+    let all = top.chain(nested.into_iter().flatten());
+    let all = all.chain([root().join("tests/clients/README.md")]);
+    all.filter(|path| path.extension().is_some_and(|extension| extension == "md"))
+        .collect()
+}
+
+/// The files in a folder and its subfolders.
+fn files_in(folder: impl AsRef<Path>) -> Vec<PathBuf> {
+    let entries = fs::read_dir(root().join(folder)).expect("the folder exists");
+    let paths = entries.map(|file| file.expect("a readable folder").path());
+    let files = paths.flat_map(|it| if it.is_dir() { files_in(it) } else { vec![it] });
+    files.collect()
+}
+
+#[test]
+fn pages_that_messages_and_packages_name_exist() {
     let folders = [
-        "",
-        "docs",
-        "docs/internals",
-        "crates/protocol/schema",
-        "tests/clients",
+        "src",
+        "crates",
+        "packaging",
+        "scripts",
+        "examples",
         "tuning",
     ];
-    let files = folders
-        .iter()
-        .flat_map(|folder| fs::read_dir(root().join(folder)).expect("the folder exists"));
-    let paths = files.map(|file| file.expect("a readable folder").path());
-    paths
-        .filter(|path| path.extension().is_some_and(|extension| extension == "md"))
-        .collect()
+    let mut missing = Vec::new();
+    for file in folders.into_iter().flat_map(files_in) {
+        let text = fs::read_to_string(&file).unwrap_or_default();
+        let is_in_path = |c: char| c.is_alphanumeric() || "/-.".contains(c);
+        let names = text.match_indices("docs/").map(|(at, _)| {
+            let name = text[at..].split(|c| !is_in_path(c)).next();
+            name.unwrap_or_default().trim_end_matches('.')
+        });
+        let pages = names.filter(|name| Path::new(name).extension().is_some_and(|it| it == "md"));
+        let broken = pages.filter(|page| !root().join(page).exists());
+        missing.extend(broken.map(|page| format!("{}: {page}", file.display())));
+    }
+    assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[test]
+fn the_guides_are_short() {
+    const WORDS_MAX: usize = 20_000;
+    let folders = ["start", "deploy", "migrate", "operate", "security"];
+    let guides = folders.map(|it| files_in(Path::new("docs").join(it)));
+    let texts = guides.iter().flatten().map(fs::read_to_string);
+    let words = texts.map(|text| text.expect("text").split_whitespace().count());
+    let words: usize = words.sum();
+    assert!(
+        words <= WORDS_MAX,
+        "{words} words: move edge cases to docs/reference"
+    );
+}
+
+#[test]
+fn the_index_lists_every_page() {
+    let index = read("docs/README.md");
+    for page in documents() {
+        if let Ok(name) = page.strip_prefix(root().join("docs"))
+            && name != Path::new("README.md")
+        {
+            let link = format!("]({})", name.display());
+            assert!(index.contains(&link), "docs/README.md lacks {link}");
+        }
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Runs the examples of docs/quickstart.md as a reader would: with the broker's defaults, so topics are created on
+//! Runs the examples of docs/start/quickstart.md as a reader would: with the broker's defaults, so topics are created on
 //! first use, and new groups wait three seconds for more members.
 
 use std::process::Command;
@@ -17,7 +17,7 @@ fn kafka_python() {
     greets(command);
 }
 
-/// The example of docs/queues.md.
+/// The example of docs/reference/queues.md.
 #[test]
 fn dead_letters() {
     let interpreter = deps::dir().join("python/bin/python");

@@ -80,7 +80,7 @@ fn run_against(mut broker: Broker, mut command: Command) {
     client::run(&mut broker, command, LIMIT);
 }
 
-/// The example of docs/registry.md.
+/// examples/schemas.sh, which writes and reads Avro through the proxy.
 #[test]
 fn the_example_of_the_manual() {
     if !deps::on_path("curl") {
@@ -103,8 +103,7 @@ fn the_example_of_the_manual() {
         panic!("{printed}");
     };
     assert_eq!(refusal, "refused");
-    let manual = std::fs::read_to_string(deps::root().join("docs/registry.md")).unwrap();
-    assert!(manual.contains(&format!("prints `{records}`")), "{records}");
-    let script = std::fs::read_to_string(example).unwrap();
-    assert!(manual.contains(script.split_once("set -e\n").unwrap().1));
+    let expected =
+        r#"[{"topic":"orders","key":null,"value":{"item":"tea"},"partition":0,"offset":0}]"#;
+    assert_eq!(records, expected);
 }

@@ -20,7 +20,7 @@
 {{- $between := include "ringlog.controllerProtocol" . -}}
 {{- $hasVariable := or .Values.envFrom (contains "SASL_MECHANISM_CONTROLLER_PROTOCOL" (toJson .Values.env)) -}}
 {{- if and (hasPrefix "SASL" $between) (not (hasKey $settings "sasl.mechanism.controller.protocol")) (not $hasVariable) -}}
-{{- fail (printf "the nodes log in at each other with %s: add sasl.mechanism.controller.protocol to settings, and their login as in docs/install.md" $between) -}}
+{{- fail (printf "the nodes log in at each other with %s: add sasl.mechanism.controller.protocol to settings, and their login as in docs/deploy/helm-tls.md" $between) -}}
 {{- end -}}
 {{- end -}}
 

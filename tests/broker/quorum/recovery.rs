@@ -1,4 +1,4 @@
-//! `ringlog quorum recover`, with the steps of docs/on-call.md.
+//! `ringlog quorum recover`, with the steps of docs/operate/recover-quorum.md.
 
 use std::net::SocketAddr;
 

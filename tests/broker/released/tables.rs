@@ -1,4 +1,4 @@
-//! The tables of docs/settings.md and docs/metrics.md come from the code. Each stands between the lines
+//! The tables of the settings and metrics in docs/reference come from the code. Each stands between the lines
 //! `<!-- generated: NAME -->` and `<!-- end -->`. `BLESS=1 cargo test --test broker released::tables` rewrites them.
 
 mod metrics;

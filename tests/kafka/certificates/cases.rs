@@ -5,7 +5,7 @@
 pub enum Verdict {
     Both,
     Neither(&'static str),
-    /// A difference that docs/compatibility.md names.
+    /// A difference that docs/reference/compatibility.md names.
     OnlyKafka(&'static str),
     /// Ringlog accepts it. Kafka does not, or only with some releases of Java, so it is not asked.
     Ringlog,

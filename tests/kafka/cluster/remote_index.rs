@@ -1,4 +1,4 @@
-//! The replicas of `__remote_log_metadata`, and its recovery as docs/on-call.md describes it.
+//! The replicas of `__remote_log_metadata`, and its recovery as docs/operate/rebuild-tiered-index.md describes it.
 
 use super::*;
 use crate::common::broker::Kind;

@@ -1,4 +1,4 @@
-//! Puts a mistake right as docs/on-call.md describes, and checks that the cluster then serves all acknowledged records.
+//! Puts a mistake right as docs/reference/incidents.md describes, and checks that the cluster then serves all acknowledged records.
 
 use std::time::Duration;
 

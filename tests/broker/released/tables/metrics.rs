@@ -1,4 +1,4 @@
-//! docs/metrics.md, from the page of a running broker.
+//! docs/reference/metrics.md, from the page of a running broker.
 //!
 //! Every broker describes every family, in a cluster or not. Only samples show the labels, so the test causes one of each.
 
@@ -63,7 +63,7 @@ fn the_page_of_metrics_is_up_to_date() {
         ("older names", table(["name", "older name"], renamed)),
         ("kafka names", kafka_table(&broker)),
     ];
-    check("docs/metrics.md", &parts);
+    check("docs/reference/metrics.md", &parts);
 }
 
 /// Each family under both rules. Its help text is the same in both.

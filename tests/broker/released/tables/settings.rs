@@ -1,4 +1,4 @@
-//! docs/settings.md, from the definitions with which the broker parses and describes its settings.
+//! docs/reference/settings.md, from the definitions with which the broker parses and describes its settings.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ fn the_page_of_settings_is_up_to_date() {
         ("brokers, no effect", names(idle_of_brokers.into_iter())),
         ("topics, no effect", names(idle_of_topics)),
     ];
-    check("docs/settings.md", &parts);
+    check("docs/reference/settings.md", &parts);
 }
 
 fn is_in_effect(def: &ConfigDef) -> bool {

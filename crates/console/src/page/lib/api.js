@@ -1,4 +1,4 @@
-// Requests to the broker that has served this page. docs/console.md describes them.
+// Requests to the broker that has served this page. docs/reference/console.md describes them.
 
 const READ_MS_MAX = 60_000;
 

@@ -67,7 +67,7 @@ pub enum MemberError {
     #[error(
         "the metadata has diverged: the controller at {address} lacks changes that this broker has applied, up to offset {offset} \
          according to {}. The controllers seem to run on empty or old volumes, so this broker stops and keeps its partitions as they \
-         are. Start the controllers on their own volumes. If those are lost, see \"The metadata has diverged\" in docs/on-call.md",
+         are. Start the controllers on their own volumes. If those are lost, see \"The metadata has diverged\" in docs/reference/incidents.md",
         file.display()
     )]
     Diverged {

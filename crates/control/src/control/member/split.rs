@@ -82,7 +82,7 @@ fn report(finding: Option<String>) {
             target: "ringlog::control::member",
             why,
             "the controller addresses in the settings lead to different clusters: correct the addresses, or keep one cluster as \
-             docs/on-call.md describes"
+             docs/reference/incidents.md describes"
         ),
         None => tracing::info!(
             target: "ringlog::control::member",

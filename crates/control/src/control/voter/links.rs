@@ -132,7 +132,7 @@ pub(super) fn check_code(code: i16) -> io::Result<()> {
         }
         Some(ErrorCode::ClusterAuthorizationFailed) => {
             "it denies ClusterAction to this node: require SASL or mTLS on the controller listener of all nodes, and give that \
-             permission only to the user that they authenticate as, by making it a super user. See docs/security.md"
+             permission only to the user that they authenticate as, by making it a super user. See docs/security/cluster.md"
         }
         other => other.unwrap_or(ErrorCode::UnknownServerError).name(),
     }))

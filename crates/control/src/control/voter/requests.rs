@@ -80,7 +80,7 @@ impl Machine {
             // Any right of the anonymous user belongs to everyone who reaches the listener.
             let advice = if principal.is_anonymous() {
                 "the client has not authenticated. If it is a node, require SASL or mTLS on the controller listener of all nodes: \
-                 see docs/security.md"
+                 see docs/security/cluster.md"
             } else {
                 "if this principal is the user of a node, add it to super.users"
             };

@@ -52,7 +52,7 @@ pub enum VoterError {
     #[error(
         "the metadata has diverged: node {leader} leads the controllers in epoch {epoch}, but lacks changes that {} has committed, at \
          or before offset {offset}. The other controllers seem to run on empty or old volumes, so this node stops and keeps its \
-         files as they are. See docs/on-call.md to decide which state to keep. To give up this node's changes and records, move all \
+         files as they are. See docs/reference/incidents.md to decide which state to keep. To give up this node's changes and records, move all \
          its data directories away",
         path.display()
     )]
@@ -223,7 +223,7 @@ fn settled(
     let advice = if stored.len() == 1 {
         "To let a single node grow, remove the setting, and name all nodes in controller.quorum.bootstrap.servers"
     } else {
-        "To change the voters, raise kraft.version to 1 and use `ringlog cluster voter`, as docs/cluster.md describes. If most \
+        "To change the voters, raise kraft.version to 1 and use `ringlog cluster voter`, as docs/operate/dynamic-quorum.md describes. If most \
          voters are lost, use `ringlog quorum recover`"
     };
     let [stored, given] =

@@ -38,7 +38,7 @@ impl Story {
     /// `image` is the state before the plan.
     pub(super) fn tell(&mut self, plan: &Plan, image: &ClusterImage) {
         for broker in plan.drained.iter().filter(|it| !self.drained.contains(it)) {
-            tracing::info!(target: "ringlog::control::balance", %broker, "a broker is drained: it is unregistered once it has stopped. If it is a voter, remove it from the quorum first (docs/cluster.md)");
+            tracing::info!(target: "ringlog::control::balance", %broker, "a broker is drained: it is unregistered once it has stopped. If it is a voter, remove it from the quorum first (docs/operate/remove-broker.md)");
         }
         self.drained.clone_from(&plan.drained);
         let before = std::mem::replace(&mut self.rest, plan.rest.as_ref().map(|it| it.0));

@@ -1,0 +1,33 @@
+# shellcheck shell=bash
+# Functions for the hidden commands of guides.
+
+set -o pipefail
+brokers=()
+
+# start_broker COMMAND...: runs a broker in the background, and prints its line "ringlog ready".
+start_broker() {
+    local log
+    log=$(mktemp "$GUIDE_HOME/broker-XXXX.log")
+    "$@" > "$log" 2>&1 &
+    brokers+=($!)
+    until grep '^ringlog ready' "$log"; do
+        kill -0 $! 2> /dev/null || { cat "$log" && return 1; }
+        sleep 0.1
+    done
+}
+
+# stop_broker [SIGNAL]: stops the broker that was started last.
+stop_broker() {
+    kill "-${1:-TERM}" "${brokers[-1]}" || return
+    wait "${brokers[-1]}"
+    unset 'brokers[-1]'
+}
+
+# retry COMMAND: evaluates a command until it succeeds. The limit also ends the shell if its runner was killed.
+retry() {
+    local deadline=$((SECONDS + 150))
+    until eval "$*"; do
+        ((SECONDS < deadline)) || return 1
+        sleep 0.3
+    done
+}

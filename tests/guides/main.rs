@@ -1,0 +1,93 @@
+//! Runs the commands in the guides of the manual, and compares their output with the output that the guides show.
+//!
+//! These tests must not run beside tests that mount file systems, so they have their own binary. Each guide gets a mount namespace,
+//! which keeps a copy of every existing mount, and a file system cannot be mounted afresh while such a copy exists.
+#![cfg(feature = "broker")]
+#![expect(unreachable_pub, reason = "a test binary exports nothing")]
+
+#[expect(dead_code, reason = "the other suites use the rest")]
+#[path = "../common/deps.rs"]
+mod deps;
+
+use std::io::Write;
+use std::process::Command;
+
+/// The runner's exit code on a host that allows no user namespaces.
+const CANNOT_ISOLATE: i32 = 77;
+
+#[test]
+fn start() {
+    run_guides("start");
+}
+
+#[test]
+fn deploy() {
+    run_guides("deploy");
+}
+
+#[test]
+fn migrate() {
+    run_guides("migrate");
+}
+
+#[test]
+fn operate() {
+    run_guides("operate");
+}
+
+#[test]
+fn security() {
+    run_guides("security");
+}
+
+fn run_guides(folder: &str) {
+    let programs = ["python3", "curl", "kcat", "openssl"];
+    if let Some(missing) = programs.iter().find(|it| !deps::on_path(it)) {
+        return deps::skip(folder, missing);
+    }
+    let entries = std::fs::read_dir(deps::root().join("docs").join(folder)).expect("a folder");
+    let output = Command::new("python3")
+        .args(["-B", "-m", "lab.guides", "--ringlog"])
+        .arg(env!("CARGO_BIN_EXE_ringlog"))
+        .args(entries.map(|it| it.expect("a readable folder").path()))
+        .env("PYTHONPATH", deps::root().join("scripts"))
+        .output()
+        .expect("Python starts");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    if output.status.code() == Some(CANNOT_ISOLATE) {
+        return announce(&format!("SKIPPED {folder}: {}", errors.trim()));
+    }
+    assert!(output.status.success(), "{errors}");
+}
+
+#[test]
+fn the_runner_ignores_only_what_differs_between_runs() {
+    let guide = tempfile::NamedTempFile::new().expect("a temporary file");
+    let run = |transcript: &str| {
+        std::fs::write(&guide, format!("```console\n{transcript}\n```\n")).expect("writable");
+        let output = Command::new("python3")
+            .args(["-B", "-m", "lab.guides"])
+            .arg(guide.path())
+            .env("PYTHONPATH", deps::root().join("scripts"))
+            .output();
+        output.expect("Python starts").status.code()
+    };
+    if !deps::on_path("python3") || run("$ true") == Some(CANNOT_ISOLATE) {
+        return announce("SKIPPED the runner of guides: it needs Python and user namespaces");
+    }
+    for (transcript, status) in [
+        ("$ echo 'size   12 KiB'\nsize 3 MB", 0),
+        ("$ printf 'a\\nb\\nc d\\n'\n...\nc ...", 0),
+        ("$ false # exits with 1", 0),
+        ("$ false", 1),
+        ("$ echo up\ndown", 1),
+        ("$ printf 'a\\nb\\n'\na", 1),
+    ] {
+        assert_eq!(run(transcript), Some(status), "{transcript}");
+    }
+}
+
+/// Writes to the real standard error, because libtest hides the output of tests that pass.
+fn announce(line: &str) {
+    let _ = writeln!(std::io::stderr(), "{line}");
+}
