@@ -114,7 +114,7 @@ compile_with_pgo() {
     RUSTFLAGS="${RUSTFLAGS:-} -Cprofile-generate -Clinker=rust-lld" compile "$@"
     # If the training fails, nobody must mistake this binary for the result.
     mv "$target/$1-unknown-linux-musl/$2/ringlog" "$target/ringlog-instrumented"
-    python3 -B scripts/train-pgo.py --broker "$target/ringlog-instrumented" --directory "$target" "$work/profiles"
+    PYTHONPATH=scripts python3 -B -m lab.train_pgo --broker "$target/ringlog-instrumented" --directory "$target" "$work/profiles"
     "$(profdata)" merge --output "$work/ringlog.profdata" "$work/profiles"
     RUSTFLAGS="${RUSTFLAGS:-} -Cprofile-use=$work/ringlog.profdata" compile "$@"
 }

@@ -6,7 +6,8 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
 readonly tools=.test-deps/python/bin
-checked() { git ls-files "$@" | grep --invert-match --line-regexp --fixed-strings --file scripts/unlinted.txt; }
+# Unlike git ls-files, git grep skips symbolic links, so each file is checked once.
+checked() { git grep -l '' -- "$@" | grep --invert-match --line-regexp --fixed-strings --file scripts/unlinted.txt; }
 
 status=0
 checked '*.py' | xargs -r $tools/ruff check --quiet --no-cache --line-length 130 --extend-select E501,B,I,UP || status=1
@@ -14,9 +15,9 @@ checked '*.py' | xargs -r $tools/ruff check --quiet --no-cache --line-length 130
 checked '*.py' ':!tests' | xargs -r $tools/mypy --strict --allow-untyped-calls --follow-imports silent \
     --ignore-missing-imports --cache-dir /dev/null --no-error-summary || status=1
 checked '*.sh' .ci/run 'packaging/deb/*' | xargs -r shellcheck || status=1
-git grep -l argparse 'scripts/*.py' ':!scripts/*/*' | xargs -I{} $tools/python -B {} --help > /dev/null || status=1
+git grep -l '^#!' 'scripts/trials/*.py' 'scripts/measure/*.py' | xargs -I{} $tools/python -B {} --help > /dev/null || status=1
 PYTHONPATH=scripts $tools/python -B -m vs_kafka --help > /dev/null || status=1
-for package in guides released_paths; do
-    PYTHONPATH=scripts $tools/python -B -m "lab.$package" --help > /dev/null || status=1
+for module in guides released_paths train_pgo; do
+    PYTHONPATH=scripts $tools/python -B -m "lab.$module" --help > /dev/null || status=1
 done
 exit $status

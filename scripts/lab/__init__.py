@@ -1,4 +1,4 @@
-"""Starts Ringlog and Apache Kafka for trials and measurements. That needs only Python's standard library."""
+"""Starts Ringlog and Apache Kafka for trials and measurements. The names exported here need only Python's standard library."""
 
 from .cluster import HEAL_LIMIT, Cluster
 from .disk import Disk

@@ -5,10 +5,9 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from namespaces import PORT, Network
-
 from .disk import Disk
 from .kafka import CLUSTER_ID, SMALL_JVM, format_storage, java_command, member_settings
+from .namespaces import PORT, Network
 from .node import replay_for_kafka, serve_command
 from .process import Failed, Process
 

@@ -1,4 +1,4 @@
-"""The clients of scripts/rolling-upgrade.py: librdkafka over TLS, and Confluent's registry client and Avro serializer.
+"""The clients of scripts/trials/rolling-upgrade.py: librdkafka over TLS, and Confluent's registry client and Avro serializer.
 
 The clients retry by their own default rules. This code repeats no call, so every error that reaches it fails the trial.
 """

@@ -1,1 +1,1 @@
-"""The parts of scripts/aging.py. `trial` runs the long form, and `short` runs the form for CI."""
+"""The parts of scripts/trials/aging.py. `trial` runs the long form, and `short` runs the form for CI."""

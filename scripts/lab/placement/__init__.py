@@ -1,1 +1,1 @@
-"""The parts of handover-power-cuts.py and measure-jump.py, which try adaptive placement on emulated cores."""
+"""The parts of trials/handover-power-cuts.py and measure/jump.py, which try adaptive placement on emulated cores."""

@@ -6,7 +6,7 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 
-from brokers import call, framed, text
+from lab.brokers import call, framed, text
 
 from ..process import Failed
 

@@ -24,7 +24,7 @@ const (
 	loadPartitions = 5_000
 )
 
-// Runs a load of scripts/measure-coordinators.py on a single broker. Prints the number of operations and their seconds.
+// Runs a load of scripts/measure/coordinators.py on a single broker. Prints the number of operations and their seconds.
 func load(name, duration string) {
 	length, err := time.ParseDuration(duration)
 	check(err == nil, "%v", err)

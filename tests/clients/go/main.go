@@ -1,6 +1,6 @@
 // franz-go: the four phases of ../README.md. With `read-files TOPIC OUTPUT`, this is the consumer of the real-input
 // test. With `admin`, it calls the methods of kadm. With `transfer`, it moves records in transactions, and `copy TOPIC ID`
-// does that until it is killed, for scripts/engines.py. With `registry`, it calls the methods of sr.
+// does that until it is killed, for scripts/trials/engines.py. With `registry`, it calls the methods of sr.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Measures the time from a send until a member of a share group has the record, for scripts/measure-shares.py.
+// Measures the time from a send until a member of a share group has the record, for scripts/measure/shares.py.
 //
 //     ShareLatency ADDRESS TOPIC RECORDS_PER_SECOND SECONDS
 //

@@ -1,4 +1,4 @@
-// Members of share groups for scripts/share-faults.py. They act by chance, and print each step before they take it.
+// Members of share groups for scripts/trials/share-faults.py. They act by chance, and print each step before they take it.
 //
 //     ShareMembers work ADDRESS NAME LOCK_MS GROUP...   an implicit and an explicit member for each group
 //     ShareMembers wait ADDRESS PARTITIONS GROUP...     ends when no group has a lag

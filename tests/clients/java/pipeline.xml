@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka Streams and Kafka Connect, for scripts/pipeline.py. Maven Central has no later connect-file than 4.3.1. -->
+<!-- Kafka Streams and Kafka Connect, for scripts/trials/pipeline.py. Maven Central has no later connect-file than 4.3.1. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ringlog.test</groupId>

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Apache Spark with its Kafka connector, for scripts/engines.py. -->
+<!-- Apache Spark with its Kafka connector, for scripts/trials/engines.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ringlog.test</groupId>

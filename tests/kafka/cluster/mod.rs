@@ -482,20 +482,20 @@ fn a_new_replica_copies_no_faster_than_its_quota() {
     }
 }
 
-/// Runs `scripts/cluster-faults.py`.
+/// Runs `scripts/trials/cluster-faults.py`.
 fn inject_faults(test: &str, arguments: &[&str]) {
     let arguments = [arguments, &["--seed", "1"]].concat();
     run_trial(test, "cluster-faults.py", &arguments);
 }
 
-/// Runs a trial of `scripts`.
+/// Runs a trial of `scripts/trials`.
 pub fn run_trial(test: &str, script: &str, arguments: &[&str]) {
     let python = deps::python("confluent_kafka").filter(|_| deps::kafka_class_path().is_some());
     let Some(mut python) = python else {
         return deps::skip(test, "Apache Kafka and confluent-kafka");
     };
     let done = python
-        .arg(deps::root().join("scripts").join(script))
+        .arg(deps::root().join("scripts/trials").join(script))
         .args(arguments)
         .arg("--ringlog")
         .arg(ringlog_binary())
