@@ -31,23 +31,28 @@ use crate::tools::progress::Bar;
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum LogCommand {
-    /// Print the batches of log segments.
+    /// Print the record batches in log segments.
     Dump {
-        /// Also print the records. Committed offsets and the cluster's metadata are decoded.
+        /// Also print the records. Committed offsets and cluster metadata are decoded.
         #[arg(long)]
         records: bool,
         #[command(flatten)]
         logs: Logs,
     },
-    /// Check all batches of log segments. Fails if one is damaged, or if a segment is missing.
+    /// Verify the record batches in log segments.
+    ///
+    /// The command fails if a batch is corrupt or a segment is missing.
     Verify(Logs),
-    /// After a crash, move the records in the journal to their segments, so that Kafka can start. Ringlog does that itself.
+    /// Replay the journal into the log segments after a crash.
+    ///
+    /// Run this command before you start Kafka on the data directories. Ringlog replays the journal automatically when
+    /// it starts.
     Replay(replay::ReplayArgs),
 }
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct Logs {
-    /// Segments (*.log), folders of partitions, data directories, or partitions such as orders/3.
+    /// Segment files (*.log), partition directories, data directories, or partitions such as orders/3.
     #[arg(required = true, value_name = "PATH|TOPIC/PARTITION")]
     names: Vec<PathBuf>,
     /// The data directories in which to find TOPIC/PARTITION, separated by commas [default: ./ringlog-data].
@@ -56,7 +61,7 @@ pub(super) struct Logs {
     /// Find TOPIC/PARTITION in the data directories of this server.properties.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Print JSON: one object on each line.
+    /// Print JSON, one object per line.
     #[arg(long)]
     json: bool,
 }

@@ -45,29 +45,33 @@ enum Command {
     Serve(ServeArgs),
     #[command(flatten)]
     Cluster(ClusterCommand),
-    /// Watch the topics and groups of a cluster, and the requests of a Ringlog broker.
+    /// Watch the activity of topics, groups and requests.
+    ///
+    /// Request statistics are available only from a Ringlog broker.
     Top(top::TopArgs),
-    /// Check if this host can run the broker, and which settings reduce its performance.
+    /// Check whether this host can run the broker, and which settings reduce its performance.
     Check(CheckArgs),
-    /// Change the settings of this host for the broker, or restore them.
+    /// Tune the settings of this host for the broker, or undo the tuning.
     Tune(tune::TuneArgs),
-    /// Ask a Ringlog broker if it serves clients. Exits with 0 if it does, otherwise with 1.
+    /// Check whether a Ringlog broker is serving clients.
+    ///
+    /// The command exits with 0 if it is, and otherwise with 1.
     Health(health::HealthArgs),
-    /// Read log segments, or complete them after a crash.
+    /// Dump and verify log segments, or replay the journal after a crash.
     #[command(subcommand)]
     Log(log::LogCommand),
-    /// Recover a cluster whose controllers have lost their majority for good.
+    /// Recover the controller quorum after a majority of voters are permanently lost.
     #[command(subcommand)]
     Quorum(quorum::QuorumCommand),
-    /// Add, list and remove users, with the rules for what they may do.
+    /// Add, list and remove SCRAM users and their ACLs.
     User(user::UserArgs),
-    /// Collect the facts for a bug report.
+    /// Collect diagnostics for a bug report.
     #[command(subcommand)]
     Debug(debug::DebugCommand),
-    /// Print a dashboard, alert rules, files for deployment, shell completion or manual pages.
+    /// Generate a dashboard, alert rules, deployment files, shell completion or man pages.
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
-    /// Measure any Kafka-compatible broker.
+    /// Benchmark any Kafka-compatible broker.
     Bench(bench::BenchArgs),
     /// Simulate a broker and its clients.
     #[cfg(feature = "sim")]
@@ -84,10 +88,12 @@ pub struct ServeArgs {
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
     /// The address that clients connect to [default: the address of --listen]. With "per-core" or "ADDRESS,per-core",
-    /// clients see each core as a node with its own port. These ports follow the port of --listen.
+    /// clients see each core as a separate node with its own port. These ports are numbered upward from the port of
+    /// --listen.
     #[arg(long, value_name = "HOST:PORT|per-core", value_delimiter = ',')]
     advertise: Vec<String>,
-    /// The address for the console, metrics and health checks. Port 0 selects a free port.
+    /// The address of the admin port, which serves the web console, metrics and health checks. Port 0 selects a free
+    /// port.
     #[arg(
         long,
         value_name = "HOST:PORT",
@@ -95,13 +101,15 @@ pub struct ServeArgs {
         env = "RINGLOG_ADMIN"
     )]
     admin: String,
-    /// The cores to use: a number (2) or a list (0,2-3) [default: all that the process may use, within its CPU quota and memory].
+    /// The cores to use: a number (2) or a list (0,2-3) [default: all cores available to the process, limited by its
+    /// CPU quota and memory].
     #[arg(long, value_name = "N|LIST", env = "RINGLOG_CORES")]
     cores: Option<String>,
-    /// A file with settings in the format of Kafka's server.properties.
+    /// A configuration file in the format of Kafka's server.properties.
     #[arg(long, value_name = "FILE", env = "RINGLOG_CONFIG")]
     config: Option<PathBuf>,
-    /// The log level: error, warn, info, debug or trace. Directives like ringlog::shard=debug set it for one module.
+    /// The log level: error, warn, info, debug or trace. A directive such as ringlog::shard=debug sets the level for
+    /// one module.
     #[arg(
         long,
         value_name = "LEVEL",
@@ -109,7 +117,7 @@ pub struct ServeArgs {
         env = "RINGLOG_LOG_LEVEL"
     )]
     log_level: String,
-    /// The format of the log.
+    /// The format of log messages.
     #[arg(
         long,
         value_name = "FORMAT",
@@ -123,7 +131,7 @@ pub struct ServeArgs {
 enum LogFormat {
     #[default]
     Text,
-    /// One object on each line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -132,16 +140,19 @@ enum LogFormat {
 struct CheckArgs {
     #[command(flatten)]
     serve: ServeArgs,
-    /// The directory with /proc and /sys to check, for example those of a container's host.
+    /// The directory that contains the /proc and /sys to check, such as the host's root directory mounted in a
+    /// container.
     #[arg(long, value_name = "DIR", default_value = "/")]
     root: PathBuf,
     /// Print JSON.
     #[arg(long)]
     json: bool,
-    /// Only ask if the running node is ready, is in all its ISRs, and has its vote. Exits with 0 if so, otherwise with 1.
+    /// Only check whether the running node is ready, is in the ISR of all its partitions, and can vote if it is a
+    /// controller. Exits with 0 if so, and otherwise with 1.
     #[arg(long, conflicts_with_all = ["json", "root", "wait_to_stop"])]
     caught_up: bool,
-    /// Only wait, at most this long, until all voters answer and all replicas are in sync. Exits with 0 then, otherwise with 1.
+    /// Only wait until all voters respond and all replicas are in sync, and then exit with 0. Exits with 1 after this
+    /// timeout.
     #[arg(long, value_name = "SECONDS", conflicts_with_all = ["json", "root"])]
     wait_to_stop: Option<u32>,
 }

@@ -33,7 +33,9 @@ use crate::tools::cluster::NOT_CONFIRMED;
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum QuorumCommand {
-    /// Make this controller the only voter, after most voters have lost their disks. Run it on the surviving node.
+    /// Make this controller the only voter of the quorum.
+    ///
+    /// Run this command on the surviving controller after a majority of voters have lost their disks.
     Recover(RecoverArgs),
 }
 
@@ -42,10 +44,10 @@ pub(super) struct RecoverArgs {
     /// The server.properties of this node.
     #[arg(long, value_name = "FILE", env = "RINGLOG_CONFIG")]
     config: Option<PathBuf>,
-    /// The data directories, if the node is started with this flag.
+    /// The data directories, if the node is started with --data-dir.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// Make the change. The node must be stopped. Without this, the command only shows its plan.
+    /// Apply the change. The node must be stopped. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
     /// Print JSON.

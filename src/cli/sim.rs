@@ -27,22 +27,23 @@ pub(super) struct SimArgs {
     /// The simulated time in hours.
     #[arg(long, value_name = "H", default_value_t = 1.0)]
     hours: f64,
-    /// Also simulate the following seeds, for this number of minutes.
+    /// Continue with the following seeds for this number of minutes.
     #[arg(long, value_name = "M")]
     minutes: Option<f64>,
-    /// Also simulate the following seeds, up to this number in all.
+    /// Continue with the following seeds, up to this total number of seeds.
     #[arg(long, value_name = "COUNT", conflicts_with = "minutes")]
     seeds: Option<u64>,
     /// Simulate a cluster of three brokers.
     #[arg(long)]
     cluster: bool,
-    /// Simulate a cluster with more faults and fewer records, which tries its controllers.
+    /// Simulate a cluster with more faults and fewer records, to stress the controllers.
     #[arg(long, conflicts_with = "cluster")]
     storm: bool,
-    /// Simulate a cluster with tiered storage, and a store that delays, fails and loses answers.
+    /// Simulate a cluster with tiered storage, and an object store that delays requests, fails them and loses
+    /// responses.
     #[arg(long, conflicts_with_all = ["cluster", "storm"])]
     tiers: bool,
-    /// Simulate one mistake of an operator in a cluster, and its repair. --hours has no effect.
+    /// Simulate an operator error in a cluster, and the recovery from it. --hours has no effect.
     #[arg(long, conflicts_with_all = ["cluster", "storm", "tiers"])]
     mistakes: bool,
     /// Give the brokers more shards, and an active set whose size changes every few seconds.
@@ -51,13 +52,14 @@ pub(super) struct SimArgs {
     /// Keep the aborted transactions of sealed segments only in their files.
     #[arg(long)]
     evict_aborts: bool,
-    /// A defect that the simulation should find, such as AckBeforeSync.
+    /// Inject a bug that the simulation should detect, such as AckBeforeSync.
     #[arg(long, value_name = "NAME", value_parser = parse_defect)]
     defect: Option<Defect>,
-    /// Check for each defect of replication, or only for that of --defect, that one of so many seeds finds it.
+    /// Check that each injected replication bug, or only the bug given with --defect, is detected within this number of
+    /// seeds.
     #[arg(long, value_name = "SEEDS")]
     prove: Option<u64>,
-    /// The log level of the simulated broker. With it, a seed that fails also leaves its files behind.
+    /// The log level of the simulated broker. With this option, the files of a failed seed are also kept.
     #[arg(long, value_name = "LEVEL")]
     log_level: Option<Targets>,
 }

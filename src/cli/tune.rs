@@ -24,25 +24,25 @@ const LINES_PER_STEP: usize = 4;
 pub(super) struct TuneArgs {
     #[command(subcommand)]
     command: Option<TuneCommand>,
-    /// Only these steps. A risky step is applied only if it is named [default: all safe steps].
+    /// Apply only these steps. A risky step is applied only if you name it [default: all safe steps].
     #[arg(value_name = "STEP", value_parser = PossibleValuesParser::new(STEPS.iter().map(|it| it.name)))]
     steps: Vec<String>,
-    /// Make the changes. Without this, the command only shows its plan.
+    /// Apply the changes. Without --yes, the command only prints its plan.
     #[arg(long, global = true)]
     yes: bool,
-    /// The broker's server.properties, for its data directories.
+    /// The broker's server.properties, used to find its data directories.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// The broker's data directory, or several separated by commas [default: ./ringlog-data].
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// The cores of the broker, as in its own --cores [default: all cores that are online].
+    /// The cores that the broker uses, as in `ringlog serve --cores` [default: all online cores].
     #[arg(long, value_name = "N|LIST", env = "RINGLOG_CORES")]
     cores: Option<String>,
-    /// The network interface of the clients [default: that of the default route].
+    /// The network interface that clients use [default: the interface of the default route].
     #[arg(long, value_name = "NAME")]
     nic: Option<String>,
-    /// Read and write below this directory instead of /, and run only its programs.
+    /// Use this directory as the root instead of /, both for files and for the programs that the command runs.
     #[arg(long, value_name = "DIR", default_value = "/", global = true)]
     root: PathBuf,
     /// Print JSON.

@@ -30,15 +30,16 @@ pub(super) struct UserArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum UserCommand {
-    /// Add a user who can log in with SCRAM, or give a user more rules or another password. Names of topics, groups and
-    /// transactional ids may end with *.
+    /// Add a SCRAM user, or change a user's password or add ACLs.
+    ///
+    /// In the names of topics, groups and transactional IDs, a trailing * matches a prefix.
     Add(Box<AddArgs>),
-    /// Show all users with their rules (the default).
+    /// List all users and their ACLs (the default).
     List,
-    /// Remove the password of a user, and the rules that allow something.
+    /// Delete a user's password and Allow ACLs.
     Remove {
         name: String,
-        /// Do it, instead of only showing the plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
@@ -48,7 +49,8 @@ enum UserCommand {
 struct AddArgs {
     /// The name of the user.
     name: String,
-    /// The file with the password in its first line, or - for standard input [default: a new user gets a random one].
+    /// A file whose first line is the password, or - for standard input [default: generate a random password for a new
+    /// user].
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
     /// Topics that the user may consume.
@@ -60,16 +62,16 @@ struct AddArgs {
     /// Topics that the user may create, change and delete, as well as read and write.
     #[arg(long, value_name = "TOPICS", value_delimiter = ',')]
     can_manage: Vec<String>,
-    /// Groups that the user may join [default: if the user may read, NAME, NAME-* and NAME.*].
+    /// Groups that the user may join [default with read access: NAME, NAME-* and NAME.*].
     #[arg(long, value_name = "GROUPS", value_delimiter = ',')]
     group: Vec<String>,
-    /// Transactional ids that the user may use.
+    /// Transactional IDs that the user may use.
     #[arg(long, value_name = "IDS", value_delimiter = ',')]
     transactional_id: Vec<String>,
-    /// Write into this data directory, before the first start or while the broker is stopped.
+    /// Write the user directly into this data directory. The broker must not be running.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// Write into the data directory of this server.properties, in the same way.
+    /// Write the user directly into the data directory of this server.properties. The broker must not be running.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 }

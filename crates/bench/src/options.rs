@@ -24,15 +24,15 @@ const IDEMPOTENT_WINDOW_MAX: usize = 5;
 /// The benchmark to run.
 #[derive(Clone, Debug, Subcommand)]
 pub enum Mode {
-    /// Send records, and measure the time until each acknowledgement.
+    /// Produce records, and measure the acknowledgement latency.
     Produce(ProduceArgs),
-    /// Read existing topics.
+    /// Consume existing topics, and measure the throughput.
     Consume(ConsumeArgs),
-    /// Send records, read them at once, and measure the time in between.
+    /// Produce and consume records at the same time, and measure the end-to-end latency.
     E2e(EndToEndArgs),
     /// Like e2e, while other consumers read a backlog from the beginning.
     Catchup(CatchupArgs),
-    /// Hold many connections, mostly idle.
+    /// Keep many connections open, most of them idle.
     Connections(ConnectionsArgs),
     /// Create many partitions, and send records to all of them.
     Partitions(PartitionsArgs),
@@ -66,13 +66,13 @@ impl Mode {
 /// Options of every mode.
 #[derive(Clone, Debug, Args)]
 pub struct CommonArgs {
-    /// The form of the output.
+    /// The output format.
     #[command(flatten)]
     pub output: OutputArgs,
     /// The address of the broker, or of any broker of a cluster.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9092")]
     pub bootstrap_server: String,
-    /// A file with the settings for TLS and a login, as for Kafka's tools.
+    /// A file with TLS and authentication settings, in the format that Kafka's tools use.
     #[arg(long, value_name = "FILE")]
     pub command_config: Option<PathBuf>,
     /// The content of that file.
@@ -82,7 +82,7 @@ pub struct CommonArgs {
     /// process may use].
     #[arg(long, value_name = "N|LIST")]
     pub cores: Option<String>,
-    /// The time limit for every response of the broker, in seconds.
+    /// The timeout for each response from the broker, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..))]
     pub timeout: u64,
 }
@@ -90,17 +90,17 @@ pub struct CommonArgs {
 /// The options for topics.
 #[derive(Clone, Debug, Args)]
 pub struct TopicArgs {
-    /// The topic. With --topics, the beginning of all names.
+    /// The topic name. With --topics, the prefix of all topic names.
     #[arg(long, value_name = "NAME", default_value = "ringlog-bench")]
     pub topic: String,
     /// The number of topics.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     pub topics: u32,
-    /// The partitions of each topic. Missing topics are created, and existing ones must have this number [default: any
-    /// number, and 1 for new topics].
+    /// The number of partitions in each topic. Missing topics are created, and existing topics must have this number of
+    /// partitions [default: any number for existing topics, and 1 for new topics].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     pub partitions: Option<i32>,
-    /// The replicas of each new partition.
+    /// The replication factor of new topics.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub replication_factor: i16,
     /// Delete the created topics at the end.
@@ -120,7 +120,7 @@ pub struct RecordArgs {
     /// The maximum size of a batch in bytes, before compression. A larger record gets its own batch.
     #[arg(long, value_name = "BYTES", default_value_t = 16384)]
     pub batch_size: usize,
-    /// The time that a batch waits for more records, in milliseconds. Works only with --rate.
+    /// How long a batch waits for more records, in milliseconds. Applies only with --rate.
     #[arg(long, value_name = "MS", default_value_t = 5.0)]
     pub linger_ms: f64,
     /// The acknowledgement to wait for: 0 (none), 1 (written) or all.
@@ -131,27 +131,27 @@ pub struct RecordArgs {
         allow_hyphen_values = true
     )]
     pub acks: Acks,
-    /// The compression of batches.
+    /// The compression codec for batches.
     #[arg(long, value_name = "CODEC", default_value = "none")]
     pub compression: Compression,
-    /// Number the batches, so that the broker can detect duplicates.
+    /// Use idempotent producers, so that the broker can detect duplicate batches.
     #[arg(long)]
     pub idempotence: bool,
-    /// The records per second of all producers together. They are sent at this rate even if the broker is slow, and
-    /// latency counts from the time when they are due [default: as many as the broker accepts].
+    /// The total number of records per second, across all producers. The rate is kept even if the broker is slow, and
+    /// latency is measured from each record's scheduled send time [default: as fast as the broker accepts them].
     #[arg(long, value_name = "N")]
     pub rate: Option<f64>,
     /// The number of requests in flight on each connection.
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = positive)]
     pub in_flight: usize,
-    /// The maximum number of batches in one request, each for another partition.
+    /// The maximum number of batches in one request, each for a different partition.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = positive)]
     pub batches_per_request: usize,
-    /// Use the bytes of a file as values, repeatedly (at most its first 256 MiB) [default: random bytes].
+    /// Take the record values from the first 256 MiB of this file, repeating it as needed [default: random bytes].
     #[arg(long, value_name = "FILE")]
     pub payload_file: Option<PathBuf>,
-    /// Give each record a key of 8 bytes, and send records to the partitions in turn. Otherwise, each batch goes to the
-    /// next partition.
+    /// Give each record an 8-byte key, and distribute records round-robin across the partitions. Otherwise, whole
+    /// batches are distributed round-robin.
     #[arg(long)]
     pub keyed: bool,
 }
@@ -159,22 +159,22 @@ pub struct RecordArgs {
 /// The options of consumers.
 #[derive(Clone, Debug, Args)]
 pub struct ReadArgs {
-    /// The number of consumers. Each one reads everything.
+    /// The number of consumers. Each consumer reads all partitions, unless you pass --share.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = positive)]
     pub consumers: usize,
     /// Divide the partitions between the consumers, as in a group.
     #[arg(long)]
     pub share: bool,
-    /// The maximum number of bytes of a fetch.
+    /// The maximum size of a fetch response, in bytes.
     #[arg(long, value_name = "BYTES", default_value_t = 50 << 20)]
     pub fetch_max_bytes: i32,
     /// The minimum number of bytes that a fetch waits for.
     #[arg(long, value_name = "BYTES", default_value_t = 1)]
     pub fetch_min_bytes: i32,
-    /// The longest time that a fetch waits, in milliseconds.
+    /// The maximum time that a fetch waits, in milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 500)]
     pub fetch_max_wait_ms: i32,
-    /// Check the checksum of every batch, and that no offset is missing.
+    /// Verify the checksum of every batch, and check that no offset is missing.
     #[arg(long)]
     pub verify: bool,
 }
@@ -182,7 +182,7 @@ pub struct ReadArgs {
 /// The length of a run.
 #[derive(Clone, Debug, Args)]
 pub struct LengthArgs {
-    /// The length of the warm-up in seconds. It does not count.
+    /// The duration of the warm-up, in seconds. The warm-up is excluded from the results.
     #[arg(
         long,
         value_name = "SECONDS",
@@ -190,11 +190,11 @@ pub struct LengthArgs {
         conflicts_with = "records"
     )]
     pub warm_up: u64,
-    /// The length of the measurement in seconds. With --rate, records that were due by then are still sent, for at most
+    /// The duration of the measurement, in seconds. With --rate, overdue records are still sent afterward, for at most
     /// --timeout.
     #[arg(long, value_name = "SECONDS", default_value_t = 30, conflicts_with = "records", value_parser = clap::value_parser!(u64).range(1..))]
     pub duration: u64,
-    /// Send this number of records, instead of --duration.
+    /// Send this number of records, instead of running for --duration.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub records: Option<u64>,
 }
@@ -221,13 +221,13 @@ pub struct ConsumeArgs {
     pub topics: TopicArgs,
     #[command(flatten)]
     pub reading: ReadArgs,
-    /// Read the topics repeatedly, for the time of --warm-up and --duration. Otherwise, everything is read once.
+    /// Read the topics repeatedly until --warm-up and --duration have passed. Otherwise, each topic is read once.
     #[arg(long)]
     pub repeat: bool,
-    /// The length of the warm-up in seconds. It does not count.
+    /// The duration of the warm-up, in seconds. The warm-up is excluded from the results.
     #[arg(long, value_name = "SECONDS", default_value_t = 0, requires = "repeat")]
     pub warm_up: u64,
-    /// The length of the measurement in seconds.
+    /// The duration of the measurement, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 30, requires = "repeat", value_parser = clap::value_parser!(u64).range(1..))]
     pub duration: u64,
 }
@@ -239,7 +239,8 @@ pub struct EndToEndArgs {
     pub produce: ProduceArgs,
     #[command(flatten)]
     pub reading: ReadArgs,
-    /// The consumers also fetch this number of partitions that get no records. Their topic's name ends with "-idle".
+    /// Also fetch from this number of partitions that receive no records. They belong to a topic whose name ends with
+    /// "-idle".
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     pub idle_partitions: Option<i32>,
 }
@@ -249,14 +250,14 @@ pub struct EndToEndArgs {
 pub struct CatchupArgs {
     #[command(flatten)]
     pub tail: EndToEndArgs,
-    /// The size of the backlog for the cold consumers, in bytes. It is sent first.
+    /// The size of the backlog for the cold consumers, in bytes. The backlog is produced first.
     #[arg(long, value_name = "BYTES", default_value_t = 1 << 30)]
     pub backlog: u64,
     /// The number of cold consumers, which read the backlog.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = positive)]
     pub cold_consumers: usize,
-    /// The time in seconds that is measured before the cold consumers start [default: a third of --duration,
-    /// or 0 with --records].
+    /// How long to measure before the cold consumers start, in seconds [default: a third of --duration, or 0 with
+    /// --records].
     #[arg(long, value_name = "SECONDS")]
     pub quiet: Option<u64>,
 }
@@ -269,10 +270,10 @@ pub struct ConnectionsArgs {
     /// The number of connections.
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = positive)]
     pub connections: usize,
-    /// The small requests (ApiVersions) per second of all connections together. The connections send them in turn.
+    /// The total number of ApiVersions requests per second. The connections take turns sending them.
     #[arg(long, value_name = "N", default_value_t = 100.0)]
     pub rate: f64,
-    /// The length of the warm-up in seconds. It does not count.
+    /// The duration of the warm-up, in seconds. The warm-up is excluded from the results.
     #[arg(
         long,
         value_name = "SECONDS",
@@ -280,10 +281,10 @@ pub struct ConnectionsArgs {
         conflicts_with = "requests"
     )]
     pub warm_up: u64,
-    /// The length of the measurement in seconds. Requests that were due by then are still sent, for at most --timeout.
+    /// The duration of the measurement, in seconds. Overdue requests are still sent afterward, for at most --timeout.
     #[arg(long, value_name = "SECONDS", default_value_t = 30, conflicts_with = "requests", value_parser = clap::value_parser!(u64).range(1..))]
     pub duration: u64,
-    /// Send this number of requests, instead of --duration.
+    /// Send this number of requests, instead of running for --duration.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub requests: Option<u64>,
 }
@@ -293,7 +294,7 @@ pub struct ConnectionsArgs {
 pub struct PartitionsArgs {
     #[command(flatten)]
     pub common: CommonArgs,
-    /// The beginning of the topic names.
+    /// The prefix of the topic names.
     #[arg(long, value_name = "NAME", default_value = "ringlog-bench-partitions")]
     pub topic: String,
     /// The total number of partitions.
@@ -302,7 +303,7 @@ pub struct PartitionsArgs {
     /// The number of partitions in each topic.
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub partitions_per_topic: u32,
-    /// The replicas of each partition.
+    /// The replication factor of the topics.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub replication_factor: i16,
     /// Keep the topics at the end.
@@ -327,7 +328,7 @@ pub enum Acks {
     /// The broker sends no response.
     #[value(name = "0")]
     None,
-    /// The leader has the batch.
+    /// The leader has written the batch.
     #[value(name = "1")]
     Leader,
     /// All in-sync replicas have the batch.

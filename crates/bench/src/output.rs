@@ -22,14 +22,14 @@ pub struct OutputArgs {
     /// Print one JSON object instead of the table.
     #[arg(long)]
     pub json: bool,
-    /// Print each second at once as a line of JSON, before the result.
+    /// Print a line of JSON every second during the run, before the final result.
     #[arg(long, requires = "json")]
     pub live: bool,
     /// Write an HTML page with charts into this directory, as MODE.html.
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
-    /// Show the resources that the broker uses during the measurement: CPU, memory, context switches and disk. It must
-    /// be a process on this machine.
+    /// Report the CPU, memory, context switches and disk usage of this broker process during the measurement. The
+    /// broker must run on this host.
     #[arg(long, value_name = "PID")]
     pub broker_pid: Option<u32>,
 }

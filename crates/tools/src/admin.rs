@@ -28,7 +28,7 @@ const DEFAULT_PORT: u16 = 9644;
 
 #[derive(Clone, Debug, Args)]
 pub struct AdminArgs {
-    /// The admin address of a Ringlog broker [default: port 9644 on this host; for top, on the host of --server].
+    /// The address of a Ringlog broker's admin port [default: 127.0.0.1:9644].
     #[arg(long, value_name = "HOST:PORT", env = "RINGLOG_ADMIN")]
     admin: Option<String>,
 }

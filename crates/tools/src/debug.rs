@@ -37,13 +37,15 @@ const HOST_FILES: [&str; 9] = [
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum DebugCommand {
-    /// Write the facts for a bug report into one text file, without passwords or records. Run it on the broker's host.
+    /// Write diagnostics for a bug report to a text file.
+    ///
+    /// Run this command on the broker's host. The file contains no passwords or records.
     Bundle(BundleArgs),
 }
 
 #[derive(Clone, Debug, Args)]
 pub struct BundleArgs {
-    /// The address of the broker for clients.
+    /// The address at which clients connect to the broker.
     #[arg(
         short,
         long,
@@ -52,15 +54,16 @@ pub struct BundleArgs {
         env = "RINGLOG_SERVER"
     )]
     server: String,
-    /// A file with the settings for TLS and a login, as for Kafka's tools. It is not copied.
+    /// A file with TLS and authentication settings, in the format that Kafka's tools use. The file is not copied into
+    /// the bundle.
     #[arg(long, value_name = "FILE", env = "RINGLOG_COMMAND_CONFIG")]
     command_config: Option<PathBuf>,
     #[command(flatten)]
     admin: AdminArgs,
-    /// The broker's server.properties, for `ringlog check`. It is not copied.
+    /// The broker's server.properties, used to run `ringlog check`. The file is not copied into the bundle.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// The file with the broker's log [default: the journal of the unit ringlog].
+    /// The broker's log file [default: the systemd journal of the ringlog unit].
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
     /// The file to create [default: ringlog-bundle-TIME.txt].

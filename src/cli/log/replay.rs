@@ -26,10 +26,10 @@ pub(in crate::cli) struct ReplayArgs {
     /// Take the data directories from this server.properties.
     #[arg(long, value_name = "FILE", env = "RINGLOG_CONFIG")]
     config: Option<PathBuf>,
-    /// Leave out what cannot be read or written. These records may be lost.
+    /// Skip records that cannot be read or written. These records may be lost.
     #[arg(long)]
     skip_damage: bool,
-    /// Print JSON: one object for each data directory.
+    /// Print JSON, one object per data directory.
     #[arg(long)]
     json: bool,
 }

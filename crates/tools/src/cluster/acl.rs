@@ -23,15 +23,15 @@ pub struct AclArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum AclCommand {
-    /// Show all rules (the default), or those that apply to some users and resources.
+    /// List all ACLs (the default), or the ACLs that apply to the given users and resources.
     List(Rules),
-    /// Add a rule for each combination of user, operation, resource and host.
+    /// Add an ACL for each combination of user, operation, resource and host.
     Add(Rules),
-    /// Remove the rules that have exactly these parts. A part that is not given matches all.
+    /// Remove the ACLs that match the given options exactly. An omitted option matches any value.
     Remove {
         #[command(flatten)]
         rules: Rules,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
@@ -40,37 +40,38 @@ enum AclCommand {
 /// The parts of rules.
 #[derive(Clone, Debug, Default, PartialEq, Args)]
 struct Rules {
-    /// A user, * for everyone, or a principal such as User:alice. May be repeated.
+    /// A user name, * for all users, or a principal such as User:alice. May be repeated.
     #[arg(long, alias = "principal", value_name = "NAME", value_parser = principal)]
     user: Vec<String>,
-    /// Allowed operations, such as read,write or all.
+    /// The operations to allow, such as read,write or all.
     #[arg(long, value_name = "OPERATIONS", value_delimiter = ',', value_parser = operation)]
     allow: Vec<i8>,
-    /// Denied operations. A denial beats every permission.
+    /// The operations to deny. A Deny ACL takes precedence over all Allow ACLs.
     #[arg(long, value_name = "OPERATIONS", value_delimiter = ',', value_parser = operation)]
     deny: Vec<i8>,
-    /// Topics. Their names, and those of the other resources, may end with *.
+    /// Topic names. In the name of any resource, a trailing * matches a prefix.
     #[arg(long, value_name = "TOPICS", value_delimiter = ',', value_parser = pattern)]
     topic: Vec<Pattern>,
-    /// Subjects of the schema registry, short for the topics /subjects/NAME. They take describe, write, delete and alter-configs.
+    /// Schema registry subjects, as shorthand for the topics /subjects/NAME. Their operations are describe, write,
+    /// delete and alter-configs.
     #[arg(long, value_name = "SUBJECTS", value_delimiter = ',', value_parser = subject)]
     subject: Vec<Pattern>,
-    /// Groups.
+    /// Group names.
     #[arg(long, value_name = "GROUPS", value_delimiter = ',', value_parser = pattern)]
     group: Vec<Pattern>,
-    /// Transactional ids.
+    /// Transactional IDs.
     #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = pattern)]
     transactional_id: Vec<Pattern>,
-    /// Ids of delegation tokens.
+    /// Delegation token IDs.
     #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = pattern)]
     delegation_token: Vec<Pattern>,
     /// An owner of delegation tokens, such as User:alice.
     #[arg(long, value_name = "PRINCIPAL", value_parser = pattern)]
     token_owner: Vec<Pattern>,
-    /// The cluster itself.
+    /// The cluster resource.
     #[arg(long)]
     cluster: bool,
-    /// Addresses of clients [default: all].
+    /// Client IP addresses [default: all].
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
     host: Vec<String>,
 }

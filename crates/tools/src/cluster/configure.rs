@@ -25,25 +25,26 @@ pub struct ConfigArgs {
 enum ConfigCommand {
     /// Show the settings of a broker that differ from their defaults.
     Show {
-        /// The node id [default: the first node].
+        /// The node ID [default: the first node].
         #[arg(long)]
         node: Option<i32>,
         /// Show all settings.
         #[arg(long)]
         all: bool,
     },
-    /// Change settings of all brokers while they run. NAME= returns to the default.
+    /// Change settings on all brokers at run time. NAME= restores the default.
     Set {
         /// Change only this node.
         #[arg(long)]
         node: Option<i32>,
+        /// The settings to change, such as log.retention.ms=3d.
         #[arg(value_name = "NAME=VALUE", required = true)]
         settings: Vec<String>,
-        /// Do not ask before a change that deletes records. Only a terminal is asked.
+        /// Do not ask for confirmation before a change that deletes records. The command asks only in a terminal.
         #[arg(long)]
         yes: bool,
     },
-    /// Show which settings of a server.properties have an effect in Ringlog.
+    /// Show which settings in a server.properties file have an effect in Ringlog.
     Explain { file: PathBuf },
 }
 

@@ -39,17 +39,18 @@ const SURVEY: Duration = Duration::from_secs(5);
 pub struct ConsumeArgs {
     #[command(flatten)]
     server: ServerArgs,
+    /// The topic to read.
     topic: String,
-    /// Begin at earliest, latest, an offset, or a time such as 1h-ago.
+    /// Start at this position: earliest, latest, an offset, or a time such as 1h-ago.
     #[arg(long, value_parser = Position::parse, default_value = "earliest")]
     from: Position,
-    /// End before this offset or time [default: the end of each partition at the start].
+    /// Stop before this offset or time [default: the end of each partition when the command starts].
     #[arg(long, visible_alias = "to", value_parser = Position::parse, conflicts_with = "follow")]
     until: Option<Position>,
-    /// Show only the newest N records of all partitions, the oldest of them first.
+    /// Print only the newest N records across all partitions, oldest first.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=LAST_MAX), conflicts_with = "group")]
     last: Option<u64>,
-    /// Continue at the offsets of this group, and commit them after printing. It must have no members.
+    /// Start at this group's committed offsets, and commit after printing. The group must have no members.
     #[arg(short, long, value_name = "NAME")]
     group: Option<String>,
     /// Read only this partition.
@@ -58,26 +59,27 @@ pub struct ConsumeArgs {
     /// Stop after this number of records.
     #[arg(short = 'n', long, value_name = "N")]
     count: Option<u64>,
-    /// Wait for new records at the end.
+    /// Keep waiting for new records.
     #[arg(short, long)]
     follow: bool,
-    /// Leave out aborted transactions, and end at the oldest open one.
+    /// Omit the records of aborted transactions, and stop at the oldest open transaction.
     #[arg(long)]
     read_committed: bool,
-    /// Show only records whose key or value has a text, as in key=4711 or value=error. text=4711 also searches
-    /// the headers.
+    /// Print only the records whose key or value contains the text, as in key=4711 or value=error. text=4711 searches
+    /// keys, values and headers.
     #[arg(long = "where", value_name = "key=TEXT|value=TEXT|text=TEXT")]
     filter: Option<String>,
-    /// With --where, the text must be the whole key, value or header.
+    /// Require --where to match the whole key, value or header.
     #[arg(long, requires = "filter")]
     exact: bool,
-    /// Print the keys, followed by this text.
+    /// Print the key and this text before each value.
     #[arg(short = 'K', long, value_name = "TEXT")]
     key_separator: Option<String>,
-    /// Print each record like '%p@%o %k %v\n'. Also %t (topic), %h (headers), %d (date), %T (milliseconds), %K and %V (lengths).
+    /// Print each record with a template such as '%p@%o %k %v\n': %t topic, %p partition, %o offset, %k key, %v value,
+    /// %h headers, %d date, %T timestamp in milliseconds, %K key length, %V value length.
     #[arg(long, value_name = "TEXT", value_parser = Format::parse, conflicts_with = "key_separator")]
     format: Option<Format>,
-    /// Show keys and values that name a schema as JSON. --registry implies this.
+    /// Decode keys and values that have a registered schema, and print them as JSON. --registry implies this option.
     #[arg(long)]
     decode: bool,
     #[command(flatten)]

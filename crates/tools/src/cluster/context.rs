@@ -27,25 +27,25 @@ pub struct ContextArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum ContextCommand {
-    /// Show all names (the default).
+    /// List the saved contexts (the default).
     List,
-    /// Give a cluster a name, or change what a name stands for.
+    /// Save the addresses of a cluster under a name, or update a saved context.
     Set {
         name: String,
         #[command(flatten)]
         context: Context,
     },
-    /// Forget a name.
+    /// Remove a saved context.
     Remove { name: String },
 }
 
 /// The way to a cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Args, Serialize, Deserialize)]
 pub(crate) struct Context {
-    /// Addresses of brokers, separated by commas.
+    /// Broker addresses, separated by commas.
     #[arg(short, long, alias = "bootstrap-server", value_name = "HOST:PORT")]
     pub server: String,
-    /// A file with the settings for TLS and a login. Only its path is stored.
+    /// A file with TLS and authentication settings. Only its path is stored.
     #[arg(long, value_name = "FILE")]
     pub command_config: Option<PathBuf>,
 }

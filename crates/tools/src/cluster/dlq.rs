@@ -25,23 +25,27 @@ pub struct DlqArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum DlqCommand {
-    /// Show all dead-letter topics, with their groups (the default).
+    /// List the dead-letter topics and their groups (the default).
     List,
-    /// Show the dead letters of a topic.
+    /// Show the records in a dead-letter topic.
     Show {
+        /// The dead-letter topic.
         topic: String,
         #[command(flatten)]
         selection: Selection,
-        /// Stop after this number of letters.
+        /// Stop after this number of dead-letter records.
         #[arg(short = 'n', long, value_name = "N", default_value_t = 100)]
         count: usize,
     },
-    /// Write the records of dead letters to their topics again. Continues where the last run has ended.
+    /// Write dead-letter records back to their original topics.
+    ///
+    /// The command resumes where the previous redrive stopped.
     Redrive(Order),
-    /// Delete all dead letters of a topic.
+    /// Delete all records in a dead-letter topic.
     Purge {
+        /// The dead-letter topic.
         topic: String,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },

@@ -22,7 +22,7 @@ use crate::io::terminal;
 pub struct GroupArgs {
     #[command(flatten)]
     server: ServerArgs,
-    /// Show the partitions of this group instead of all groups.
+    /// Describe this group instead of listing all groups.
     name: Option<String>,
     #[command(flatten)]
     view: View,
@@ -44,10 +44,10 @@ struct View {
 #[derive(Clone, Debug, Args)]
 struct Reset {
     name: String,
-    /// Only this topic [default: all topics that the group has read].
+    /// Reset only this topic [default: all topics that the group has read].
     #[arg(long)]
     topic: Option<String>,
-    /// Only these partitions of that topic.
+    /// Reset only these partitions of the topic.
     #[arg(
         short,
         long,
@@ -59,7 +59,7 @@ struct Reset {
     /// The new position: earliest, latest, an offset, or a time such as 2h-ago.
     #[arg(long, value_parser = Position::parse, required_unless_present = "by")]
     to: Option<Position>,
-    /// Move each offset by this number: -100 reads records again, and 100 skips them.
+    /// Shift each offset by this number: -100 rereads 100 records, and 100 skips 100 records.
     #[arg(
         long,
         visible_alias = "shift-by",
@@ -68,33 +68,35 @@ struct Reset {
         conflicts_with = "to"
     )]
     by: Option<i64>,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }
 
 #[derive(Clone, Debug, Subcommand)]
 enum GroupCommand {
-    /// Show all groups, as without a command.
+    /// List all groups (the default).
     List,
-    /// Show one group, as with its name alone.
+    /// Describe a group. Same as `ringlog group NAME`.
     Describe {
         name: String,
         #[command(flatten)]
         view: View,
     },
-    /// Change settings of a group, which need not exist yet. NAME= returns to the default.
+    /// Change the settings of a group. NAME= restores the default.
+    ///
+    /// The group does not have to exist yet.
     Set {
         name: String,
         #[arg(value_name = "NAME=VALUE", required = true)]
         settings: Vec<String>,
     },
-    /// Move the offsets of a group, which must have no members then.
+    /// Reset the offsets of a group. The group must have no members.
     Reset(Reset),
-    /// Delete a group with its offsets.
+    /// Delete a group and its offsets.
     Delete {
         name: String,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },

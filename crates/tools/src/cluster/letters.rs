@@ -40,10 +40,10 @@ const READS_PER_PAGE: usize = 16;
 /// The dead letters that a command works on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub struct Selection {
-    /// Only the letters of this group.
+    /// Select only the dead-letter records of this group.
     #[arg(long)]
     pub group: Option<String>,
-    /// Only the letters for records of this topic.
+    /// Select only the dead-letter records that came from this topic.
     #[arg(long, value_name = "TOPIC")]
     pub origin: Option<String>,
 }

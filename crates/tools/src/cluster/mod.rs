@@ -77,42 +77,44 @@ use table::Table;
 /// The commands that work on a cluster.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Show, create, change and delete topics.
+    /// List, describe, create, change and delete topics.
     Topic(topic::TopicArgs),
-    /// Show groups, change their settings, and move or delete their offsets.
+    /// List, describe, configure and delete groups, and reset their offsets.
     Group(group::GroupArgs),
-    /// Write lines as records.
+    /// Write lines of input to a topic as records.
     Produce(produce::ProduceArgs),
-    /// Read records.
+    /// Read records from a topic.
     Consume(consume::ConsumeArgs),
-    /// Show, register, compare and delete the schemas of a registry.
+    /// Manage the schemas in a schema registry.
     Schema(schema::SchemaArgs),
-    /// Show the dead letters of groups, write their records again, or delete them.
+    /// Show, redrive and delete dead-letter records.
     Dlq(dlq::DlqArgs),
-    /// Show and change the settings of the brokers.
+    /// Show and change broker settings.
     Config(configure::ConfigArgs),
-    /// Show the health of the cluster in a few lines. Fails if it cannot serve all reads and writes, or has no active controller.
+    /// Summarize the health of the cluster.
+    ///
+    /// The command exits with 1 if the cluster cannot serve all reads and writes, or has no active controller.
     Status(status::StatusArgs),
-    /// Show the nodes, wait for them, move partitions, elect leaders, and change the voters.
+    /// List nodes, reassign partitions, elect leaders, and change the controller quorum.
     Cluster(operate::OperateArgs),
-    /// Show and change the limits of users, clients and addresses.
+    /// List and change client quotas.
     Quota(quota::QuotaArgs),
-    /// Show transactions, find those that hang, and abort them.
+    /// List transactions, find hanging transactions, and abort them.
     Txn(txn::TxnArgs),
-    /// Copy topics with their settings and the offsets of groups to a directory, or add what is new.
+    /// Back up topics, their settings and group offsets to a directory.
     Backup(backup::BackupArgs),
-    /// Create topics from a backup or from the bucket of tiered storage, and set the offsets of their groups.
+    /// Restore topics and group offsets from a backup or a tiered storage bucket.
     Restore(backup::RestoreArgs),
-    /// Show, add and remove the rules for what users may do.
+    /// List, add and remove ACLs.
     Acl(Box<acl::AclArgs>),
-    /// Give clusters names, for --on NAME.
+    /// Save the address of a cluster under a name, for use with --on NAME.
     Context(context::ContextArgs),
 }
 
 /// The cluster, and the form of the output.
 #[derive(Clone, Debug, Args)]
 pub struct ServerArgs {
-    /// Addresses of brokers, separated by commas. One of them is enough [env: RINGLOG_SERVER] [default: 127.0.0.1:9092].
+    /// Broker addresses, separated by commas. One address is enough [env: RINGLOG_SERVER] [default: 127.0.0.1:9092].
     #[arg(
         short,
         long,
@@ -121,13 +123,13 @@ pub struct ServerArgs {
         global = true
     )]
     server: Option<String>,
-    /// The name of a cluster from `ringlog context`, instead of --server.
+    /// Connect to a cluster that was saved with `ringlog context`, instead of --server.
     #[arg(long, value_name = "NAME", global = true)]
     on: Option<String>,
-    /// A file with the settings for TLS and a login, as for Kafka's tools [env: RINGLOG_COMMAND_CONFIG].
+    /// A file with TLS and authentication settings, in the format that Kafka's tools use [env: RINGLOG_COMMAND_CONFIG].
     #[arg(long, value_name = "FILE", global = true)]
     command_config: Option<PathBuf>,
-    /// The time limit for each answer of a broker.
+    /// The timeout for each response from a broker.
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = seconds, global = true)]
     timeout: u64,
     /// Print JSON.

@@ -38,24 +38,26 @@ pub const BATCH_BYTES: usize = 256 << 10;
 pub struct ProduceArgs {
     #[command(flatten)]
     server: ServerArgs,
+    /// The topic to write to. It must exist.
     topic: String,
-    /// Read this file instead of the standard input.
+    /// Read this file instead of standard input.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Each line has a key before this text.
+    /// Split each line into a key and a value at this text.
     #[arg(short = 'K', long, value_name = "TEXT")]
     key_separator: Option<String>,
-    /// Write to this partition. By default, the key decides, as with Kafka's clients.
+    /// Write to this partition. By default, the key determines the partition, as in Kafka's clients.
     #[arg(short, long)]
     partition: Option<i32>,
     /// The encoding of the input. Records are written as UTF-8 [default: UTF-8 or UTF-16].
     #[arg(long, value_name = "NAME", ignore_case = true)]
     encoding: Option<Encoding>,
-    /// Write no record for an empty line. With --json or --key-separator, that is always so.
+    /// Skip empty lines. With --json or --key-separator, they are always skipped.
     #[arg(long)]
     skip_empty_lines: bool,
-    /// With --json, use these fields of each line. Otherwise the key decides the partition, and a record gets the current time
-    /// [default for the lines of `consume --json`: time, and partition if both topics have as many].
+    /// With --json, keep these fields of each line. Otherwise, the key determines the partition, and the timestamp is
+    /// the current time [default for the output of `consume --json`: time, and also partition if both topics have the
+    /// same number of partitions].
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     keep: Vec<Kept>,
     #[command(flatten)]

@@ -47,24 +47,25 @@ pub struct QuotaArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum QuotaCommand {
-    /// Show all quotas, as without a command.
+    /// List all quotas (the default).
     List,
-    /// Change quotas. Each holds for one broker. NAME= removes one.
+    /// Change quotas, which apply per broker. NAME= removes a quota.
     Set {
         #[command(flatten)]
         whom: Whom,
-        /// produce=10MB and consume=10MB for a second, requests=50 in percent of a core, and mutations=N and connections=N for a second.
+        /// The quotas to set: produce=10MB and consume=10MB in bytes per second, requests=50 in percent of a core, and
+        /// mutations=N and connections=N per second.
         #[arg(value_name = "NAME=VALUE", required = true, value_parser = parse_quota)]
         quotas: Vec<Change>,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
-    /// Remove all quotas of a user, a client or an address.
+    /// Remove all quotas of a user, a client ID or an IP address.
     Delete {
         #[command(flatten)]
         whom: Whom,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
@@ -73,10 +74,10 @@ enum QuotaCommand {
 #[derive(Clone, Debug, Args)]
 #[group(required = true, multiple = true)]
 struct Whom {
-    /// The name of a user.
+    /// A user name.
     #[arg(long, value_name = "NAME", conflicts_with = "default_user")]
     user: Option<String>,
-    /// A client id, of any user or of the one that is named.
+    /// A client ID. The quota applies to this client ID for any user, unless you also specify a user.
     #[arg(
         long,
         visible_alias = "client-id",
@@ -84,16 +85,16 @@ struct Whom {
         conflicts_with = "default_client"
     )]
     client: Option<String>,
-    /// An address, for connections=N.
+    /// An IP address, for the quota connections=N.
     #[arg(long, value_name = "ADDRESS", conflicts_with = "default_ip")]
     ip: Option<String>,
-    /// Each user without a quota of its own.
+    /// The default for users that have no quota of their own.
     #[arg(long)]
     default_user: bool,
-    /// Each client id without a quota of its own.
+    /// The default for client IDs that have no quota of their own.
     #[arg(long)]
     default_client: bool,
-    /// Each address without a quota of its own.
+    /// The default for IP addresses that have no quota of their own.
     #[arg(long)]
     default_ip: bool,
 }

@@ -39,22 +39,23 @@ pub struct Order {
     pub topic: String,
     #[command(flatten)]
     pub selection: Selection,
-    /// Only the letter at this position, even if an earlier run has dealt with it.
+    /// Redrive only the dead-letter record at this position, even if an earlier run has already processed it.
     #[arg(long, value_name = "PARTITION:OFFSET", value_parser = position)]
     pub letter: Option<Position>,
-    /// Write to this topic instead of the one that each record has come from.
+    /// Write to this topic instead of each record's original topic.
     #[arg(long, value_name = "TOPIC")]
     pub to: Option<String>,
     /// Write at most this number of records per second.
     #[arg(long, value_name = "N")]
     pub rate: Option<NonZeroU32>,
-    /// Skip the records that were written again this often already.
+    /// Skip records that have already been redriven this many times.
     #[arg(long, value_name = "N", default_value_t = REDRIVES_MAX)]
     pub max_redrives: u32,
-    /// Stop after this number of letters, selected or not. The next run continues there.
+    /// Stop after reading this number of dead-letter records, including records that are not selected. The next run
+    /// resumes from there.
     #[arg(short = 'n', long, value_name = "N")]
     pub count: Option<u64>,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     pub yes: bool,
 }

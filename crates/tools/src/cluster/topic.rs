@@ -29,7 +29,7 @@ use crate::protocol::{ApiKey, ErrorCode};
 pub struct TopicArgs {
     #[command(flatten)]
     server: ServerArgs,
-    /// Show the partitions of this topic instead of all topics.
+    /// Describe this topic instead of listing all topics.
     name: Option<String>,
     #[command(subcommand)]
     command: Option<TopicCommand>,
@@ -37,9 +37,9 @@ pub struct TopicArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum TopicCommand {
-    /// Show all topics, as without a command.
+    /// List all topics (the default).
     List,
-    /// Show one topic, as with its name alone.
+    /// Describe a topic. Same as `ringlog topic NAME`.
     Describe { name: String },
     /// Create a topic.
     Create {
@@ -47,30 +47,31 @@ enum TopicCommand {
         /// The number of partitions [default: the broker's num.partitions].
         #[arg(short, long, value_name = "N", default_value_t = -1, hide_default_value = true)]
         partitions: i32,
-        /// The number of replicas [default: the broker's default.replication.factor].
+        /// The replication factor [default: the broker's default.replication.factor].
         #[arg(short, long, value_name = "N", default_value_t = -1, hide_default_value = true)]
         replicas: i16,
-        /// Settings, such as retention=3d or cleanup.policy=compact.
+        /// Topic settings, such as retention=3d or cleanup.policy=compact.
         #[arg(value_name = "NAME=VALUE")]
         settings: Vec<String>,
     },
-    /// Change settings. NAME= returns to the default.
+    /// Change the settings of a topic. NAME= restores the default.
     Set {
         name: String,
+        /// The settings to change, such as retention=7d.
         #[arg(value_name = "NAME=VALUE", required = true)]
         settings: Vec<String>,
-        /// Do not ask before a change that deletes records. Only a terminal is asked.
+        /// Do not ask for confirmation before a change that deletes records. The command asks only in a terminal.
         #[arg(long)]
         yes: bool,
     },
-    /// Add partitions, up to this number.
+    /// Increase the number of partitions of a topic to the given total.
     Grow { name: String, partitions: i32 },
-    /// Delete the oldest records.
+    /// Delete the oldest records of a topic.
     Trim(Trim),
-    /// Delete a topic with its records.
+    /// Delete a topic and its records.
     Delete {
         name: String,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
@@ -79,16 +80,16 @@ enum TopicCommand {
 #[derive(Clone, Debug, Args)]
 struct Trim {
     name: String,
-    /// Only these partitions.
+    /// Trim only these partitions.
     #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
     partition: Vec<i32>,
     /// Delete the records before this offset or time, such as 2h-ago or latest.
     #[arg(long, value_parser = Position::parse, required_unless_present = "by")]
     before: Option<Position>,
-    /// Move the start of each partition by this number of offsets.
+    /// Advance the start of each partition by this number of offsets.
     #[arg(long, visible_alias = "shift-by", value_name = "N", value_parser = clap::value_parser!(i64).range(0..), conflicts_with = "before")]
     by: Option<i64>,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }

@@ -15,38 +15,38 @@ const ALERTS: &str = include_str!("alerts.yml");
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum GenerateCommand {
-    /// Print a dashboard for Grafana, as JSON.
+    /// Print a Grafana dashboard as JSON.
     Dashboard,
-    /// Print alert rules for Prometheus, as YAML.
+    /// Print Prometheus alert rules as YAML.
     Alerts,
-    /// Print a unit for systemd.
+    /// Print a systemd unit file.
     Systemd {
-        /// The place of the binary on the host.
+        /// The path of the ringlog binary on the host.
         #[arg(long, value_name = "PATH", default_value = "/usr/local/bin/ringlog")]
         binary: String,
     },
-    /// Print a seccomp profile for containers, which allows io_uring.
+    /// Print a seccomp profile that allows io_uring in containers.
     Seccomp,
-    /// Write a project for Docker Compose: a broker, Prometheus and Grafana.
+    /// Write a Docker Compose project with a broker, Prometheus and Grafana.
     Compose {
-        /// The directory for the files.
+        /// The output directory.
         #[arg(long, value_name = "DIR", default_value = "ringlog-compose")]
         to: PathBuf,
-        /// Three nodes instead of one, each a broker and a controller.
+        /// Run three nodes instead of one. Each node is both a broker and a controller.
         #[arg(long)]
         cluster: bool,
     },
     /// Write a Helm chart.
     Helm {
-        /// The directory for the files.
+        /// The output directory.
         #[arg(long, value_name = "DIR", default_value = "ringlog-chart")]
         to: PathBuf,
     },
     /// Print the completion script for a shell.
     Completion { shell: Shell },
-    /// Print the manual page of ringlog, or write the pages of all commands.
+    /// Print the man page of ringlog, or write the man pages of all commands.
     Man {
-        /// The directory for the pages of all commands.
+        /// Write the man pages of all commands to this directory.
         #[arg(long, value_name = "DIR")]
         to: Option<PathBuf>,
     },

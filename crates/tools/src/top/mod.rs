@@ -33,16 +33,21 @@ const FIRST_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest time over which the rates of groups are measured. Offsets move only with a commit, by default every five seconds.
 const GROUP_WINDOW: Duration = Duration::from_secs(15);
 
+/// In the other commands, `--admin` defaults to this host.
+const ADMIN_HELP: &str =
+    "The address of a Ringlog broker's admin port [default: port 9644 on the host of --server]";
+
 #[derive(Clone, Debug, Args)]
+#[command(mut_arg("admin", |admin| admin.help(ADMIN_HELP)))]
 pub struct TopArgs {
     #[command(flatten)]
     server: ServerArgs,
     #[command(flatten)]
     admin: AdminArgs,
-    /// The time between two screens.
+    /// The refresh interval.
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..))]
     interval: u64,
-    /// The rows of each table.
+    /// The number of rows in each table.
     #[arg(long, value_name = "N", default_value_t = 5)]
     rows: usize,
 }

@@ -26,29 +26,32 @@ use crate::progress::Bar;
 pub struct RestoreArgs {
     #[command(flatten)]
     server: ServerArgs,
-    /// The directory of a backup, or the store of tiered storage: s3://BUCKET/PREFIX, the same with gs:// or az://, or file://DIRECTORY.
+    /// A backup directory, or a tiered storage location: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or
+    /// file://DIRECTORY.
     directory: PathBuf,
-    /// The topics [default: all of the backup].
+    /// The topics to restore [default: all topics in the backup].
     topics: Vec<String>,
-    /// Another name for the one topic that is restored.
+    /// Restore a single topic under this name.
     #[arg(long = "as", value_name = "NAME")]
     rename: Option<String>,
-    /// The number of replicas [default: that of the backup, as far as there are brokers].
+    /// The replication factor [default: the replication factor in the backup, at most the number of brokers].
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
-    /// Use this setting instead of the backup's, such as retention=forever. NAME= leaves one out.
+    /// Override a topic setting from the backup, such as retention=forever. NAME= omits the setting.
     #[arg(long = "set", value_name = "NAME=VALUE")]
     settings: Vec<String>,
-    /// A broker's settings, for the endpoint and the keys of the bucket [env: RINGLOG_CONFIG]. Its variables count, too.
+    /// A broker's server.properties, for the endpoint and credentials of the bucket. The broker's environment variables
+    /// also apply [env: RINGLOG_CONFIG].
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Leave the offsets of groups as they are.
+    /// Do not restore group offsets.
     #[arg(long)]
     no_groups: bool,
-    /// Restore all intact records of a damaged or unfinished backup, or of a damaged bucket, and name what is missing.
+    /// Restore all intact records from a damaged or incomplete backup, or from a damaged bucket, and report what is
+    /// missing.
     #[arg(long)]
     skip_damage: bool,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }

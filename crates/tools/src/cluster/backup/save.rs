@@ -39,10 +39,11 @@ const CARRIED_BYTES: usize = 4 << 20;
 pub struct BackupArgs {
     #[command(flatten)]
     server: ServerArgs,
+    /// The backup directory. If it already contains a backup, only new records are added.
     directory: PathBuf,
-    /// The topics [default: those that the directory was begun with, or all but the internal ones].
+    /// The topics to back up [default: the topics selected when the backup was created, or all non-internal topics].
     topics: Vec<String>,
-    /// Only check the checksums of the directory. This needs no cluster.
+    /// Only verify the checksums of the backup. This does not connect to a cluster.
     #[arg(long, conflicts_with = "topics")]
     verify: bool,
 }

@@ -14,9 +14,9 @@ use crate::io::terminal;
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct ElectArgs {
-    /// Only this topic.
+    /// Elect leaders only for this topic.
     topic: Option<String>,
-    /// Only these partitions of it.
+    /// Elect leaders only for these partitions of the topic.
     #[arg(
         short,
         long,
@@ -25,10 +25,11 @@ pub(super) struct ElectArgs {
         requires = "topic"
     )]
     partition: Vec<i32>,
-    /// Instead, give partitions without a leader the most complete replica that runs. The records that it lacks are lost.
+    /// Run an unclean election instead: for each partition without a leader, elect the most complete running replica.
+    /// Records that this replica lacks are lost.
     #[arg(long)]
     unclean: bool,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }

@@ -22,20 +22,24 @@ use crate::protocol::{ApiKey, ErrorCode};
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum VoterCommand {
-    /// Give a controller a vote. It must run, and follow the others.
+    /// Add a controller to the quorum.
+    ///
+    /// The controller must be running and replicating the metadata log.
     Add {
+        /// The node ID of the controller.
         node: i32,
-        /// The address at which the other controllers reach it.
+        /// The address at which the other controllers can reach this controller.
         #[arg(value_name = "HOST:PORT")]
         address: String,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
-    /// Take the vote from a controller.
+    /// Remove a controller from the quorum.
     Remove {
+        /// The node ID of the controller.
         node: i32,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },

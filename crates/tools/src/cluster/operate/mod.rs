@@ -44,22 +44,26 @@ pub struct OperateArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum Operation {
-    /// Show all brokers and controllers, as without a command.
+    /// List all brokers and controllers (the default).
     #[command(visible_alias = "describe")]
     List,
-    /// Wait until the next node may be restarted: all voters have caught up, and all replicas are in sync.
+    /// Wait until it is safe to restart the next node.
+    ///
+    /// It is safe when all voters have caught up and all replicas are in sync.
     Wait {
-        /// Fail after this time.
+        /// Fail if the cluster is not ready within this time.
         #[arg(long, value_name = "TIME", value_parser = values::span, default_value = "10min")]
         within: Duration,
     },
     /// Move the replicas of a topic to other brokers.
     Move {
         topic: String,
-        /// Only these partitions. They get exactly the brokers of --to, and prefer the first as their leader.
+        /// Move only these partitions. Their replicas become exactly the brokers in --to, and the first broker becomes
+        /// the preferred leader.
         #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
         partition: Vec<i32>,
-        /// The brokers. The partitions of a whole topic are spread over them, and keep their number of replicas.
+        /// The target brokers. Without --partition, the topic is spread across these brokers and keeps its replication
+        /// factor.
         #[arg(long, value_name = "ID,…", value_delimiter = ',', required = true)]
         to: Vec<i32>,
         #[command(flatten)]
@@ -68,36 +72,43 @@ enum Operation {
     /// Change the replication factor of a topic.
     Replicas {
         topic: String,
+        /// The new replication factor.
         #[arg(value_parser = clap::value_parser!(u16).range(1..))]
         count: u16,
         #[command(flatten)]
         pace: Pace,
     },
-    /// Spread replicas and preferred leaders by rack, disk and count.
+    /// Balance replicas and preferred leaders by rack, disk usage and count.
     Balance {
         #[command(flatten)]
         pace: Pace,
     },
-    /// Move all replicas off a broker, also a dead one. A running one is cordoned, so that it gets no new replicas.
+    /// Move all replicas off a broker.
+    ///
+    /// The broker may be down. A running broker is also cordoned, so that it receives no new replicas.
     Drain {
+        /// The node ID of the broker.
         broker: i32,
         #[command(flatten)]
         pace: Pace,
     },
-    /// Show the moves that are under way, wait for them, or cancel them.
+    /// List, wait for or cancel the reassignments in progress.
     Moves(MovesArgs),
-    /// Make the cluster forget a broker that is drained and stopped.
+    /// Unregister a broker that is drained and stopped.
     Remove {
+        /// The node ID of the broker.
         broker: i32,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
-    /// Rebuild the lost records of __remote_log_metadata from the bucket of tiered storage. Records keep their offsets.
+    /// Rebuild __remote_log_metadata from the tiered storage bucket.
+    ///
+    /// Use this command if the records of that topic are lost. The records in tiered topics keep their offsets.
     Reindex(reindex::ReindexArgs),
-    /// Give partitions their preferred leaders.
+    /// Elect the preferred leaders of partitions.
     Elect(elect::ElectArgs),
-    /// Change the controllers that vote.
+    /// Add or remove voters of the controller quorum.
     #[command(subcommand)]
     Voter(members::VoterCommand),
 }

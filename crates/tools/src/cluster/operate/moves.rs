@@ -38,32 +38,33 @@ const CORDON_LAG: Duration = Duration::from_secs(3);
 /// How moves are carried out.
 #[derive(Clone, Debug, Args)]
 pub(super) struct Pace {
-    /// The partitions that are copied at a time.
+    /// The number of partitions that are copied at a time.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..))]
     parallel: u32,
-    /// The most that a broker sends, and that it copies, for these moves in a second, such as 50MB [default: no limit].
+    /// The maximum number of bytes per second that each broker sends, and receives, for these reassignments, such as
+    /// 50MB [default: no limit].
     #[arg(long, value_name = "SIZE", value_parser = values::bytes)]
     throttle: Option<i64>,
-    /// Begin all moves at once, and do not wait for their end.
+    /// Start all reassignments at once, and exit without waiting for them.
     #[arg(long, conflicts_with_all = ["parallel", "throttle"])]
     no_wait: bool,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct MovesArgs {
-    /// Wait until all have ended.
+    /// Wait until all reassignments have finished.
     #[arg(long, conflicts_with_all = ["cancel", "unthrottle"])]
     wait: bool,
-    /// Return their partitions to the old replicas.
+    /// Cancel the reassignments, and return the partitions to their old replicas.
     #[arg(long, conflicts_with = "unthrottle")]
     cancel: bool,
-    /// Remove all throttles of replication, such as those of a command that was interrupted.
+    /// Remove all replication throttles, for example after an interrupted command.
     #[arg(long)]
     unthrottle: bool,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }

@@ -40,17 +40,19 @@ const POLL_PAUSE: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct ReindexArgs {
-    /// The store of the brokers: s3://BUCKET/PREFIX, the same with gs:// or az://, or file://DIRECTORY.
+    /// The brokers' tiered storage location: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or
+    /// file://DIRECTORY.
     url: String,
-    /// The topics [default: all tiered topics].
+    /// The topics to reindex [default: all tiered topics].
     topics: Vec<String>,
-    /// A broker's settings, for the endpoint and the keys of the bucket [env: RINGLOG_CONFIG]. Its variables count, too.
+    /// A broker's server.properties, for the endpoint and credentials of the bucket. The broker's environment variables
+    /// also apply [env: RINGLOG_CONFIG].
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Fail if the brokers do not serve the segments after this time.
+    /// Fail if the brokers do not serve the segments within this time.
     #[arg(long, value_name = "TIME", value_parser = values::span, default_value = "5min")]
     within: Duration,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }

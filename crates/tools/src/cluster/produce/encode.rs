@@ -13,16 +13,16 @@ use crate::schemas::{Budget, Schema, SchemaType, Style, short};
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct SubjectArgs {
-    /// Each value is JSON, and is encoded with the latest schema of this subject. An empty value is a tombstone.
+    /// Encode each JSON value with the latest schema of this subject. An empty value is a tombstone.
     #[arg(long, value_name = "SUBJECT", value_parser = Name::new())]
     subject: Option<String>,
-    /// The same for keys.
+    /// Encode each JSON key with the latest schema of this subject.
     #[arg(long, value_name = "SUBJECT", value_parser = Name::new())]
     key_subject: Option<String>,
-    /// Use this version of --subject.
+    /// Use this version of --subject instead of the latest version.
     #[arg(long, value_name = "N", requires = "subject")]
     schema_version: Option<i32>,
-    /// With Protobuf, the message of the values [default: the first one].
+    /// The Protobuf message type of the values [default: the first message in the schema].
     #[arg(long, value_name = "NAME", requires = "subject")]
     message: Option<String>,
     #[command(flatten)]

@@ -29,7 +29,7 @@ pub(super) enum Encoding {
     /// Also Windows-1252.
     #[value(aliases = ["latin-1", "iso-8859-1", "windows-1252"])]
     Latin1,
-    /// Only a line feed ends a line, and all other bytes are written as they are.
+    /// Split lines only at line feeds, and write all other bytes unchanged.
     Bytes,
 }
 

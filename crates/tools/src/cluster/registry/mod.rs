@@ -37,7 +37,7 @@ const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct RegistryArgs {
-    /// The address of the schema registry, or several separated by commas [env: RINGLOG_REGISTRY] [default:
+    /// The URL of the schema registry, or several URLs separated by commas [env: RINGLOG_REGISTRY] [default:
     /// schema.registry.url in --command-config, or port 8081 on the host of --server].
     #[arg(long, value_name = "URL", global = true)]
     pub registry: Option<String>,

@@ -38,31 +38,35 @@ pub struct SchemaArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum SchemaCommand {
-    /// Show all subjects (the default), or those that begin with a text.
+    /// List subjects (the default).
     List {
+        /// List only the subjects that begin with this prefix.
         prefix: Option<String>,
-        /// Also show subjects that are deleted, but not permanently.
+        /// Include soft-deleted subjects.
         #[arg(long)]
         deleted: bool,
     },
     /// Show a schema.
     Show(Show),
-    /// Add a version to a subject, unless it has this schema already.
+    /// Register a schema as a new version of a subject, unless the subject already has it.
     Register(Proposal),
-    /// Ask if a subject would accept a schema. Prints the reasons and fails if not.
+    /// Check whether a schema is compatible with a subject.
+    ///
+    /// If the schema is incompatible, the command prints why and exits with 1.
     Check(Proposal),
     /// Compare two versions, or a version and a file.
     Diff {
         #[arg(value_parser = Name::new())]
         subject: String,
-        /// A version or a file. A file alone is compared with the latest version [default: the version before the latest].
+        /// A version or a file. If you give only a file, it is compared with the latest version [default: the version
+        /// before the latest].
         from: Option<String>,
         /// A version or a file [default: latest].
         to: Option<String>,
     },
     /// Delete a subject, or one of its versions.
     Delete(Delete),
-    /// Change settings of a subject, or of the whole registry. NAME= returns to the default.
+    /// Change the settings of a subject or of the whole registry. NAME= restores the default.
     Set(settings::Set),
 }
 
@@ -70,16 +74,16 @@ enum SchemaCommand {
 struct Show {
     #[arg(required_unless_present = "id", value_parser = Name::new())]
     subject: Option<String>,
-    /// This version [default: the latest].
+    /// Show this version [default: the latest].
     #[arg(long, value_name = "N", value_parser = version)]
     version: Option<Version>,
-    /// The schema with this id.
+    /// Show the schema with this ID.
     #[arg(long, value_name = "N", conflicts_with_all = ["subject", "version"])]
     id: Option<i32>,
-    /// Also look at versions that are deleted, but not permanently.
+    /// Include soft-deleted versions.
     #[arg(long)]
     deleted: bool,
-    /// Print only the text, as the registry has it.
+    /// Print only the schema text, exactly as the registry stores it.
     #[arg(long)]
     raw: bool,
 }
@@ -88,15 +92,17 @@ struct Show {
 struct Proposal {
     #[arg(value_parser = Name::new())]
     subject: String,
-    /// The schema, or - for the standard input.
+    /// The schema file, or - for standard input.
     file: PathBuf,
-    /// avro, protobuf or json [default: by the ending .avsc, .proto or .json, otherwise that of the subject].
+    /// The schema type: avro, protobuf or json [default: determined by the file extension .avsc, .proto or .json,
+    /// otherwise the subject's type].
     #[arg(long = "type", value_name = "TYPE", value_parser = kind)]
     kind: Option<SchemaType>,
-    /// Another schema that it uses under this name, by default in its latest version. May be repeated.
+    /// A schema that this schema references as NAME. VERSION defaults to the latest version. May be repeated.
     #[arg(long, value_name = "NAME=SUBJECT[:VERSION]", value_parser = reference)]
     reference: Vec<(String, String, Version)>,
-    /// Let the registry sort what has no order, so that only a real change is a new version.
+    /// Have the registry normalize the schema, so that an insignificant difference in order does not create a new
+    /// version.
     #[arg(long)]
     normalize: bool,
 }
@@ -105,13 +111,13 @@ struct Proposal {
 struct Delete {
     #[arg(value_parser = Name::new())]
     subject: String,
-    /// Only this version, which may be latest.
+    /// Delete only this version: a number, or latest.
     #[arg(long, value_name = "N", value_parser = version)]
     version: Option<Version>,
-    /// Also remove the schemas, so that records with their ids can no longer be read.
+    /// Also delete the schemas permanently. Records that use their IDs can then no longer be decoded.
     #[arg(long)]
     permanent: bool,
-    /// Make the change. Without this, the command only shows its plan.
+    /// Apply the change. Without --yes, the command only prints its plan.
     #[arg(long)]
     yes: bool,
 }

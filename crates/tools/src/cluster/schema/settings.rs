@@ -25,11 +25,12 @@ const VALUES: [&str; 3] = [
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct Set {
-    /// A subject, if the settings are only for it. Then compatibility=LEVEL, mode=MODE, or validation=none|id|strict, with
-    /// which Ringlog's brokers refuse other records for the subjects TOPIC-key and TOPIC-value.
+    /// An optional subject, followed by compatibility=LEVEL, mode=MODE or validation=none|id|strict. Without a subject,
+    /// the settings apply to the whole registry. With validation, Ringlog brokers reject records that do not match the
+    /// subjects TOPIC-key and TOPIC-value.
     #[arg(value_name = "[SUBJECT] NAME=VALUE", required = true)]
     words: Vec<String>,
-    /// Set mode=import although schemas exist.
+    /// Set mode=import even if schemas already exist.
     #[arg(long)]
     force: bool,
 }

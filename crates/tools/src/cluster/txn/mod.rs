@@ -24,7 +24,7 @@ use requests::{Transaction, Unended};
 pub struct TxnArgs {
     #[command(flatten)]
     server: ServerArgs,
-    /// Show this transactional id instead of all.
+    /// Describe this transactional ID instead of listing all IDs.
     name: Option<String>,
     #[command(subcommand)]
     command: Option<TxnCommand>,
@@ -32,40 +32,47 @@ pub struct TxnArgs {
 
 #[derive(Clone, Debug, Subcommand)]
 enum TxnCommand {
-    /// Show all transactional ids, as without a command.
+    /// List all transactional IDs (the default).
     List {
-        /// Only those with an open transaction.
+        /// List only the IDs that have an open transaction.
         #[arg(long)]
         open: bool,
     },
-    /// Show one transactional id, as with its name alone.
+    /// Describe a transactional ID. Same as `ringlog txn NAME`.
     Describe { name: String },
-    /// Find the transactions that no coordinator will end. They stop consumers with read_committed.
+    /// Find hanging transactions.
+    ///
+    /// A hanging transaction is open in a partition, but no coordinator will commit or abort it. It blocks consumers
+    /// that use read_committed.
     Hanging {
-        /// Only in this topic.
+        /// Search only this topic.
         #[arg(long)]
         topic: Option<String>,
-        /// Only those whose last record is older than this [default: transaction.max.timeout.ms].
+        /// List only the transactions whose last record is older than this [default: transaction.max.timeout.ms].
         #[arg(long, value_name = "TIME", value_parser = values::span)]
         older_than: Option<Duration>,
     },
-    /// Abort the open transaction of an id, and fence its producer. With --topic, abort one that hangs.
+    /// Abort a transaction.
+    ///
+    /// With a transactional ID, the command aborts its open transaction and fences its producer. With --topic, it
+    /// aborts a hanging transaction in one partition.
     Abort {
+        /// The transactional ID.
         #[arg(required_unless_present = "topic", conflicts_with = "topic")]
         name: Option<String>,
-        /// The topic of a transaction that hangs.
+        /// The topic of the hanging transaction.
         #[arg(long, requires_all = ["partition", "offset"])]
         topic: Option<String>,
-        /// Its partition.
+        /// The partition of the hanging transaction.
         #[arg(short, long, requires = "topic")]
         partition: Option<i32>,
-        /// Its first offset there.
+        /// The first offset of the hanging transaction in that partition.
         #[arg(long, visible_alias = "start-offset", requires = "topic")]
         offset: Option<i64>,
-        /// The time that must have passed since its last record [default: transaction.max.timeout.ms].
+        /// Abort the transaction only if its last record is older than this [default: transaction.max.timeout.ms].
         #[arg(long, value_name = "TIME", value_parser = values::span, requires = "topic")]
         older_than: Option<Duration>,
-        /// Make the change. Without this, the command only shows its plan.
+        /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
     },
