@@ -4,6 +4,7 @@
 mod access;
 mod circles;
 mod documents;
+mod scripts;
 mod source;
 
 use source::{Named, Source};

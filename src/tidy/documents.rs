@@ -157,7 +157,8 @@ fn documents() -> Vec<PathBuf> {
     let top = top.map(|file| file.expect("a readable folder").path());
     let nested = ["docs", "crates/protocol/schema", "tuning"].map(files_in);
     let all = top.chain(nested.into_iter().flatten());
-    let all = all.chain([root().join("tests/clients/README.md")]);
+    let readmes = ["scripts/README.md", "tests/clients/README.md"];
+    let all = all.chain(readmes.map(|it| root().join(it)));
     all.filter(|path| path.extension().is_some_and(|extension| extension == "md"))
         .collect()
 }

@@ -1,0 +1,1 @@
+trials/cluster-faults.py

@@ -1,0 +1,1 @@
+trials/cluster-shares.py

@@ -1,0 +1,1 @@
+trials/fire-alerts.py

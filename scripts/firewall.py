@@ -1,0 +1,1 @@
+trials/firewall.py

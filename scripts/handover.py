@@ -1,0 +1,1 @@
+trials/handover.py

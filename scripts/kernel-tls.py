@@ -1,0 +1,1 @@
+trials/kernel-tls.py

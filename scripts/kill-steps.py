@@ -1,0 +1,1 @@
+trials/kill-steps.py

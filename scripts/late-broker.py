@@ -1,0 +1,1 @@
+trials/late-broker.py

@@ -1,0 +1,1 @@
+trials/lone-voter.py

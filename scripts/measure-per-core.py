@@ -1,0 +1,1 @@
+measure/per-core.py

@@ -1,0 +1,1 @@
+measure/security.py

@@ -1,0 +1,1 @@
+trials/pipeline.py

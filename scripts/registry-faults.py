@@ -1,0 +1,1 @@
+trials/registry-faults.py

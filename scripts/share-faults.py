@@ -1,0 +1,1 @@
+trials/share-faults.py

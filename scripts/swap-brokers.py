@@ -1,0 +1,1 @@
+trials/swap-brokers.py
