@@ -92,7 +92,7 @@ impl Service for Proxy {
     fn figures(&self) -> Vec<Figure> {
         let consumers = Figure::gauge(
             "ringlog_proxy_consumers".to_owned(),
-            "Consumers that live on this node",
+            "Proxy consumers on this node",
             self.consumers.count(),
         );
         [consumers]

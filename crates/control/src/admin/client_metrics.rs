@@ -21,7 +21,7 @@ impl Collector for OfClients {
         metrics.forget_gone(clock::now().mono);
         let dropped = encoder.encode_descriptor(
             "ringlog_client_metrics_dropped",
-            "Metrics of clients that are not shown, because they are too many or cannot be read",
+            "Client metrics that were dropped, because there are too many or they cannot be decoded",
             None,
             MetricType::Counter,
         )?;

@@ -61,12 +61,12 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_under_replicated_partitions",
-        "Led partitions with a replica that is not in sync",
+        "Leader partitions with an out-of-sync replica",
         |m| &m.under_replicated_partitions,
     ),
     (
         "ringlog_under_min_isr_partitions",
-        "Led partitions that refuse acks=all, because too few replicas are in sync",
+        "Leader partitions that reject acks=all, because too few replicas are in sync",
         |m| &m.under_min_isr_partitions,
     ),
     (
@@ -76,7 +76,7 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_damaged_partitions",
-        "Partitions with records that the disk has damaged",
+        "Partitions with corrupt records on disk",
         |m| &m.damaged_partitions,
     ),
     (
@@ -86,7 +86,7 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_dirty_percent_max",
-        "The largest share of a log that was never compacted, in percent",
+        "Largest percentage of a log that has not been compacted",
         |m| &m.dirty_percent_max,
     ),
     (
@@ -101,7 +101,7 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_remote_copy_lag_bytes",
-        "Bytes of their closed segments that have no copy in remote storage",
+        "Bytes of closed segments that have not been copied to remote storage, in the partitions that this broker leads",
         |m| &m.remote.lag_bytes,
     ),
     (
@@ -116,7 +116,7 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_audit_waiting_events",
-        "Events that wait for the audit file or topic",
+        "Events waiting to be written to the audit file or topic",
         |m| &m.audit_waiting,
     ),
     (
@@ -126,12 +126,12 @@ const GAUGES: &[Row] = &[
     ),
     (
         "ringlog_streamed_replicas",
-        "Followers here that get their records in a stream from Ringlog, without fetches",
+        "Followers on this broker that receive a stream from a Ringlog leader instead of fetching",
         |m| &m.streamed_replicas,
     ),
     (
         "ringlog_partition_load_bytes_per_second",
-        "Recent appends to the partitions of the core. A batch counts 4 KiB more",
+        "Recent append rate of the core's partitions. Each batch counts as 4 KiB more than its size",
         |m| &m.partition_load,
     ),
     (
@@ -167,17 +167,17 @@ const COUNTERS: &[Row] = &[
     ),
     (
         "ringlog_remote_failed_loads",
-        "Loads from remote storage that have failed, or have found damage",
+        "Reads from remote storage that failed or returned corrupt data",
         |m| &m.remote.failed_loads,
     ),
     (
         "ringlog_audit_dropped_events",
-        "Events that the audit file or topic has missed",
+        "Events that could not be written to the audit file or topic",
         |m| &m.audit_dropped,
     ),
     (
         "ringlog_requests_refused",
-        "Invalid requests, which close their connection",
+        "Invalid requests, after which the broker closed the connection",
         |m| &m.refused_requests,
     ),
     (
@@ -239,7 +239,7 @@ const COUNTERS: &[Row] = &[
     ),
     (
         "ringlog_dropped_dead_letters",
-        "Records that their dead-letter topic did not take",
+        "Records that could not be written to their dead-letter topic",
         |m| &m.dropped_dead_letters,
     ),
     (
@@ -264,12 +264,12 @@ const COUNTERS: &[Row] = &[
     ),
     (
         "ringlog_partition_handovers",
-        "Partitions given to another core",
+        "Partitions moved to another core",
         |m| &m.handovers,
     ),
     (
         "ringlog_connection_handovers",
-        "Connections given to another core",
+        "Connections moved to another core",
         |m| &m.connection_handovers,
     ),
     (
@@ -279,12 +279,12 @@ const COUNTERS: &[Row] = &[
     ),
     (
         "ringlog_isr_shrinks",
-        "Changes that have taken replicas out of the ISR of a led partition",
+        "ISR shrinks of the partitions that this broker leads",
         |m| &m.isr_shrinks,
     ),
     (
         "ringlog_isr_expands",
-        "Changes that have added replicas to the ISR of a led partition",
+        "ISR expansions of the partitions that this broker leads",
         |m| &m.isr_expands,
     ),
     ("ringlog_compactions", "Logs compacted", |m| &m.compactions),
@@ -405,7 +405,7 @@ impl Collector for Cells {
         };
         let (name, help) = (
             "ringlog_throttle_seconds",
-            "The sum of their throttle times",
+            "Total throttle time of the requests and connections that exceeded a quota",
         );
         page.counters(name, help, self.labelled("quota", seconds))?;
         process(page)?;
@@ -437,8 +437,8 @@ impl Cells {
         let other = anonymous_bytes().map(|it| ("other", it.saturating_sub(total)));
         let uses = counted.into_iter().chain(other);
         let series = uses.map(|(name, bytes)| ([("use", name.to_owned())], bytes));
-        page.gauges("ringlog_memory_bytes", "Memory by its use", series)?;
-        let help = "Size of the memory budgets relative to their full size. Below 1, other uses have taken their memory";
+        page.gauges("ringlog_memory_bytes", "Memory usage by purpose", series)?;
+        let help = "Size of the memory budgets relative to their full size. A value below 1 means that the budgets were reduced because memory is needed elsewhere";
         page.gauge("ringlog_memory_budget_ratio", help, percent as f64 / 100.0)
     }
 
@@ -473,7 +473,11 @@ fn names(name: &str) -> impl Iterator<Item = &str> {
 /// The kernel's figures for the process. Those that cannot be read are missing.
 fn process(page: &mut Page<'_>) -> fmt::Result {
     if let Some(bytes) = resident_bytes() {
-        page.gauge("process_resident_memory_bytes", "Memory in use", bytes)?;
+        page.gauge(
+            "process_resident_memory_bytes",
+            "Resident memory of the process",
+            bytes,
+        )?;
     }
     if let Ok(entries) = std::fs::read_dir("/proc/self/fd") {
         let open = entries.count() as u64;

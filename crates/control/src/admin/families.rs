@@ -70,7 +70,7 @@ impl OfBroker {
             let parts = self.of_api(api).map(|it| &it.time);
             histogram(family.encode_family(&labels)?, parts)?;
         }
-        let help = "That time by stage: handle on the core, wait for others, send";
+        let help = "Request time by stage: handling on the core, waiting, and sending the response";
         let mut family = page.histograms("ringlog_request_stage_seconds", help)?;
         for api in self.used_apis() {
             for stage in Stage::ALL {
@@ -102,7 +102,7 @@ impl OfBroker {
             let api = api.spec().name.to_owned();
             ([("api", api), ("version", version.to_string())], count)
         });
-        let help = "Requests by the version of their API";
+        let help = "Requests by API version";
         page.counters("ringlog_requests_by_version", help, versions)
     }
 
@@ -120,24 +120,28 @@ impl OfBroker {
         });
         let closest: Vec<_> = closest.collect();
         let used = closest.iter().map(|(at, (used, _))| (*at, *used));
-        let help = "Use of a limit, on the core or in the partition that is closest to it";
+        let help = "Usage of a limited resource, on the core or in the partition that is closest to the limit";
         page.gauges("ringlog_limit_used", help, used)?;
         let max = closest.iter().map(|(at, (_, max))| (*at, *max));
-        page.gauges("ringlog_limit_max", "That limit, in the same unit", max)?;
+        page.gauges(
+            "ringlog_limit_max",
+            "Limit of the resource, in the same unit as its usage",
+            max,
+        )?;
         let refusals = limits.map(|(at, all)| (at, all.map(|it| it.refusals.get()).sum::<u64>()));
-        let help = "Times that a client has met a limit";
+        let help = "Number of times that a client reached a limit";
         page.counters("ringlog_limit_refusals", help, refusals)
     }
 
     fn disks(&self, page: &mut Page<'_>) -> fmt::Result {
         let writes = self.shards.iter().map(|it| &it.disk_write_time);
-        let help = "Time of a write to a segment";
+        let help = "Latency of writes to segments";
         histogram(page.histograms("ringlog_disk_write_seconds", help)?, writes)?;
         let syncs = self.shards.iter().map(|it| &it.disk_sync_time);
-        let help = "Time of an fdatasync or a durable write";
+        let help = "Latency of fdatasync calls and durable writes";
         histogram(page.histograms("ringlog_disk_sync_seconds", help)?, syncs)?;
         let summary = &self.findings.summary;
-        let help = "Age of the oldest write or fdatasync that has not ended";
+        let help = "Age of the oldest pending write or fdatasync";
         let waiting = summary.disk_wait_us as f64 / 1e6;
         page.gauge("ringlog_disk_waiting_seconds", help, waiting)?;
         let help = "Partitions that cannot reserve disk space";
@@ -154,7 +158,11 @@ impl OfBroker {
         let help = "Free space on the file system of a data directory";
         page.gauges("ringlog_disk_free_bytes", help, free)?;
         let sizes = volumes.map(|(at, it)| (at, it.total_bytes));
-        page.gauges("ringlog_disk_size_bytes", "Size of that file system", sizes)
+        page.gauges(
+            "ringlog_disk_size_bytes",
+            "Size of the file system of a data directory",
+            sizes,
+        )
     }
 
     fn node(&self, page: &mut Page<'_>) -> fmt::Result {
@@ -168,24 +176,28 @@ impl OfBroker {
         let backends = Backend::in_use().map(|it| ([("backend", it.name())], 1u64));
         page.gauges(
             "ringlog_io_info",
-            "The back end of the shards: see ringlog.io",
+            "The I/O backend of the shards: see ringlog.io",
             backends,
         )?;
         let ids = [
             ("node_id", node.id.to_string()),
             ("cluster_id", node.cluster_id.clone()),
         ];
-        let help = "The ids of this broker and its cluster";
+        let help = "The IDs of this broker and its cluster";
         page.gauges("ringlog_node_info", help, [(ids, 1u64)])?;
         let shards = self.findings.responsive.iter().enumerate();
         let shards = shards.map(|(at, is)| ([("shard", at.to_string())], u64::from(*is)));
-        let help = "1 if the core has answered this scrape in time";
+        let help = "1 if the core responded to this scrape in time";
         page.gauges("ringlog_shard_responsive", help, shards)?;
-        let help = "Start of the process, in seconds since the Unix epoch";
+        let help = "Start time of the process, in seconds since the Unix epoch";
         let started = node.started_ms as f64 / 1e3;
         page.gauge("process_start_time_seconds", help, started)?;
         if let Ok((limit, _)) = rlimit::getrlimit(rlimit::Resource::NOFILE) {
-            page.gauge("process_max_fds", "Limit of open file descriptors", limit)?;
+            page.gauge(
+                "process_max_fds",
+                "Maximum number of open file descriptors",
+                limit,
+            )?;
         }
         let Ok(time) = cpu_clock::of_process(std::process::id()) else {
             return Ok(());
@@ -205,7 +217,7 @@ fn topics(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
     };
     let help = "Replicas of the topic on this broker";
     page.gauges("ringlog_topic_partitions", help, of(|it| it.partitions))?;
-    let help = "Size of those replicas";
+    let help = "Size of the topic's replicas on this broker";
     page.gauges("ringlog_topic_bytes", help, of(|it| it.size_bytes))?;
     let help = "Records that this broker has appended as the leader";
     page.counters("ringlog_topic_in_records", help, of(|it| it.in_records))?;
@@ -222,7 +234,7 @@ fn groups(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
     let states = groups().map(|it| ([("group", &*it.id), ("state", it.state)], 1u64));
     page.gauges(
         "ringlog_group_state",
-        "1 for the state of the group",
+        "1 for the current state of the group",
         states,
     )?;
     let epochs = groups().map(|it| ([("group", &*it.id)], it.epoch.max(0).unsigned_abs()));
@@ -238,11 +250,10 @@ fn lags(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
     let help = "Records between the committed offsets and the high watermarks";
     page.gauges("ringlog_group_lag_records", help, records)?;
     let seconds = known.map(|(at, lag)| (at, lag.ms as f64 / 1e3));
-    let help = "Time since the oldest of those records arrived";
+    let help = "Time since the oldest record that the group has not committed arrived";
     page.gauges("ringlog_group_lag_seconds", help, seconds)?;
     let unknown = rows.map(|(at, it)| (at, it.unknown_partitions));
-    let help =
-        "Partitions that are missing in the lag, because this broker does not know their end";
+    let help = "Partitions that are excluded from the lag, because this broker does not know their end offset";
     page.gauges("ringlog_group_lag_unknown_partitions", help, unknown)
 }
 
@@ -261,7 +272,7 @@ fn cluster(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
     let libraries = libraries.map(|((name, version), connections)| {
         ([("library", name), ("version", version)], *connections)
     });
-    let help = "Open connections by the library that their client names";
+    let help = "Open connections by client library";
     page.gauges("ringlog_library_connections", help, libraries)?;
     let omitted = summary
         .omitted
@@ -269,7 +280,7 @@ fn cluster(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
         .chain(&summary.more_omitted)
         .copied()
         .map(|(kind, count)| ([("kind", kind)], count));
-    let help = "Items that are not on this page, because they are too many";
+    let help = "Items that are omitted from this page, because there are too many";
     page.gauges("ringlog_metrics_omitted", help, omitted)
 }
 

@@ -18,7 +18,7 @@ impl Collector for OfMember {
         quorum(page, findings)?;
         replication(page, findings)?;
         clients(page, findings)?;
-        let help = "Time of a Fetch, by its sender. Followers of Ringlog's own leaders have a stream instead";
+        let help = "Latency of Fetch requests by sender. Ringlog followers of Ringlog leaders use a stream instead of Fetch";
         let mut family = page.histograms("ringlog_fetch_seconds", help)?;
         for (sender, is_follower) in [("consumer", false), ("follower", true)] {
             let parts = self
@@ -32,7 +32,7 @@ impl Collector for OfMember {
         let times = times.map(|(at, us)| ([("shard", at.to_string())], *us as f64 / 1e6));
         page.counters(
             "ringlog_shard_cpu_seconds",
-            "CPU time of the core's thread at its last answer. Its rate is the load of the core",
+            "CPU time of the core's thread, as of its last response. Its rate is the load of the core",
             times,
         )
     }
@@ -44,7 +44,7 @@ type VoterRow = (&'static str, &'static str, fn(&VoterFigures) -> i64);
 const OF_VOTER: [VoterRow; 7] = [
     (
         "ringlog_quorum_active",
-        "1 on the active controller. Only controllers have the metrics of the quorum",
+        "1 on the active controller. Only controllers expose the quorum metrics",
         |it| it.is_active.into(),
     ),
     (
@@ -54,7 +54,7 @@ const OF_VOTER: [VoterRow; 7] = [
     ),
     (
         "ringlog_quorum_leader",
-        "The id of the active controller, or -1",
+        "The ID of the active controller, or -1",
         |it| it.leader.unwrap_or(-1).into(),
     ),
     (
@@ -67,19 +67,19 @@ const OF_VOTER: [VoterRow; 7] = [
     }),
     (
         "ringlog_quorum_silent_voters",
-        "Voters that the active controller does not hear. The others show 0",
+        "Voters that the active controller has not heard from. Other controllers report 0",
         |it| it.silent_voters as i64,
     ),
     (
         "ringlog_quorum_committed_offset",
-        "The end of the committed records in this controller's metadata log",
+        "End offset of the committed records in this controller's metadata log",
         |it| it.committed,
     ),
 ];
 
 fn quorum(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
     let (contact, cluster) = (&findings.contact, &findings.summary.cluster);
-    let help = "Time since this node has last had all metadata of an active controller";
+    let help = "Time since this node was last caught up with the metadata of an active controller";
     page.gauge(
         "ringlog_metadata_age_seconds",
         help,
@@ -101,7 +101,7 @@ fn quorum(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
     OF_VOTER
         .iter()
         .try_for_each(|(name, help, figure)| page.gauge(name, help, figure(voter)))?;
-    let help = "Leaders that this controller has elected although they might lack records";
+    let help = "Unclean leader elections by this controller, which may have lost records";
     page.counter(
         "ringlog_quorum_unclean_elections",
         help,
@@ -111,7 +111,7 @@ fn quorum(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
 
 fn replication(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
     let (cluster, details) = (&findings.summary.cluster, &findings.summary.details);
-    let help = "Led partitions that would refuse acks=all with one replica less in sync";
+    let help = "Leader partitions that would reject acks=all with one fewer in-sync replica";
     page.gauge(
         "ringlog_at_min_isr_partitions",
         help,
@@ -119,10 +119,10 @@ fn replication(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
     )?;
     page.gauge(
         "ringlog_reassigning_partitions",
-        "Led partitions whose replicas are moving",
+        "Leader partitions that are being reassigned",
         cluster.led_reassigning,
     )?;
-    let help = "The most committed records that a follower on this broker lacks, by the last answer of its leader";
+    let help = "Maximum lag of a follower on this broker, in committed records, as of its leader's last response";
     page.gauge(
         "ringlog_follower_lag_records_max",
         help,
@@ -137,13 +137,13 @@ fn replication(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
 
 fn clients(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
     let (summary, details) = (&findings.summary, &findings.summary.details);
-    let help = "Age of the oldest open transaction in the led partitions";
+    let help = "Age of the oldest open transaction in the partitions that this broker leads";
     page.gauge(
         "ringlog_oldest_transaction_seconds",
         help,
         details.oldest_transaction_ms as f64 / 1e3,
     )?;
-    let help = "Led partitions with a transaction that is open beyond transaction.max.timeout.ms";
+    let help = "Leader partitions with a transaction that has been open longer than transaction.max.timeout.ms";
     page.gauge(
         "ringlog_late_transaction_partitions",
         help,
@@ -155,7 +155,7 @@ fn clients(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
         .map(|(name, count)| ([("listener", &**name)], *count));
     page.gauges(
         "ringlog_listener_connections",
-        "Open connections by their listener",
+        "Open connections by listener",
         listeners,
     )?;
     let throttled = details.throttled.iter().map(|(who, it)| {
@@ -168,7 +168,7 @@ fn clients(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
     });
     page.counters(
         "ringlog_client_throttle_seconds",
-        "Throttle times of the clients that were throttled last",
+        "Throttle time of the most recently throttled clients",
         throttled,
     )?;
     let rows = summary
@@ -178,9 +178,9 @@ fn clients(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
     let known = rows
         .clone()
         .filter_map(|(at, it)| Some((at, it.lag?.records)));
-    let help = "Records that a share group has not finished, in the partitions whose state is on this broker. Add up all brokers";
+    let help = "Records that a share group has not finished, in the partitions whose state is on this broker. Sum over all brokers for the total";
     page.gauges("ringlog_share_lag_records", help, known)?;
-    let help = "Those of these partitions that are missing in the lag, because this broker does not know their end";
+    let help = "Partitions that are excluded from the share group's lag, because this broker does not know their end offset";
     page.gauges(
         "ringlog_share_lag_unknown_partitions",
         help,

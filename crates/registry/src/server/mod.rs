@@ -319,17 +319,17 @@ impl Server {
             ),
             Figure::counter(
                 format!("ringlog_{name}_requests"),
-                "Answered HTTP requests",
+                "Completed HTTP requests",
                 (0..6).map(count).sum(),
             ),
             Figure::counter(
                 format!("ringlog_{name}_refusals"),
-                "HTTP requests that were answered with a status from 400 to 499",
+                "HTTP requests that returned a 4xx status",
                 count(4),
             ),
             Figure::counter(
                 format!("ringlog_{name}_failures"),
-                "HTTP requests that were answered with a status from 500 on",
+                "HTTP requests that returned a 5xx status",
                 count(5),
             ),
         ]

@@ -371,12 +371,12 @@ impl Service for Registry {
             ),
             Figure::gauge(
                 "ringlog_registry_subjects".to_owned(),
-                "Subjects, also soft-deleted ones",
+                "Subjects, including soft-deleted subjects",
                 subjects,
             ),
             Figure::gauge(
                 "ringlog_registry_versions".to_owned(),
-                "Versions of all subjects, also soft-deleted ones",
+                "Versions of all subjects, including soft-deleted versions",
                 versions,
             ),
         ];

@@ -80,7 +80,7 @@ impl Validation {
     pub(crate) fn figures(&self) -> [Figure; 1] {
         [Figure::counter(
             "ringlog_registry_invalid_batches".to_owned(),
-            "Batches that validation has refused",
+            "Batches rejected by schema validation",
             self.refused.load(Ordering::Relaxed),
         )]
     }

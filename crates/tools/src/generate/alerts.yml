@@ -7,8 +7,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The broker {{ $labels.instance }} does not answer"
-          description: Check if the process runs, and read the end of its log.
+          summary: "The broker {{ $labels.instance }} is not responding"
+          description: Check whether the process is running, and read the end of its log.
 
       - alert: RinglogNeverUp
         # Only the name of its job tells that a target without an answer is Ringlog.
@@ -17,15 +17,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The node {{ $labels.instance }} has not come up"
-          description: Its page /health/ready and the end of its log say what it waits for.
+          description: Request /health/ready on the node's admin port, and read the end of its log. Both say what the node is waiting for.
 
       - alert: RinglogNoController
         expr: ringlog_metadata_age_seconds > 10
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has not heard an active controller for {{ $value | humanizeDuration }}"
-          description: No leader can be replaced. Start the missing controllers, or mend this node's network. Stop no node.
+          summary: "{{ $labels.instance }} has had no contact with an active controller for {{ $value | humanizeDuration }}"
+          description: Failed partition leaders cannot be replaced. Do not stop any node. Start the missing controllers, or fix this node's network.
 
       - alert: RinglogControllerDown
         expr: ringlog_quorum_silent_voters > 0
@@ -33,7 +33,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} controllers are down"
-          description: ringlog cluster names them. Start them, and stop no other controller.
+          description: Run ringlog cluster to see which controllers are down, and start them. Until they are back, do not stop another controller.
 
       - alert: RinglogBrokerFenced
         expr: max by (job) (ringlog_cluster_fenced_brokers) > 0
@@ -41,14 +41,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} brokers are down"
-          description: ringlog cluster names them. Start them. If one is gone for good, use ringlog cluster drain and ringlog cluster remove.
+          description: Run ringlog cluster to see which brokers are down, and start them. If a broker is permanently lost, use ringlog cluster drain and ringlog cluster remove.
 
       - alert: RinglogPartitionsOffline
         expr: sum without (shard) (ringlog_partitions_offline) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions are offline on {{ $labels.instance }}"
-          description: A disk has failed, or files are damaged. The log names them. Repair the disk or the files, then restart the broker.
+          description: A disk has failed, or files are corrupt. The broker's log names the files. Repair the disk or the files, then restart the broker.
 
       - alert: RinglogPartitionsWithoutLeader
         expr: max by (job) (ringlog_cluster_leaderless_partitions) > 0
@@ -56,14 +56,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} partitions have no leader"
-          description: Start the missing brokers. ringlog cluster names them.
+          description: Run ringlog cluster to see which brokers are down, and start them.
 
       - alert: RinglogTooFewReplicas
         expr: sum without (shard) (ringlog_under_min_isr_partitions) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} refuse acks=all"
+          summary: "{{ $value }} partitions on {{ $labels.instance }} reject writes with acks=all"
           description: Fewer replicas are in sync than min.insync.replicas. Start the missing brokers.
 
       - alert: RinglogUnderReplicated
@@ -71,22 +71,22 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} lack a replica"
-          description: A follower is stopped, lags behind, or still fills a new disk. Read its log, and stop no other broker.
+          summary: "{{ $value }} partitions on {{ $labels.instance }} are under-replicated"
+          description: A follower is stopped, is lagging, or is still copying data to a new disk. Read its log. Until it has caught up, do not stop another broker.
 
       - alert: RinglogRecordsDamaged
         expr: sum without (shard) (ringlog_damaged_partitions) > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} have damaged records"
-          description: The log names the files. Replace the disk.
+          summary: "{{ $value }} partitions on {{ $labels.instance }} have corrupt records"
+          description: The broker's log names the files. Replace the disk.
 
       - alert: RinglogCannotCompact
         expr: sum without (shard) (ringlog_uncleanable_partitions) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} cannot be compacted"
-          description: A segment is damaged, so the logs keep growing. A cluster repairs it. On one node, restore the file that the log names, with the broker stopped.
+          description: A segment is corrupt, so the partitions keep growing. A cluster repairs the segment automatically. On a single node, stop the broker and restore the file that its log names.
 
       - alert: RinglogGroupsUnavailable
         expr: sum without (shard) (ringlog_unreadable_coordinators) > 0
@@ -94,15 +94,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot read the offsets of some groups"
-          description: These groups cannot consume. The log has the reason. The broker keeps retrying.
+          description: The affected groups cannot consume. Find the reason in the broker's log. The broker keeps retrying.
 
       - alert: RinglogDiskFull
         expr: ringlog_partitions_out_of_space > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} have no disk space"
-          description: Producers are refused. Free space or shorten the retention. The broker then continues by itself.
+          summary: "{{ $value }} partitions on {{ $labels.instance }} are out of disk space"
+          description: The broker rejects writes to these partitions. Free disk space or shorten the retention. The broker resumes without a restart.
 
       - alert: RinglogDiskNearlyFull
         expr: ringlog_disk_free_bytes / ringlog_disk_size_bytes < 0.15
@@ -110,7 +110,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
-          description: Add space or shorten the retention. ringlog topic shows the sizes.
+          description: Add disk space or shorten the retention. Run ringlog topic to see the size of each topic.
 
       - alert: RinglogDiskFillsUp
         expr: predict_linear(ringlog_disk_free_bytes[1h], 6 * 3600) < 0
@@ -118,7 +118,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within six hours"
-          description: Find the topic that grows, on the dashboard or with ringlog topic.
+          description: Find the topic that is growing, on the dashboard or with ringlog topic.
 
       - alert: RinglogCannotCopy
         expr: sum without (shard) (ringlog_remote_failing_partitions) > 0
@@ -126,7 +126,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} cannot use remote storage"
-          description: Their segments stay on the disk, which fills. The log has the reason, and ringlog check tries the store.
+          description: Segments stay on the local disk, which will fill up. Find the reason in the broker's log, and run ringlog check to test access to the store.
 
       - alert: RinglogCannotReadRemote
         expr: sum without (shard) (rate(ringlog_remote_failed_loads_total[5m])) > 0
@@ -134,22 +134,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot read old records from remote storage"
-          description: The store is away, or an object is damaged. The log names the segment and the reason.
+          description: The store is unreachable, or an object is corrupt. The broker's log names the segment and the reason.
 
       - alert: RinglogDiskHangs
         expr: ringlog_disk_waiting_seconds > 10
         labels: { severity: critical }
         annotations:
-          summary: "A write on {{ $labels.instance }} has waited for {{ $value | humanizeDuration }}"
-          description: Read the kernel log. In a cluster, stop this broker, so that others take over.
+          summary: "A disk write on {{ $labels.instance }} has been pending for {{ $value | humanizeDuration }}"
+          description: Check the kernel log for disk errors. In a cluster, stop this broker so that other brokers take over its partitions.
 
       - alert: RinglogCoreHangs
         expr: ringlog_shard_responsive == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Core {{ $labels.shard }} of {{ $labels.instance }} does not respond"
-          description: Its partitions and groups are not served. Check the load of the host. If it is idle, restart the broker and report a bug.
+          summary: "Core {{ $labels.shard }} of {{ $labels.instance }} is not responding"
+          description: The partitions and groups on this core are unavailable. Check whether the host is overloaded. If the host is idle, restart the broker and report a bug.
 
       - alert: RinglogProduceSlow
         expr: histogram_quantile(0.99, rate(ringlog_request_seconds_bucket{api="Produce"}[5m])) > 1
@@ -157,30 +157,30 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "1% of the produce requests on {{ $labels.instance }} take more than {{ $value | humanizeDuration }}"
-          description: Compare the stages of Produce and the times of fdatasync on the dashboard.
+          description: On the dashboard, compare the stages of Produce requests with the fdatasync latency to see whether the disk is the cause.
 
       - alert: RinglogRequestsFail
         expr: rate(ringlog_request_errors_total{error=~"UNKNOWN_SERVER_ERROR|KAFKA_STORAGE_ERROR|CORRUPT_MESSAGE|REQUEST_TIMED_OUT"}[2m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} answers {{ $labels.api }} with {{ $labels.error }}"
-          description: Read the log of the broker.
+          summary: "{{ $labels.instance }} fails {{ $labels.api }} requests with {{ $labels.error }}"
+          description: Find the cause in the broker's log.
 
       - alert: RinglogLimitNear
         expr: ringlog_limit_used / ringlog_limit_max >= 0.7
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
-          description: The log of the broker names the largest user, and the setting to raise. For memory, see ringlog_memory_bytes.
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its {{ $labels.limit }} limit"
+          description: The broker's log names the largest user and the setting to raise. For memory, see ringlog_memory_bytes.
 
       - alert: RinglogLimitReached
         expr: increase(ringlog_limit_refusals_total[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Clients of {{ $labels.instance }} meet its limit {{ $labels.limit }}"
-          description: The log of the broker names the client, the effect, and the setting to raise.
+          summary: "Clients of {{ $labels.instance }} have reached its {{ $labels.limit }} limit"
+          description: The broker's log names the client, the effect and the setting to raise.
 
       - alert: RinglogGroupLags
         # The groups that hold the progress of dead letters and redrives lag by design.
@@ -189,7 +189,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
-          description: Start its consumers or add some. ringlog group NAME shows the partitions. Delete the group if nobody uses it.
+          description: Run ringlog group NAME to see which partitions lag. Start the group's consumers, or add more. If the group is no longer used, delete it.
 
       - alert: RinglogGroupRebalancesOften
         expr: changes(ringlog_group_rebalances_total[15m]) > 5
@@ -197,26 +197,26 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The group {{ $labels.group }} keeps rebalancing"
-          description: The log of its coordinator has the reason of each rebalance.
+          description: Read the log of the group's coordinator. It records the reason for each rebalance.
 
       - alert: RinglogTransactionHangs
         expr: ringlog_late_transaction_partitions > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "A transaction does not end in {{ $value }} partitions on {{ $labels.instance }}"
-          description: Consumers with read_committed stop there. ringlog txn hanging finds it, and ringlog txn abort ends it.
+          summary: "A transaction is hanging in {{ $value }} partitions on {{ $labels.instance }}"
+          description: Consumers with read_committed cannot read past the transaction. Find it with ringlog txn hanging, and abort it with ringlog txn abort.
 
       - alert: RinglogDeadLettersDropped
         expr: sum without (shard) (increase(ringlog_dropped_dead_letters_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Share groups on {{ $labels.instance }} skip records without dead letters"
-          description: The log has the reason. Correct the settings of the group or of its dead-letter topic.
+          summary: "Share groups on {{ $labels.instance }} skip records without writing them to their dead-letter topic"
+          description: Find the reason in the broker's log. Correct the settings of the group or of its dead-letter topic.
 
       - alert: RinglogRestartsOften
         expr: changes(process_start_time_seconds[30m]) > 2 and on (job, instance) ringlog_build_info
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times in 30 minutes"
-          description: Read the log before each start, and the kernel log for a lack of memory.
+          description: Read the node's log just before each restart, and check the kernel log for out-of-memory (OOM) kills.

@@ -105,7 +105,7 @@ const ROWS: [(&str, &[Chart]); 6] = [
         ("Connections by library", "short", &[("{{library}} {{version}}", "topk(10, sum by (library, version) (ringlog_library_connections{@}))")]),
         ("Versions of Produce and Fetch", "reqps", &[("{{api}} v{{version}}",
             r#"sum by (api, version) (rate(ringlog_requests_by_version_total{@, api=~"Produce|Fetch"}[])) > 0"#)]),
-        ("Led partitions", "short", &[("{{instance}}", "sum by (instance) (ringlog_leader_partitions{@})")]),
+        ("Leader partitions", "short", &[("{{instance}}", "sum by (instance) (ringlog_leader_partitions{@})")]),
         ("CPU, in cores", "short", &[("{{instance}}", "rate(process_cpu_seconds_total{@}[])")]),
         ("Active cores", "short", &[("{{instance}}", "sum by (instance) (ringlog_shard_active{@})")]),
         ("Memory", "bytes", &[("{{instance}}", "process_resident_memory_bytes{@}")]),

@@ -7,27 +7,27 @@ const CODECS: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "prod
 /// Every setting of a topic: Kafka 4.4's, then Ringlog's own.
 pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
     int "segment.bytes" = "1073741824", at_least(1_048_576),
-        in_effect("The most bytes of one segment.");
+        in_effect("The maximum size of a segment.");
     long "segment.ms" = "604800000", at_least(1),
         in_effect("The age at which a segment rolls even when it is not full.");
     long "segment.jitter.ms" = "0", at_least(0),
-        in_effect("The most time taken at random from segment.ms, so that segments do not roll at once.");
+        in_effect("The maximum random jitter that is subtracted from segment.ms, so that segments do not all roll at the same time.");
     int "segment.index.bytes" = "10485760", at_least(4),
-        in_effect("The most bytes of a segment's index, at which the segment rolls.");
+        in_effect("The maximum size of a segment's index. The segment rolls when its index is full.");
     long "flush.messages" = "9223372036854775807", at_least(1),
         in_effect("Flushes a partition after this many records; see ringlog.durability.");
     long "flush.ms" = "9223372036854775807", at_least(0),
         in_effect("Flushes a partition after this time; see ringlog.durability.");
     long "retention.bytes" = "-1",
-        in_effect("The most bytes of a partition; older segments are deleted. Negative: no limit.");
+        in_effect("The maximum size of a partition, above which the oldest segments are deleted. A negative value means no limit.");
     long "retention.ms" = "604800000", at_least(-1),
-        in_effect("How long records are kept; -1 for ever.");
+        in_effect("How long records are kept. -1 keeps them forever.");
     int "max.message.bytes" = "1048588", at_least(0),
-        in_effect("The largest batch of records that the topic accepts.");
+        in_effect("The maximum size of a record batch that the topic accepts.");
     int "max.decompressed.message.bytes" = "2147483639", between(1, 2_147_483_639),
-        in_effect("The largest record inside a compressed batch, after decompression.");
+        in_effect("The maximum size of a record inside a compressed batch, after decompression.");
     int "index.interval.bytes" = "4096", at_least(0),
-        in_effect("Record bytes between two entries of a segment's offset index.");
+        in_effect("The number of record bytes between entries in a segment's offset index.");
     long "delete.retention.ms" = "86400000", at_least(0),
         in_effect("How long compaction keeps the tombstone of a deleted key.");
     long "min.compaction.lag.ms" = "0", at_least(0),
@@ -37,15 +37,15 @@ pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
     long "file.delete.delay.ms" = "60000", at_least(0),
         in_effect("How long a deleted segment's files stay before they are unlinked.");
     double "min.cleanable.dirty.ratio" = "0.5", check(Check::Fraction(0.0, 1.0)),
-        in_effect("The share of a log that must be dirty before it is compacted.");
+        in_effect("The fraction of a log that must be dirty before the log is compacted.");
     list "cleanup.policy" = "delete", check(Check::Distinct { of: &["compact", "delete"], empty: true }),
-        in_effect("The treatment of old records: delete, compact or both.");
+        in_effect("How old records are removed: delete, compact or both.");
     boolean "unclean.leader.election.enable" = "false",
-        in_effect("In a cluster, allows a replica outside the in-sync set to become leader if no other can.");
+        in_effect("In a cluster, allows an out-of-sync replica to become leader if no other replica can. This can lose records.");
     int "min.insync.replicas" = "1", at_least(1),
-        in_effect("The in-sync replicas that acks=all needs.");
+        in_effect("The minimum number of in-sync replicas that a write with acks=all requires.");
     string "compression.type" = "producer", one_of(CODECS),
-        in_effect("The codec of stored batches; 'producer' keeps the producer's codec.");
+        in_effect("The compression codec of stored batches; 'producer' keeps the producer's codec.");
     int "compression.gzip.level" = "-1", check(Check::Level(1, 9)),
         in_effect("The gzip level for batches that the broker recompresses.");
     int "compression.lz4.level" = "9", between(1, 17),
@@ -61,31 +61,31 @@ pub const TOPIC_CONFIGS: &[ConfigDef] = defs! {
     long "message.timestamp.after.max.ms" = "3600000", at_least(0),
         in_effect("How far ahead of the broker's clock a record's timestamp may be.");
     list "leader.replication.throttled.replicas" = "", check(Check::ThrottledReplicas),
-        in_effect("The leaders that send records to replicas outside of the ISR at a limited rate, as partition:broker, or *.");
+        in_effect("The leaders whose replication to followers outside the ISR is throttled, as partition:broker, or * for all.");
     list "follower.replication.throttled.replicas" = "", check(Check::ThrottledReplicas),
-        in_effect("The replicas that copy records at a limited rate while they are not in the ISR, as partition:broker, or *.");
+        in_effect("The followers whose replication is throttled while they are not in the ISR, as partition:broker, or * for all.");
     boolean "remote.storage.enable" = "false",
         in_effect("Copies closed segments to remote storage, so that they need not stay on the brokers.");
     long "local.retention.ms" = "-2", at_least(-2),
-        in_effect("How long records stay local when remote storage is on; -2 for retention.ms.");
+        in_effect("How long records are kept locally if remote storage is enabled. -2 uses retention.ms.");
     long "local.retention.bytes" = "-2", at_least(-2),
-        in_effect("The most bytes that stay local when remote storage is on; -2 for retention.bytes.");
+        in_effect("The maximum size that is kept locally if remote storage is enabled. -2 uses retention.bytes.");
     boolean "remote.log.copy.disable" = "false",
-        in_effect("Stops copying segments to remote storage. Those that are there stay readable.");
+        in_effect("Stops copying segments to remote storage. Segments that were already copied remain readable.");
     boolean "remote.log.delete.on.disable" = "false",
         in_effect("Deletes remote segments when remote storage is turned off.");
     int "internal.segment.bytes", internal,
         in_effect("Like segment.bytes, without its lower bound: for tests.");
     long "remote.copy.lag.ms" = "0", at_least(-1),
-        in_effect("A closed segment is copied to remote storage once its records have this age; -1 for local.retention.ms.");
+        in_effect("A closed segment is copied to remote storage once its records reach this age. -1 uses local.retention.ms.");
     long "remote.copy.lag.bytes" = "-1", at_least(-1),
-        in_effect("A closed segment is also copied once this many bytes follow it; -1 for local.retention.bytes.");
+        in_effect("A closed segment is also copied once this many bytes follow it. -1 uses local.retention.bytes.");
     boolean "errors.deadletterqueue.group.enable" = "false",
-        in_effect("Allows share groups to send records here that they cannot process (dead-letter queue).");
+        in_effect("Allows share groups to use the topic as a dead-letter topic for records that they cannot process.");
     string "ringlog.durability" = "fsync", one_of(&["fsync", "write"]),
-        in_effect("acks=all waits for fsync (records survive a power cut) or write (records survive a crash of the process).");
+        in_effect("Whether acks=all waits for fsync (records survive a power failure) or only for the write (records survive a process crash).");
     boolean "ringlog.validate.compressed" = "true",
-        in_effect("Checks the records inside compressed batches before storing them. false: only if the header is implausible.");
+        in_effect("Validates the records inside compressed batches before storing them. If false, they are validated only if the batch header is implausible.");
 };
 
 /// The conversion from the value of a broker setting to that of a topic setting.
