@@ -36,7 +36,7 @@ exports.lifeOfATopic = async (browser) => {
   await browser.see("the first return", browser.page.getByRole("table"));
 
   await browser.press("Add partitions");
-  await browser.fill("Partitions in all", "52");
+  await browser.fill("Total partitions", "52");
   await browser.press("Add partitions");
   await browser.follow("Partitions");
   await browser.press("Next page");
@@ -114,7 +114,7 @@ exports.topicSettings = async (browser) => {
   await browser.press("Save");
   await browser.see("43200000", browser.row("this topic"));
   await browser.press("Edit retention.ms");
-  await browser.page.getByLabel("Return to the default").check();
+  await browser.page.getByLabel("Restore the default").check();
   await browser.press("Save");
   await browser.row("this topic").waitFor({ state: "detached" });
 };
@@ -160,12 +160,12 @@ exports.groups = async (browser) => {
 exports.quietPages = async (browser) => {
   for (const [address, text] of [
     ["cluster", "1 of 1 up"],
-    ["cluster?tab=moves", "No partition is moving"],
+    ["cluster?tab=moves", "No reassignments in progress"],
     ["transactions", "No transactions"],
-    ["transactions?tab=hanging", "No transaction hangs"],
+    ["transactions?tab=hanging", "No hanging transactions"],
     ["quotas", "No quotas"],
     ["users", "No users"],
-    ["users?tab=acls", "Everyone may do everything"],
+    ["users?tab=acls", "Authorization is disabled"],
   ]) {
     await browser.visit(address);
     await browser.see(text);
@@ -191,13 +191,13 @@ exports.deadLetters = async (browser) => {
   await browser.visit("letters");
   await browser.inspect("letter-topics");
   await browser.follow("dlq.payments");
-  await browser.see("8 letters");
+  await browser.see("8 dead-letter records");
   await browser.inspect("letters");
   await browser.press("Redrive");
   await browser.inspect("redrive");
   await browser.press("Redrive");
   await browser.see("Wrote 8 records again.");
   await browser.press("Purge");
-  await browser.press("Delete all letters");
-  await browser.see("No letters");
+  await browser.press("Delete all records");
+  await browser.see("No dead-letter records");
 };

@@ -77,7 +77,7 @@ exports.silentBroker = async (browser) => {
   await browser.see("billing");
   browser.expected = /ERR_FAILED/;
   await page.route("**/api/groups*", (route) => route.abort());
-  await browser.see("The broker does not answer.");
+  await browser.see("The broker is not responding.");
   await browser.see("billing");
   await browser.inspect("silent");
   await page.unroute("**/api/groups*");

@@ -20,7 +20,7 @@ exports.clients = async (browser) => {
   await browser.fill("Filter clients", "checkout");
   await browser.page.getByText("shop-1").first().waitFor({ state: "detached" });
   await browser.see("checkout");
-  await browser.follow("Refused");
+  await browser.follow("Rejected");
   await browser.see(/HTTP/);
   await browser.inspect("refused");
 };

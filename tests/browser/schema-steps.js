@@ -20,7 +20,7 @@ function register(subject, fields, name, references) {
 exports.schemas = async (browser, shop) => {
   const { page } = browser;
   await browser.visit("schemas");
-  await browser.see("No subjects that you may see");
+  await browser.see("No subjects are visible to you");
 
   const money = [{ name: "Money", subject: "money", version: 1 }];
   const [name, credit] = [
@@ -60,5 +60,5 @@ exports.schemas = async (browser, shop) => {
   await page.reload();
   await browser.see("1 line added, 0 removed");
   await browser.follow("money");
-  await browser.see("Referred to by");
+  await browser.see("Referenced by");
 };

@@ -64,7 +64,7 @@ const STEPS = {
     const words = execFileSync("bash", ["-c", `printf '%s\\n' ${command}`], { encoding: "utf8" });
     assert.equal(words, `ringlog\ntxn\n--server\n${process.env.BOOTSTRAP}\nabort\n${HOSTILE}\n`);
     await browser.follow("Hanging");
-    await browser.see("No transaction hangs");
+    await browser.see("No hanging transactions");
     await browser.inspect("cluster-hanging");
   },
 

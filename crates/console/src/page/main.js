@@ -56,9 +56,7 @@ function Console() {
 /** A defect in one page leaves the navigation usable. */
 function Guard({ children }) {
   const error = useFailure();
-  return error
-    ? html`<${Failure} error=${error} more="This is a defect of the console. Please report it." />`
-    : children;
+  return error ? html`<${Failure} error=${error} more="This is a bug in the console. Please report it." />` : children;
 }
 
 function NotFound() {

@@ -22,13 +22,13 @@ export async function openSession(token) {
 
 export function get(path, signal) {
   const signals = [signal, AbortSignal.timeout(READ_MS_MAX)].filter(Boolean);
-  return request(path, { signal: AbortSignal.any(signals) }, "The broker does not answer.");
+  return request(path, { signal: AbortSignal.any(signals) }, "The broker is not responding.");
 }
 
 /** Makes a change. It is never retried, because a write without an answer may have happened. */
 export async function send(path, body) {
   const headers = { "Content-Type": "application/json", "X-Ringlog-Console": "1" };
-  const ifLost = "The broker did not answer. Check whether the change was made before you try again.";
+  const ifLost = "The broker did not respond. Check whether the change was applied before you try again.";
   const answer = await request(path, { method: "POST", headers, body: JSON.stringify(body) }, ifLost);
   writes.dispatchEvent(new Event("done"));
   return answer;
@@ -43,7 +43,7 @@ async function request(path, options, ifLost) {
   const body = await response?.json().catch(() => null);
   if (response?.ok && body) return body;
   if (!response || response.ok) throw new Refusal(0, { error: ifLost });
-  throw new Refusal(response.status, body ?? { error: `The broker answered with the status ${response.status}.` });
+  throw new Refusal(response.status, body ?? { error: `The broker responded with HTTP status ${response.status}.` });
 }
 
 /** An answer with an error, or with the status 0 no answer at all. */

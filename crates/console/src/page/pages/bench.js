@@ -22,7 +22,7 @@ export function Bench({ query }) {
   useEffect(() => setEveryMs(isRunning ? 1000 : 5000), [isRunning]);
   const stop = () => send("bench/stop", {}).catch((error) => toast(sentence(error.message), "bad"));
   return html`
-    <${Heading} title="Bench" about="Puts a load on this broker, and measures throughput and latency.">
+    <${Heading} title="Bench" about="Runs a benchmark against this broker, and measures throughput and latency.">
       ${isRunning && html`<button disabled=${!!session.readOnly} onClick=${stop}>Stop</button>`}
       ${
         !isRunning &&
@@ -45,7 +45,7 @@ function Runs({ runs, shown }) {
   if (!shown) {
     return html`<${Card}>
       <${Empty} title="No runs yet">
-        A run writes to a topic of its own. The broker keeps the results until it restarts.
+        A run writes to a temporary topic. The broker keeps the results until it restarts.
       <//>
     <//>`;
   }
@@ -141,7 +141,7 @@ function Start({ options, limits }) {
       ${number("producers", "Producers")} ${number("partitions", "Partitions")}
       ${number("record_bytes", "Bytes per record")}
     </div>
-    ${number("rate", "Records per second", { required: false, placeholder: "As many as the broker takes" })}
-    <${Notice} tone="warn">The load is real. It competes with this broker's clients for the cores and the disk.<//>
+    ${number("rate", "Records per second", { required: false, placeholder: "No limit" })}
+    <${Notice} tone="warn">The benchmark competes with this broker's clients for CPU and disk.<//>
   <//>`;
 }

@@ -7,14 +7,14 @@ import { Badge, Card, currentTab, Heading, Name, Tabs } from "../parts/boxes.js"
 import { Empty, Loaded, Notice } from "../parts/states.js";
 import { Filter, Pager, Table, useListQuery } from "../parts/table.js";
 
-const TABS = { connected: "Connected", refused: "Refused" };
+const TABS = { connected: "Connected", refused: "Rejected" };
 
 export function Clients({ query }) {
   const tab = currentTab(TABS, query);
   const [path, List] = tab === "refused" ? ["clients/refusals", Refusals] : ["clients", Connections];
   const list = useData(path, useListQuery(query), 3000);
   return html`
-    <${Heading} title="Clients" about="The connections to this broker, and the requests that it has refused." />
+    <${Heading} title="Clients" about="The connections to this broker, and the requests that it has rejected." />
     <${Tabs} path=${["clients"]} tabs=${TABS} current=${tab} />
     <${Card}>
       <div class="bar"><${Filter} label="Filter clients" /><${Libraries} libraries=${list.data?.libraries} /></div>
@@ -47,7 +47,7 @@ function Libraries({ libraries = [] }) {
 
 function Silent({ shards }) {
   if (shards.length === 0) return null;
-  return html`<${Notice} tone="warn">The list is incomplete. These shards did not answer: ${shards.join(", ")}.<//>`;
+  return html`<${Notice} tone="warn">The list is incomplete. These shards did not respond: ${shards.join(", ")}.<//>`;
 }
 
 function libraryOf({ library, version }) {
@@ -118,9 +118,9 @@ const REFUSAL_COLUMNS = [
 
 function Refusals({ refusals, total }) {
   if (total === 0) {
-    return html`<${Empty} title="Nothing was refused">
-      Failed logins, missing permissions and requests that the broker cannot serve appear here.
+    return html`<${Empty} title="No rejected requests">
+      Authentication failures, authorization failures and requests that the broker cannot serve appear here.
     <//>`;
   }
-  return html`<${Table} label="Refusals" columns=${REFUSAL_COLUMNS} rows=${refusals} />`;
+  return html`<${Table} label="Rejected requests" columns=${REFUSAL_COLUMNS} rows=${refusals} />`;
 }

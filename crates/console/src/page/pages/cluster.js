@@ -16,7 +16,7 @@ const TONES = { up: "good", cordoned: "warn" };
 export function Cluster({ query }) {
   const tab = currentTab(TABS, query);
   return html`
-    <${Heading} title="Cluster" about="All brokers and controllers, also those that are down." />
+    <${Heading} title="Cluster" about="All brokers and controllers, including nodes that are down." />
     <${Tabs} path=${["cluster"]} tabs=${TABS} current=${tab} />
     ${tab === "moves" ? html`<${Moves} query=${query} />` : html`<${Nodes} />`}
   `;
@@ -70,7 +70,7 @@ function Nodes() {
         ${
           voters
             ? html`<${Table} label="Voters" columns=${VOTER_COLUMNS} rows=${voters} rowKey=${({ node }) => node} />`
-            : html`<${Empty} title="The voters are not known">Only an active controller can list them.<//>`
+            : html`<${Empty} title="The voters are unknown">Only an active controller can list them.<//>`
         }
       <//>
     `}
@@ -108,8 +108,8 @@ const MOVE_COLUMNS = [
 
 function Moves({ query }) {
   const none = () =>
-    html`<${Empty} title="No partition is moving" command="ringlog cluster balance">
-      This shows a plan that spreads the replicas over the brokers:
+    html`<${Empty} title="No reassignments in progress" command="ringlog cluster balance">
+      To see a plan that balances the replicas across the brokers, run:
     <//>`;
   return html`<${List}
     path="cluster/moves"

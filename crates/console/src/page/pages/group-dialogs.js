@@ -13,7 +13,7 @@ import { Table } from "../parts/table.js";
 const TARGETS = [
   ["time", "A time"],
   ["earliest", "The oldest record"],
-  ["latest", "The end"],
+  ["latest", "The end of the partition"],
   ["offset", "An offset"],
 ];
 
@@ -54,7 +54,7 @@ export function ResetGroup({ group: { name, topics } }) {
     <div class="fields">
       <${Field}
         label="Topic"
-        options=${[["", "All of the group"], ...topics.map((topic) => [topic, topic])]}
+        options=${[["", "All topics of the group"], ...topics.map((topic) => [topic, topic])]}
         ...${bind("topic")}
       />
       <${Field} label="Move to" options=${TARGETS} ...${bind("target")} />
@@ -122,12 +122,12 @@ export function DeleteGroup({ group: { name, members, total } }) {
     isDestructive
   >
     <p>
-      The group loses its offsets in ${plural(total, "partition")}. If its consumers start again, they begin where their
-      settings say. No record is deleted.
+      This deletes the group's offsets for ${plural(total, "partition")}. If its consumers start again, their
+      auto.offset.reset setting determines where they begin. No records are deleted.
     </p>
     ${
       members.length > 0 &&
-      html`<${Notice} tone="warn">The group has ${plural(members.length, "member")}. Stop all of them first.<//>`
+      html`<${Notice} tone="warn">The group has ${plural(members.length, "member")}. Stop all members first.<//>`
     }
   <//>`;
 }

@@ -78,7 +78,7 @@ function figuresOf(group) {
 
 function Partitions({ rows, total, members }) {
   if (total === 0)
-    return html`<${Empty} title="No offsets">The group has neither partitions nor committed offsets.<//>`;
+    return html`<${Empty} title="No offsets">The group has no assigned partitions and no committed offsets.<//>`;
   const clients = new Map(members.map((member) => [member.id, member.client_id]));
   const largest = Math.max(...rows.map((row) => row.lag));
   const unread = ({ topic, partition, offset }) => link(["topics", topic], { partition, from: offset });

@@ -35,7 +35,7 @@ export function Groups({ query }) {
   return html`
     <${Heading}
       title="Groups"
-      about="The lag counts unread records. A group is behind by the time that the oldest of them has waited."
+      about="Lag is the number of unread records. “Behind by” is the age of the oldest unread record."
     />
     <${Card}>
       <div class="bar"><${Filter} label="Filter groups" /></div>

@@ -29,7 +29,7 @@ const COLUMNS = [
 
 export function Host() {
   return html`
-    <${Heading} title="Host" about="The settings of this machine that affect the broker." />
+    <${Heading} title="Host" about="The settings of this host that affect the broker." />
     <${Loaded} from=${useData("host")}>${(host) => html`<${Checks} ...${host} />`}<//>
   `;
 }
@@ -38,7 +38,7 @@ function Checks({ hostname, kernel, cores, data_dirs, verdict, findings, differe
   const facts = [
     ["Name", hostname ?? NONE],
     ["Kernel", kernel ?? NONE],
-    ["Cores of the shards", cores.join(", ")],
+    ["Shard cores", cores.join(", ")],
     ["Data", data_dirs.map((folder) => html`<p class="mono">${folder}</p>`)],
   ];
   return html`

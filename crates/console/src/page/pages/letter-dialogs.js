@@ -26,14 +26,15 @@ export function Redrive({ selection }) {
       skipped += step.too_often + step.gone + step.refused;
       const wrote = `Wrote ${plural(total, "record")} again${skipped > 0 ? `, and skipped ${count(skipped)}` : ""}.`;
       setWritten(step.done ? null : total);
-      if (step.stuck.length > 0) throw new Error(`${wrote} Other letters wait. ${step.stuck[0]}`);
+      if (step.stuck.length > 0)
+        throw new Error(`${wrote} Other dead-letter records cannot be redriven yet. ${step.stuck[0]}`);
       if (step.done) return wrote;
     }
-    return `Stopped after ${plural(total, "record")}. The next redrive continues there.`;
+    return `Stopped after ${plural(total, "record")}. The next redrive resumes from there.`;
   }
   const scope = [
-    ["Of the group", visible(selection.group ?? "any")],
-    ["From the topic", visible(selection.origin ?? "any")],
+    ["Group", visible(selection.group ?? "any")],
+    ["Original topic", visible(selection.origin ?? "any")],
   ];
   return html`<${Dialog}
     title="Redrive ${selection.topic}"
@@ -41,9 +42,9 @@ export function Redrive({ selection }) {
     submit=${redrive}
     isReady=${to === form.to && !!plan.data}
   >
-    <p>Each record is written to the end of its partition again, where all groups of that topic read it.</p>
+    <p>Each record is appended to its original partition, where every group that reads the topic receives it again.</p>
     <${Facts} items=${scope} />
-    <${Field} label="Write to" placeholder="The topic that each record came from" ...${bind("to")} />
+    <${Field} label="Write to" placeholder="Each record's original topic" ...${bind("to")} />
     <${Field}
       label="Records per second"
       type="number"
@@ -81,11 +82,11 @@ function usePreview(request) {
 function Plan({ redriven, too_often, gone, left, stuck }) {
   const figures = [
     ["To be written", `${count(redriven)}${left > 0 && stuck.length === 0 ? " or more" : ""}`, "not redriven before"],
-    ["Skipped", count(too_often), "redriven too often"],
-    ["Gone", count(gone), "no record, no copy"],
+    ["Skipped", count(too_often), "redriven too many times"],
+    ["Gone", count(gone), "deleted, and not copied"],
   ];
   return html`<${Card}><${Figures} items=${figures} /><//>
-    ${stuck.length > 0 && html`<${Notice} tone="warn">Some letters must wait. ${visible(stuck[0])}<//>`}`;
+    ${stuck.length > 0 && html`<${Notice} tone="warn">Some records cannot be redriven yet. ${visible(stuck[0])}<//>`}`;
 }
 
 export function Purge({ topic }) {
@@ -93,11 +94,11 @@ export function Purge({ topic }) {
   const letters = answer.data?.topics.find(({ name }) => name === topic)?.letters;
   async function purge() {
     await send("letters/purge", { topic });
-    return `Deleted the letters of ${topic}.`;
+    return `Deleted all records in ${topic}.`;
   }
   return html`<${Dialog}
     title="Purge ${topic}"
-    action="Delete all letters"
+    action="Delete all records"
     submit=${purge}
     isReady=${letters != null}
     isDestructive
@@ -105,10 +106,10 @@ export function Purge({ topic }) {
     <${Loaded} from=${answer}>
       ${() =>
         letters == null
-          ? html`<p>This is no dead-letter topic, or you may not read its settings.</p>`
+          ? html`<p>This is not a dead-letter topic, or you are not authorized to read its settings.</p>`
           : html`<p>
-              This deletes <strong>${plural(letters, "letter")}</strong>, of all groups and origins, whether they were
-              redriven or not. They cannot be restored.
+              This deletes <strong>${plural(letters, "dead-letter record")}</strong> from all groups and original
+              topics, including records that were never redriven. Deleted records cannot be recovered.
             </p>`}
     <//>
   <//>`;

@@ -23,12 +23,12 @@ export function LetterTopics() {
     title="No dead-letter topics"
     command="ringlog topic create dlq.jobs errors.deadletterqueue.group.enable=true"
   >
-    Create one, and name it in the group's setting errors.deadletterqueue.topic.name.
+    Create a dead-letter topic, and assign it with the group setting errors.deadletterqueue.topic.name.
   <//>`;
   return html`
     <${Heading}
       title="Dead letters"
-      about="Records that a group has rejected, could not process, or did not take in time."
+      about="Records that a group rejected, failed to process, or did not process in time."
     />
     <${Card}>
       <${Loaded} from=${useData("letters", {}, 5000)}>
@@ -71,8 +71,8 @@ export function Letters({ name, query }) {
     <//>
     <${Card}>
       <div class="bar">
-        <${Filter} label="Group, by its full name" name="group" /><${Filter}
-          label="Origin, by its full name"
+        <${Filter} label="Group (exact name)" name="group" /><${Filter}
+          label="Original topic (exact name)"
           name="origin"
         />
         <a class="push accent" href=${link(["topics", name])}>Open as a topic</a>
@@ -88,11 +88,13 @@ export function Letters({ name, query }) {
 function LetterPage({ letters, next, unread_partitions: offline, query }) {
   const isAll = !next && !query.page && offline === 0;
   if (isAll && letters.length === 0)
-    return html`<${Empty} title=${query.group || query.origin ? "No letter matches the filter" : "No letters"} />`;
-  return html`${letters.length > 0 && html`<${Table} label="Letters" columns=${LETTER_COLUMNS} rows=${letters} />`}
+    return html`<${Empty}
+      title=${query.group || query.origin ? "No record matches the filter" : "No dead-letter records"}
+    />`;
+  return html`${letters.length > 0 && html`<${Table} label="Dead-letter records" columns=${LETTER_COLUMNS} rows=${letters} />`}
     <div class="bar below">
       <span>
-        ${plural(letters.length, "letter")}${isAll ? "" : " in this part of the topic"}
+        ${plural(letters.length, "dead-letter record")}${isAll ? "" : " in this part of the topic"}
         ${offline > 0 && ` (${plural(offline, "partition")} offline)`}
       </span>
       ${

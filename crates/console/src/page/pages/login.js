@@ -11,7 +11,7 @@ export function Login({ error, retry }) {
   const needsLogin = error.status === 401;
   const hint = error.body?.passwords
     ? "Leave it empty to log in with a password."
-    : "An access token of your identity provider.";
+    : "An access token from your identity provider.";
   function submit(event) {
     event.preventDefault();
     retry(token.trim());
@@ -19,10 +19,7 @@ export function Login({ error, retry }) {
   return html`<main class="login">
     <${Card}>
       <form class="stack padded" onSubmit=${submit}>
-        <${Heading}
-          title=${needsLogin ? "Log in" : "No connection"}
-          about="The console of Ringlog at ${location.host}"
-        />
+        <${Heading} title=${needsLogin ? "Log in" : "No connection"} about="The Ringlog console at ${location.host}" />
         ${
           needsLogin
             ? html`<${Notice} icon="lock" role="alert">${error.message}<//>`

@@ -111,13 +111,13 @@ function Remarks({ stopped, scanned, unread_partitions }) {
   return html`
     ${
       stopped &&
-      html`<${Notice}>The search has stopped after ${plural(scanned, "record")}. Older and Newer continue it.<//>`
+      html`<${Notice}>The search stopped after ${plural(scanned, "record")}. Select Older or Newer to continue.<//>`
     }
     ${
       unread_partitions > 0 &&
       html`<${Notice} tone="warn">
-        The list lacks ${plural(unread_partitions, "partition")}: offline, or beyond the number that one search covers.
-        Choose a partition to read it alone.
+        The list omits ${plural(unread_partitions, "partition")}. A partition is omitted if it is offline, or if the
+        topic has more partitions than one search covers. Select a partition to read only that partition.
       <//>`
     }
   `;

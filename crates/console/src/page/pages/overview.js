@@ -64,7 +64,7 @@ function countsOf({ topics, partitions, offline_partitions, under_replicated_par
     under_replicated_partitions > 0 && `${count(under_replicated_partitions)} under-replicated`,
   ];
   return [
-    ["Topics", count(topics), "with internal ones"],
+    ["Topics", count(topics), "including internal topics"],
     ["Partitions", count(partitions), troubles.filter(Boolean).join(", ")],
   ];
 }
@@ -141,7 +141,8 @@ function Disk({ directory, total, free, full_at, now }) {
   const used = 1 - free / total;
   const isTight = used > 0.9 || (full_at != null && full_at - now < WEEK_MS);
   const forecast =
-    full_at != null && `At this rate, it is full in ${duration(Math.max(full_at - now, 0))}, on ${day(full_at)}.`;
+    full_at != null &&
+    `At this rate, the disk will be full in ${duration(Math.max(full_at - now, 0))}, on ${day(full_at)}.`;
   return html`<div class="disk">
     <p class="row">
       <code><${Name} text=${directory} /></code><span class="push">${bytes(free)} free of ${bytes(total)}</span>

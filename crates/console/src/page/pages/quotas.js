@@ -30,13 +30,13 @@ const COLUMNS = [
 ];
 
 const none = () =>
-  html`<${Empty} title="No quotas" command="ringlog quota set --user shop produce=10MB">This plans one:<//>`;
+  html`<${Empty} title="No quotas" command="ringlog quota set --user shop produce=10MB">To preview a quota, run:<//>`;
 
 export function Quotas({ query }) {
   return html`
     <${Heading}
       title="Quotas"
-      about="Each limit holds on each broker. A default is for all that have no quota of their own."
+      about="Quotas apply per broker. A default applies to every user, client ID or IP address that has no quota of its own."
     />
     <${List} path="quotas" noun="quotas" columns=${COLUMNS} ...${{ query, none }} />
   `;

@@ -42,10 +42,10 @@ export function Schemas({ query }) {
   const list = useData("schemas", useListQuery(query), 5000);
   const about =
     list.data?.source === "topic"
-      ? `The subjects in the topic ${list.data.topic}, where a schema registry keeps them.`
+      ? `The subjects in the topic ${list.data.topic}, where a schema registry stores them.`
       : "The subjects of the schema registry.";
   return html`
-    <${Heading} title="Schemas" about="${about} The command ringlog schema changes them." />
+    <${Heading} title="Schemas" about="${about} To change them, use the ringlog schema command." />
     <${Card}>
       <div class="bar"><${Filter} label="Filter subjects" /></div>
       <${Gaps} gaps=${list.data?.gaps} />
@@ -65,12 +65,12 @@ function Nothing({ source, topic, is_on, gaps, isFiltered }) {
   if (gaps.length > 0) return html`<${Empty} title="No schemas to show" />`;
   if (source || is_on)
     return html`<${Empty}
-      title="No subjects that you may see"
+      title="No subjects are visible to you"
       command="ringlog schema register orders-value order.avsc"
     >
-      A producer registers its schema with its first record. Or do it in a terminal:
+      A producer registers its schema with its first record. You can also register a schema in a terminal:
     <//>`;
   return html`<${Empty} title="No schema registry" command="ringlog.registry.listeners=http://127.0.0.1:8081">
-    The cluster has no topic ${topic}. To turn on Ringlog's registry, start the broker with this setting:
+    The cluster has no topic ${topic}. To enable Ringlog's registry, start the broker with this setting:
   <//>`;
 }

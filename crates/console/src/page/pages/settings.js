@@ -15,7 +15,7 @@ export function BrokerSettings({ query }) {
   return html`
     <${Heading}
       title="Settings"
-      about="The settings of node ${session.node}. Those without a button need a change of its file and a restart."
+      about="The settings of node ${session.node}. To change a setting that has no edit button, edit the configuration file and restart the node."
     />
     <${Settings} owner=${{ node: session.node }} query=${query} />
   `;
@@ -29,7 +29,7 @@ export function Settings({ owner, query }) {
   return html`
     <${Card}>
       <div class="bar">
-        <${Filter} label="Filter settings" /><${Switch} label="Only those that are set" name="set" />
+        <${Filter} label="Filter settings" /><${Switch} label="Only settings that are set" name="set" />
       </div>
       <${Loaded} from=${answer}>
         ${({ settings }) => {
@@ -130,7 +130,7 @@ function Edit({ owner, setting }) {
       throw new Error(`${losses.join(" ")} Nothing was changed yet.`);
     }
     await send("settings", change);
-    return restores ? `${name} has its default again.` : `Changed ${name}.`;
+    return restores ? `Restored the default of ${name}.` : `Changed ${name}.`;
   }
   const facts = [
     ["Now", html`<${Value} setting=${setting} text=${setting.value} />`],
@@ -165,7 +165,7 @@ function Edit({ owner, setting }) {
       canRestore &&
       html`<label class="check">
         <input type="checkbox" checked=${restores} onChange=${(event) => set("restores", event.target.checked)} />
-        Return to the default
+        Restore the default
       </label>`
     }
   <//>`;

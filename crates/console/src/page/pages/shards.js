@@ -17,7 +17,7 @@ export function Shards() {
   return html`
     <${Heading}
       title="Shards"
-      about="Each shard is a thread on its own core. By default, a light load gathers on the first shards, and the others are on standby. A tile is a partition, and its area is its size on disk."
+      about="Each shard is a thread on its own core. By default, a light load is concentrated on the first shards, and the other shards are on standby. Each tile is a partition, and its area shows the partition's size on disk."
     />
     <${Loaded} from=${shards}>${({ shards }) => html`<${Maps} shards=${shards} />`}<//>
   `;
@@ -47,7 +47,7 @@ function largestTopics(shards) {
 
 function Shard(shard) {
   const aside = html`
-    ${!shard.responsive && html`<${Badge} tone="bad">does not answer<//>`}
+    ${!shard.responsive && html`<${Badge} tone="bad">not responding<//>`}
     ${shard.responsive && !shard.active && html`<${Badge}>standby<//>`}
     ${shard.offline > 0 && html`<${Badge} tone="bad">${count(shard.offline)} offline<//>`}
     <span class="number">${shard.core === null ? "any CPU" : `CPU ${shard.core}`} at ${percent(shard.load)}</span>
@@ -75,7 +75,7 @@ function PartitionMap({ biggest, size_bytes, responsive, toneOf }) {
     MAP,
   );
   return html`<div class="map">
-    ${tiles.length === 0 && html`<p class="muted">${responsive ? "No records yet" : "No figures"}</p>`}
+    ${tiles.length === 0 && html`<p class="muted">${responsive ? "No records yet" : "No data"}</p>`}
     ${tiles.map((tile) => html`<${Tile} ...${tile} tone=${toneOf(tile.topic)} />`)}
   </div>`;
 }

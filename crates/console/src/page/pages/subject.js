@@ -38,8 +38,8 @@ export function Subject({ name, query }) {
           <${Version} ...${{ name, data, isDiff }} isStale=${subject.isStale} />
           <div class="stack">
             <${Versions} ...${{ name, query, data }} />
-            <${Relatives} title="It refers to" rows=${data.references} more=${data.more_references} />
-            <${Relatives} title="Referred to by" rows=${data.referrers} more=${data.more_referrers} />
+            <${Relatives} title="References" rows=${data.references} more=${data.more_references} />
+            <${Relatives} title="Referenced by" rows=${data.referrers} more=${data.more_referrers} />
           </div>
         </div>
       `}
@@ -72,7 +72,7 @@ function Version({ name, data, isDiff, isStale }) {
       <div class="push">${tab("Schema", null)}${tab("Changes", "changes")}</div>
     </div>
     ${!isDiff && html`<${Text} key=${shown.version} ...${data} />`} ${isDiff && diff && html`<${Changes} ...${data} />`}
-    ${isDiff && !diff && !isStale && html`<${Empty} title="No earlier version">Choose a later one to see its changes.<//>`}
+    ${isDiff && !diff && !isStale && html`<${Empty} title="No earlier version">Select a later version to see its changes.<//>`}
     <div class="bar below">
       ${command && html`<${Copy} what="the command" text=${command}>Copy as command<//>`}
       ${!data.cut && html`<${Copy} what="the schema" text=${data.text}>Copy schema<//>`}
@@ -103,7 +103,7 @@ function Text({ shown, guid, text, cut }) {
     ["GUID", html`<code>${guid}</code>`],
   ];
   return html`
-    ${cut && html`<${Notice} tone="warn">This is only the beginning of the schema. The command prints all of it.<//>`}
+    ${cut && html`<${Notice} tone="warn">The schema is truncated. Copy the command to print the whole schema.<//>`}
     <div class="stack padded">
       <${Facts} items=${facts} />
       <pre class="code">${visible(text.slice(0, length))}</pre>
@@ -129,11 +129,11 @@ function Changes({ diff, shown, rows }) {
       ${choice("From version", "from", diff.from)} ${choice("to version", "version", shown.version)}
       <span class="push muted">${plural(diff.added, "line")} added, ${count(diff.removed)} removed</span>
     </div>
-    ${diff.cut && html`<${Notice} tone="warn">This is only the beginning of the changes. The command prints all.<//>`}
+    ${diff.cut && html`<${Notice} tone="warn">The changes are truncated. Copy the command to print all changes.<//>`}
     ${diff.other_references && html`<${Notice}>These versions refer to different schemas.<//>`}
     ${
       diff.lines.length === 0
-        ? html`<${Empty} title="The texts are the same" />`
+        ? html`<${Empty} title="The schemas have identical text" />`
         : html`<div class="padded">
             <div class="code diff">
               ${diff.lines.map((line, at) => html`<${Line} line=${line} before=${diff.lines[at - 1]} />`)}

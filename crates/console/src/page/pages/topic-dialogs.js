@@ -46,7 +46,7 @@ export function CreateTopic() {
       <${Field}
         label="Keep records for"
         placeholder="Default"
-        hint="Such as 12h or 3d, or -1 for ever."
+        hint="For example 12h or 3d, or -1 to keep records forever."
         ...${bind("retention")}
       />
       <${Field} label="Cleanup" options=${CLEANUPS} ...${bind("cleanup")} />
@@ -62,16 +62,16 @@ export function GrowTopic({ topic: { name, partitions } }) {
   }
   return html`<${Dialog} title="Add partitions to ${name}" action="Add partitions" submit=${grow}>
     <${Field}
-      label="Partitions in all"
+      label="Total partitions"
       type="number"
       required
       min=${partitions + 1}
-      hint="It has ${count(partitions)} now."
+      hint="The topic currently has ${count(partitions)}."
       ...${bind("total")}
     />
     <${Notice} tone="warn">
-      Partitions cannot be removed again. New records of a key may go to another partition than its old ones, so their
-      order is lost.
+      Partitions cannot be removed later. New records may go to a different partition than older records with the same
+      key, so ordering by key is lost.
     <//>
   <//>`;
 }
@@ -83,10 +83,7 @@ export function DeleteTopic({ topic }) {
     ["Records", count(topic.records)],
     ...sizesOf(topic),
     ["Partitions", count(topic.partitions)],
-    [
-      "Offsets of the groups",
-      groups.length > 0 ? groups.map((group) => html`<p><${Name} text=${group.name} /></p>`) : "none",
-    ],
+    ["Group offsets", groups.length > 0 ? groups.map((group) => html`<p><${Name} text=${group.name} /></p>`) : "none"],
   ];
   async function remove() {
     await send("topic/delete", { name });
@@ -100,7 +97,7 @@ export function DeleteTopic({ topic }) {
     isReady=${form.name === name}
     isDestructive
   >
-    <p>All this is deleted, and cannot be restored:</p>
+    <p>The following data will be deleted, and cannot be recovered:</p>
     <${Facts} items=${plan} />
     <${Field} label="Type the name of the topic to confirm" ...${bind("name")} />
   <//>`;
@@ -142,7 +139,7 @@ export function Produce({ topic: { name, partitions } }) {
       />
       No value (a tombstone)
     </label>
-    <${Field} label="Headers" class="mono" rows="2" hint="One on each line, as name=value." ...${bind("headers")} />
+    <${Field} label="Headers" class="mono" rows="2" hint="One header per line, as name=value." ...${bind("headers")} />
   <//>`;
 }
 

@@ -17,10 +17,10 @@ export function Topics({ query }) {
   const none = query.q
     ? html`<${Empty} title="No topic matches the filter" />`
     : html`<${Empty} title="No topics yet" command="ringlog topic create orders --partitions 6">
-        Create the first one here, or in a terminal:
+        Create the first topic here, or in a terminal:
       <//>`;
   return html`
-    <${Heading} title="Topics" about="The topics of the cluster. A size counts one replica.">
+    <${Heading} title="Topics" about="The topics in the cluster. Sizes count one replica of each partition.">
       <${Opens} dialog="create" icon="plus" class="primary">New topic<//>
     <//>
     <${Card}>

@@ -65,8 +65,9 @@ const HANGING = {
   everyMs: 30_000,
   rowKey: ({ topic, partition, offset }) => `${topic}/${partition}/${offset}`,
   none: () =>
-    html`<${Empty} title="No transaction hangs">
-      One hangs if no coordinator knows it, and its last record is older than transaction.max.timeout.ms.
+    html`<${Empty} title="No hanging transactions">
+      A transaction is hanging if no coordinator knows about it, and its last record is older than
+      transaction.max.timeout.ms.
     <//>`,
   columns: [
     { title: "Partition", cell: (row) => html`<${Partition} ...${row} />` },
@@ -89,7 +90,10 @@ const HANGING = {
 export function Transactions({ query }) {
   const tab = currentTab(TABS, query);
   return html`
-    <${Heading} title="Transactions" about="Consumers with read_committed wait at the first record of an open one." />
+    <${Heading}
+      title="Transactions"
+      about="Consumers with read_committed cannot read past the first record of an open transaction."
+    />
     <${Tabs} path=${["transactions"]} tabs=${TABS} current=${tab} />
     <${List} key=${tab} query=${query} ...${tab === "hanging" ? HANGING : ALL} />
   `;

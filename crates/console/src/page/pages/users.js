@@ -42,14 +42,17 @@ const ACL_COLUMNS = [
 
 const noUsers = () =>
   html`<${Empty} title="No users" command="ringlog user add shop --can-write orders">
-    Users of PLAIN, Kerberos, tokens or certificates appear once they have a rule. This adds one with a password:
+    Users who authenticate with PLAIN, Kerberos, tokens or certificates appear here once they have an ACL. To add a
+    SCRAM user, run:
   <//>`;
 
 const noRules = ({ has_no_authorizer }) =>
   has_no_authorizer
-    ? html`<${Empty} title="Everyone may do everything">The cluster has no authorizer.class.name.<//>`
-    : html`<${Empty} title="No rules" command="ringlog acl add --user shop --allow read --topic orders"
-        >This adds one:<//
+    ? html`<${Empty} title="Authorization is disabled"
+        >Every user can do everything, because authorizer.class.name is not set.<//
+      >`
+    : html`<${Empty} title="No ACLs" command="ringlog acl add --user shop --allow read --topic orders"
+        >To add an ACL, run:<//
       >`;
 
 export function Users({ query }) {
@@ -59,7 +62,10 @@ export function Users({ query }) {
       ? { path: "acls", noun: "ACLs", columns: ACL_COLUMNS, none: noRules }
       : { path: "users", noun: "users", columns: USER_COLUMNS, none: noUsers, rowKey: ({ user }) => user };
   return html`
-    <${Heading} title="Users" about="Who may do what. The commands ringlog user and ringlog acl change it." />
+    <${Heading}
+      title="Users"
+      about="Users and their ACLs. To change them, use the ringlog user and ringlog acl commands."
+    />
     <${Tabs} path=${["users"]} tabs=${TABS} current=${tab} />
     <${List} key=${tab} query=${query} everyMs=${30_000} ...${list} />
   `;

@@ -42,7 +42,7 @@ export function Chart({ title, tone, points, value, format, formatX, span }) {
       </svg>
     </div>
     <div class="axis">
-      ${to > from ? html`<span>${formatX(from)}</span><span>${formatX(to)}</span>` : "Collecting figures"}
+      ${to > from ? html`<span>${formatX(from)}</span><span>${formatX(to)}</span>` : "Collecting data"}
     </div>
   </figure>`;
 }

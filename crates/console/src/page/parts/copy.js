@@ -9,7 +9,7 @@ export function Copy({ text, what, children }) {
       await toClipboard(text);
       toast(`Copied ${what}.`);
     } catch {
-      toast("The browser does not allow this page to copy.", "bad");
+      toast("The browser does not allow this page to use the clipboard.", "bad");
     }
   }
   return html`<button type="button" class="quiet" aria-label=${children ? null : `Copy ${what}`} onClick=${copy}>

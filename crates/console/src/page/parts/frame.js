@@ -55,7 +55,7 @@ function About() {
       <p title="Cluster ${session.cluster_id}">Node ${session.node} · version ${session.version}</p>
       <p>${session.kafka}</p>
     </div>
-    <button class="quiet" aria-label="Switch between dark and light" onClick=${switchTheme}>
+    <button class="quiet" aria-label="Switch between the dark and light themes" onClick=${switchTheme}>
       <${Icon} name="theme" />
     </button>
   </div>`;

@@ -40,7 +40,7 @@ export function Payload({ title, data, isRaw }) {
         ? html`<a class="underlined" href=${link(["schemas", data.subject], { version: data.version })}>${schema}</a>`
         : schema),
     bytes(data.size),
-    data.cut && "only the beginning",
+    data.cut && "truncated",
   ];
   return html`<div class="payload">
     <div class="row">

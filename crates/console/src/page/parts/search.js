@@ -57,7 +57,7 @@ export function Search({ sections, onClose }) {
           </li>`,
       )}
     </ul>
-    ${chosen < 0 && html`<p class="empty" role="status">${isComplete ? "Nothing has this name." : "Searching…"}</p>`}
+    ${chosen < 0 && html`<p class="empty" role="status">${isComplete ? "Nothing matches this name." : "Searching…"}</p>`}
   <//>`;
 }
 

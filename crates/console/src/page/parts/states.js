@@ -6,7 +6,8 @@ import { Icon } from "./icons.js";
 
 /** Renders `children(data)` for a result of `useData`, or the reason why it has no data. */
 export function Loaded({ from: { data, error }, children: show }) {
-  if (data) return html`${error && html`<${Failure} error=${error} more="The figures below are old." />`}${show(data)}`;
+  if (data)
+    return html`${error && html`<${Failure} error=${error} more="The data below is out of date." />`}${show(data)}`;
   if (error) return html`<${Failure} error=${error} />`;
   return html`<div class="loading" role="status"><span class="unseen">Loading</span></div>`;
 }
