@@ -574,14 +574,14 @@ fn warn_of_misfits(image: &ClusterImage) {
     for (topic, why) in misfits.by_ref().take(TOPICS_NAMED_MAX) {
         tracing::warn!(
             topic = %topic.name,
-            "the topic has settings that this release refuses for new topics, but keeps using them: {why}"
+            "the topic has settings that this release rejects for new topics, but keeps using them: {why}"
         );
     }
     let others = misfits.count();
     if others > 0 {
         tracing::warn!(
             topics = others,
-            "more topics have settings that this release refuses for new topics"
+            "more topics have settings that this release rejects for new topics"
         );
     }
 }

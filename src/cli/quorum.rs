@@ -59,7 +59,7 @@ pub(super) struct RecoverArgs {
 #[derive(Debug, Error)]
 pub enum RecoverError {
     #[error(
-        "these settings are not those of a cluster's controller: give --config the server.properties of the surviving controller"
+        "these settings do not describe a cluster's controller: give --config the server.properties of the surviving controller"
     )]
     NoController,
     #[error(transparent)]

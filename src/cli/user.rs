@@ -144,7 +144,7 @@ fn print_added(user: &NewUser, has_set: bool, as_json: bool) -> io::Result<()> {
         );
     }
     terminal::print_line(match has_set {
-        true => format!("{name} can log in with SCRAM-SHA-256 and SCRAM-SHA-512"),
+        true => format!("{name} can authenticate with SCRAM-SHA-256 and SCRAM-SHA-512"),
         false => format!("{name} keeps the password"),
     })?;
     for rule in rules {

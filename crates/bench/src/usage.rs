@@ -28,7 +28,7 @@ pub enum UsageError {
     #[error("--broker-pid {pid}: there is no such process")]
     Gone { pid: u32 },
     /// This user may not read the file.
-    #[error("--broker-pid {pid}: cannot read {}: {error}; run as the broker's user, or as root if it has TLS or logins", path.display())]
+    #[error("--broker-pid {pid}: cannot read {}: {error}; run as the broker's user, or as root if it uses TLS or authentication", path.display())]
     Unreadable {
         pid: u32,
         path: PathBuf,

@@ -30,7 +30,9 @@ pub(super) async fn list(brokers: Brokers) -> Reply {
 /// Reads a position such as `0:17`.
 fn position(text: Option<&str>) -> Result<Option<Position>, Failure> {
     let position = text.map(redrive::position).transpose();
-    position.map_err(|_| Failure::wrong("Take the position of a letter from an earlier answer."))
+    position.map_err(|_| {
+        Failure::wrong("Take the position of a dead-letter record from an earlier answer.")
+    })
 }
 
 fn position_text((partition, offset): Position) -> String {

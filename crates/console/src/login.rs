@@ -13,7 +13,7 @@ pub(super) fn route(console: &Console, visitor: &Visitor) -> Result<Route, Failu
     let (listener, address) =
         listener(console, visitor.caller.image.settings()).ok_or_else(|| {
             Failure::forbidden(
-                "This broker has no listener without TLS and logins. \
+                "This broker has no listener without TLS and authentication. \
              Set ringlog.admin.listener.name to the listener whose users may use the console.",
             )
         })?;

@@ -34,8 +34,8 @@ impl Visitor {
         match self.is_trusted {
             true => Ok(()),
             false => Err(Failure::forbidden(format!(
-                "Without a login, you can {what} only from the broker's own host. \
-                 Set ringlog.admin.listener.name to a listener with logins."
+                "Without authentication, you can {what} only from the broker's own host. \
+                 Set ringlog.admin.listener.name to a listener that requires authentication."
             ))),
         }
     }
@@ -107,7 +107,7 @@ fn check(caller: Caller, headers: &HeaderMap, is_write: bool) -> Result<Visitor,
     }
     if !caller.has_login() && !caller.names_own_host(headers, &|_| false) {
         return Err(Failure::forbidden(
-            "Without a login, open the console by an IP address, by localhost, or by a host of advertised.listeners.",
+            "Without authentication, open the console by an IP address, by localhost, or by a host of advertised.listeners.",
         ));
     }
     let is_forwarded = OF_PROXIES.iter().any(|name| headers.contains_key(*name));

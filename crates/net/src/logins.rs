@@ -152,7 +152,7 @@ impl Session {
             State::Begun(begun) => match begun.login.pending_refusal() {
                 // Some clients take the error for a success.
                 Some(reason) if api != ApiKey::SaslAuthenticate => {
-                    return Err(format!("its login failed: {reason}"));
+                    return Err(format!("authentication failed: {reason}"));
                 }
                 _ => api == ApiKey::SaslAuthenticate,
             },
@@ -163,11 +163,11 @@ impl Session {
         match is_allowed {
             true => Ok(()),
             false if self.is_open() => Err(
-                "its login has expired (connections.max.reauth.ms, or the end of its token)"
+                "its authentication has expired (connections.max.reauth.ms, or the end of its token)"
                     .to_owned(),
             ),
             false => Err(format!(
-                "{api:?} without a login: the client needs security.protocol={protocol} here"
+                "{api:?} without authentication: the client needs security.protocol={protocol} here"
             )),
         }
     }
@@ -229,7 +229,7 @@ impl Session {
     ) -> Result<Progress, Refused> {
         let state = self.state.replace(State::Checking);
         let (Some(security), State::Begun(mut begun)) = (self.security.clone(), state) else {
-            let told = "no login has begun".to_owned();
+            let told = "authentication has not begun".to_owned();
             return Err(Refused {
                 reason: told.clone(),
                 told,

@@ -69,7 +69,7 @@ mod tests {
         ] {
             let error = error(FILE, name, value).unwrap_or_default();
             assert!(
-                error.contains(name) && error.contains("asks for a protection"),
+                error.contains(name) && error.contains("looks like a security setting"),
                 "{name}: {error}"
             );
         }

@@ -59,7 +59,7 @@ pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
     for file in files.iter().filter(|it| Some(it.as_path()) != read) {
         let file = file.display();
         draft.warn(format!(
-            "{file} is not read, so its logins and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
+            "{file} is not read, so its authentication settings and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
             APACHES_FOLDERS[0]
         ));
     }

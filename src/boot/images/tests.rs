@@ -288,7 +288,7 @@ fn users_that_differ_from_the_stored_ones_are_named() {
     };
     assert_eq!(told("ann,bob", "one,two"), "");
     let told = told("ann,cy", "hunter2,one");
-    assert!(told.contains("ann, cy cannot") && told.contains("bob can log in"));
+    assert!(told.contains("ann, cy cannot") && told.contains("bob can authenticate"));
     assert!(told.contains("ringlog user") && !told.contains("hunter2"));
 }
 

@@ -95,7 +95,7 @@ async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, 
 pub(crate) async fn after_delay(shard: &Shard, response: Response, reason: &str) -> Response {
     let delay_ms = shard.config().connection_failed_authentication_delay_ms;
     sleep(Duration::from_millis(delay_ms.max(0).unsigned_abs())).await;
-    let reason = format!("its login failed: {reason}");
+    let reason = format!("authentication failed: {reason}");
     match response {
         Response::Send(frame) => Response::Last(frame, reason),
         _ => Response::Close(reason),

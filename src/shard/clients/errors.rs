@@ -27,7 +27,7 @@ impl Shard {
         let admitted = self.clients.refusals.borrow_mut().admit(self.now().mono);
         if let Some(suppressed) = admitted {
             let (client, suppressed) = (peer.to_string(), (suppressed > 0).then_some(suppressed));
-            tracing::info!(client, request = ?api, %error, suppressed, "refused a request: {advice}");
+            tracing::info!(client, request = ?api, %error, suppressed, "rejected a request: {advice}");
         }
     }
 }

@@ -81,7 +81,7 @@ fn explain(error: ErrorCode) -> (Cause, String) {
     let words = match error {
         _ if cause == Cause::Authorization => "no ACL allows the request",
         IllegalSaslState => {
-            "it began a login, but its listener has none, or it has logged in already"
+            "it began SASL authentication, but its listener does not use SASL, or it has already authenticated"
         }
         UnsupportedVersion => "the request needs a feature that the cluster has not enabled",
         UnknownTopicOrPartition | UnknownTopicId => "the topic or the partition does not exist",

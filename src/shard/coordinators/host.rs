@@ -419,7 +419,7 @@ impl<M: Machine> Host<M> {
                 BrokerConfig::codec_setting(&topic).map(|it| format!(", or set {it}"));
             tracing::warn!(
                 partition = %self.partition.name(), bytes,
-                "a change of {} is refused, because its batch is too large: raise max.message.bytes of {topic}{}",
+                "a change of {} is rejected, because its batch is too large: raise max.message.bytes of {topic}{}",
                 M::SERVES, or_compress.unwrap_or_default()
             );
         }

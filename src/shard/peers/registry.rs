@@ -124,7 +124,8 @@ impl Registered {
     fn crowd_out(&self, stranger: Option<(u64, IpAddr)>) {
         if let Some((id, source)) = stranger {
             self.hub.refusals.count(Limit::Logins, source.to_string());
-            let why = "too many connections have not finished their TLS handshake or login";
+            let why =
+                "too many connections have not finished their TLS handshake or authentication";
             self.close_stranger((id, source), why);
         }
     }
@@ -141,7 +142,10 @@ impl Registered {
             self.hub
                 .refusals
                 .count(Limit::LargeLogins, excess.1.to_string());
-            self.close_stranger(excess, "too many large logins are unfinished");
+            self.close_stranger(
+                excess,
+                "too many large authentication requests are unfinished",
+            );
         }
     }
 

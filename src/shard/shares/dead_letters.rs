@@ -85,7 +85,7 @@ pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox
             Err(Failure::Lasting(last, why)) if may_drop(&shares, &served, &waiting) => {
                 tracing::warn!(
                     group, %partition, first = %waiting[0].span.first, %last,
-                    "records are archived without dead letters: {why}"
+                    "records are archived without dead-letter records: {why}"
                 );
                 (
                     up_to(&waiting, last),
@@ -94,7 +94,7 @@ pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox
             }
             Err(Failure::Passing(why) | Failure::Lasting(_, why)) => {
                 if backoff.is_at_limit() {
-                    tracing::warn!(group, %partition, "dead letters wait for their topic: {why}");
+                    tracing::warn!(group, %partition, "dead-letter records wait for their topic: {why}");
                 }
                 // Producers wait while their partition is held.
                 let is_offered = served.hosted.progress.until(|| served.is_offered());

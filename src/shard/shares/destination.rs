@@ -223,7 +223,7 @@ impl Destination {
     pub(crate) fn failed(&self, error: ErrorCode) -> io::Error {
         let (topic, partition, error) = (&self.topic.name, self.partition, error.name());
         io::Error::other(format!(
-            "the search for earlier letters in {topic}-{partition} has failed with {error}"
+            "the search for earlier dead-letter records in {topic}-{partition} has failed with {error}"
         ))
     }
 

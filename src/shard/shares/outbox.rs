@@ -107,7 +107,7 @@ async fn last_letters(
         if bytes > DEAD_LETTER_SEARCH_BYTES_MAX {
             tracing::warn!(
                 topic = %to.topic.name, partition = %to.partition, bytes,
-                "the last batch of dead letters was not found by its timestamp: its letters may be repeated"
+                "the last batch of dead-letter records was not found by its timestamp: its records may be repeated"
             );
             break;
         }

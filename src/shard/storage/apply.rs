@@ -184,6 +184,12 @@ impl Storage {
         oldest_us.map_or(0, |at_us| mono_us() - at_us)
     }
 
+    /// The time of a recent write or sync in the data directory of a partition.
+    pub(crate) fn latency_us_of(&self, hosted: &Hosted) -> u64 {
+        let directory = self.directory_index(&hosted.borrow_log_dir());
+        self.queue.latency_us_in(directory)
+    }
+
     fn complete(self: &Rc<Self>, completion: Completion, now_us: u64, effects: &mut Effects) {
         let begun = self.disk_ops.open.borrow_mut().remove(&completion.op);
         let Some(Begun { hosted, op, at_us }) = begun else {
@@ -443,11 +449,11 @@ impl Storage {
             ),
             Some(error) if !files::is_shortage(error) => tracing::warn!(
                 target: LOGGER, partition = %hosted.name(), %error,
-                "cannot create the partition's files: produce is refused until a retry succeeds"
+                "cannot create the partition's files: produce is rejected until a retry succeeds"
             ),
             Some(error) => tracing::warn!(
                 target: LOGGER, partition = %hosted.name(), %error,
-                "out of disk space or file descriptors: produce is refused when the reserved space is used, until a retry succeeds"
+                "out of disk space or file descriptors: produce is rejected when the reserved space is used, until a retry succeeds"
             ),
             None => {}
         }

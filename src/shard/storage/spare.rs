@@ -98,7 +98,7 @@ fn warn_of_stuck_retention(hosted: &Hosted) {
         tracing::warn!(
             partition = %hosted.name(), unwritten_bytes = hosted.state.borrow().writes().unwritten_bytes(),
             "retention needs disk space to finish an expired segment: if the disk stays full, add space, delete a topic, or restart \
-             the broker, which drops the refused batches"
+             the broker, which drops the rejected batches"
         );
     }
 }

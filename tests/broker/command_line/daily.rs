@@ -124,7 +124,7 @@ fn small_batches(broker: &Broker) {
         &format!("fits\n{}\nlater\n", "x".repeat(1000)),
     );
     assert!(
-        told.contains("1 records were written") && told.contains("MESSAGE_TOO_LARGE"),
+        told.contains("1 record was written") && told.contains("MESSAGE_TOO_LARGE"),
         "{told}"
     );
     assert_eq!(ok(broker, "consume small --last 2", ""), "999\nfits");

@@ -87,7 +87,10 @@ fn letters_are_listed_redriven_once_and_purged() {
     queue.redrive("--origin other --yes", [0; 5]);
     queue.redrive("--rate 1", [2, 0, 1, 0, 0]);
     let said = queue.redrive("-n 2 --yes", [1, 0, 1, 0, 1]);
-    assert!(said.contains("letter 0:0: its record is gone"), "{said}");
+    assert!(
+        said.contains("dead-letter record 0:0: its record is gone"),
+        "{said}"
+    );
     queue.redrive("--yes", [1, 0, 0, 0, 0]);
     queue.redrive("--yes", [0; 5]);
     assert_eq!(queue.run("consume jobs"), "two\none\ntwo\n0");
@@ -128,7 +131,10 @@ fn a_record_of_the_size_limit_stops_nothing() {
     }
     queue.letters(0, "g", &[(0, "null"), (1, "null"), (2, "null")]);
     let said = queue.redrive("--yes", [2, 0, 0, 1, 0]);
-    assert!(said.contains("letter 0:0: writing to jobs-0"), "{said}");
+    assert!(
+        said.contains("dead-letter record 0:0: writing to jobs-0"),
+        "{said}"
+    );
     queue.must("topic set jobs max.message.bytes=400", "");
     queue.redrive("--letter 0:0 --yes", [1, 0, 0, 0, 0]);
     let [noise, same, small] = records;

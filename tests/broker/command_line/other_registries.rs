@@ -149,7 +149,7 @@ fn a_registry_gets_only_the_login_that_is_meant_for_it() {
         let cure = if expected.is_empty() {
             "add basic.auth.user.info"
         } else {
-            "refuses the login"
+            "rejects the credentials"
         };
         assert!(told.contains(cure) && !told.contains("secret"), "{told}");
         let (_, login) = seen.lock().expect("no panic").pop().expect("a request");

@@ -223,7 +223,7 @@ fn one_tenant_cannot_use_up_the_connections() {
     is_served(&mut silent[99]);
     assert!(is_served(&mut log_in(&broker, "admin")));
     assert!(taken.iter_mut().all(is_served));
-    broker.await_log(&["is reached", "unfinished logins", "open files"]);
+    broker.await_log(&["is reached", "unauthenticated connections", "open files"]);
     drop((silent, taken.pop()));
     wait_for("the place that is free again", LIMIT, another);
 }

@@ -64,7 +64,7 @@ fn the_console_has_the_rights_of_its_user_and_shows_denials() {
     let denial = admin.refusal("Create+on+Topic+orders");
     let names = ["kind", "user", "request"].map(|name| &denial[name]);
     assert_eq!(names, ["authorization", "User:shop", "CreateTopics"]);
-    assert_eq!(admin.refusal("login+failed")["kind"], "login");
+    assert_eq!(admin.refusal("authentication+failed")["kind"], "login");
     assert_eq!(admin.refusal("security.protocol")["kind"], "tls");
 
     let shop = Visitor(&broker, Some("shop:a long password"));

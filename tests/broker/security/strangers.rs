@@ -47,7 +47,7 @@ fn large_logins_share_a_bounded_memory() {
         stranger.send_raw(&500_000_i32.to_be_bytes());
     }
     assert_eq!(flood[0].hear(LIMIT), Heard::Closed);
-    broker.await_log(&["a limit is reached, so the oldest unfinished logins"]);
+    broker.await_log(&["a limit is reached, so the oldest unauthenticated connections"]);
     log_in().metadata("a");
     early.metadata("a");
 }

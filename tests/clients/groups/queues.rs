@@ -503,7 +503,7 @@ fn old_records_wait_for_a_topic_that_refuses_their_letters() {
     queue.set(AFTER_MS, "1000");
     queue
         .broker
-        .await_log(&["dead letters wait for their topic"]);
+        .await_log(&["dead-letter records wait for their topic"]);
     assert_eq!(queue.start_offset(), 0);
     queue.admin.configure(2, LETTERS, "cleanup.policy", None);
     queue.await_start(3);

@@ -127,7 +127,7 @@ fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
         (true, true) => return None,
         (false, true) => "has no TLS, so others in the network can read its passwords and tokens",
         (_, false) => {
-            "has no login, so everyone who reaches it can read the metrics, and the console's topics, groups and settings"
+            "has no authentication, so everyone who reaches it can read the metrics, and the console's topics, groups and settings"
         }
     };
     Some(format!(
@@ -258,7 +258,7 @@ impl Gate {
         let pause = Duration::from_millis(ADMIN_REFUSAL_LOG_MS_MIN);
         if last.is_none_or(|last| last.elapsed() >= pause) {
             *last = Some(Instant::now());
-            tracing::info!(target: "ringlog::control::gate", %host, "a login at the {} port failed: {why}", self.name);
+            tracing::info!(target: "ringlog::control::gate", %host, "authentication on the {} port failed: {why}", self.name);
         }
     }
 }
@@ -508,7 +508,7 @@ impl IntoResponse for Denied {
                 (
                     StatusCode::UNAUTHORIZED,
                     headers,
-                    "this page needs a login\n",
+                    "this page requires authentication\n",
                 )
                     .into_response()
             }
@@ -542,8 +542,8 @@ mod tests {
         for (listener, address, expected) in [
             ("", "127.0.0.1:1", None),
             ("", "[::1]:1", None),
-            ("", "0.0.0.0:1", Some("has no login")),
-            ("ssl", "10.0.0.1:1", Some("has no login")),
+            ("", "0.0.0.0:1", Some("has no authentication")),
+            ("ssl", "10.0.0.1:1", Some("has no authentication")),
             ("SASL_PLAINTEXT", "[::]:1", Some("has no TLS")),
             ("SASL_SSL", "0.0.0.0:1", None),
         ] {

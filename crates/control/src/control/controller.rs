@@ -229,7 +229,7 @@ impl Controller {
             tracing::error!(
                 target: "ringlog::control::controller",
                 %error,
-                "cannot write the metadata log: changes to topics are refused until it can be written"
+                "cannot write the metadata log: changes to topics are rejected until it can be written"
             );
         }
         let refusal = ApiError::new(ErrorCode::KafkaStorageError, refusal_message(error));

@@ -122,7 +122,7 @@ pub(super) fn explain(error: &io::Error) -> String {
              seccomp=FILE with the profile that `ringlog generate seccomp` prints, otherwise a newer kernel"
         }
         Some(libc::EINVAL) => {
-            "this kernel's io_uring is older than that of Linux 6.1: use a newer one"
+            "this kernel's io_uring is older than in Linux 6.1: use a newer kernel"
         }
         Some(libc::EPERM) => {
             "a seccomp profile or the sysctl kernel.io_uring_disabled forbids it: allow \

@@ -38,17 +38,17 @@ limits! {
     Memory "memory", None,
         "the kernel ends the process";
     State "state", Some("ringlog.state.max.bytes"),
-        "new transactional ids, members and offsets are refused";
+        "new transactional ids, members and offsets are rejected";
     TransactionalIds "transactional_ids", Some("ringlog.transactional.ids.max.bytes"),
-        "new transactional ids are refused";
+        "new transactional ids are rejected";
     GroupMembers "group_members", Some("ringlog.group.members.max.bytes"),
-        "new members of groups are refused";
+        "new members of groups are rejected";
     GroupSize "group_size", Some("ringlog.group.members.max.bytes"),
         "a large group takes no more members";
     GroupRecord "group_record", Some("max.message.bytes of __consumer_offsets"),
-        "large subscriptions, assignments or commits are refused";
+        "large subscriptions, assignments or commits are rejected";
     GroupOffsets "group_offsets", Some("ringlog.group.offsets.max.bytes"),
-        "commits for further partitions are refused";
+        "commits for further partitions are rejected";
     SharePartitions "share_partitions", Some("ringlog.share.partitions.max.bytes"),
         "share groups get no further partitions";
     ShareSessions "share_sessions", Some("group.share.max.share.sessions"),
@@ -68,19 +68,19 @@ limits! {
     MaxConnections "max_connections", Some("max.connections"),
         "new connections are closed";
     Logins "logins", Some("ringlog.unfinished.logins.max"),
-        "the oldest unfinished logins of the address with the most are closed";
+        "the oldest unauthenticated connections of the address with the most such connections are closed";
     LargeLogins "large_logins", None,
-        "the oldest unfinished logins of the address with the most bytes are closed";
+        "the oldest unauthenticated connections of the address with the most bytes are closed";
     DelayedRecords "delayed_records", Some("max.message.bytes of __share_group_state"),
         "later records are not delivered until delayed ones are finished";
     DelegationTokens "delegation_tokens", Some("ringlog.delegation.tokens.max"),
-        "new delegation tokens are refused";
+        "new delegation tokens are rejected";
     Subscriptions "client_metrics_subscriptions", Some("ringlog.client.metrics.subscriptions.max"),
-        "new subscriptions to the metrics of clients are refused";
+        "new subscriptions to the metrics of clients are rejected";
     Request "request", Some("ringlog.request.decoded.max.bytes"),
-        "requests that name very many things are refused";
+        "requests that name very many things are rejected";
     DecompressedBatch "decompressed_batch", Some("ringlog.batch.decompressed.max.bytes"),
-        "batches that decompress to very many bytes are refused";
+        "batches that decompress to very many bytes are rejected";
     Response "response", Some("ringlog.response.max.bytes"),
         "large groups, offsets or transactions cannot be described";
 }

@@ -180,7 +180,7 @@ impl Session {
             (Stage::AwaitHandshake(account), Some(answer)) => {
                 let told: SaslHandshakeResponse<'_> = answer.decode()?;
                 let offered = match told.mechanisms.is_empty() {
-                    true => "the listener has no logins".to_owned(),
+                    true => "the listener does not use SASL".to_owned(),
                     false => format!("the listener offers {}", told.mechanisms.join(", ")),
                 };
                 check(told.error_code, Some(&offered), || login_as(&account))?;

@@ -64,7 +64,7 @@ fn unused_protection(given: &[Given]) -> Option<String> {
     let Given { place, name, .. } = given.iter().find(asks)?;
     value(given, PROTOCOL).is_none().then(|| {
         format!(
-            "{place}: {} is set, but {PROTOCOL} is not, so the command neither encrypts nor logs in: set {PROTOCOL}",
+            "{place}: {} is set, but {PROTOCOL} is not, so the command neither encrypts nor authenticates: set {PROTOCOL}",
             name.escape_debug()
         )
     })

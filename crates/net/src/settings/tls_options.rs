@@ -49,7 +49,7 @@ fn has_tls(security: &PeerSecurity) -> bool {
 fn revocation(java: &SystemProperties) -> Option<String> {
     java.get(REVOCATION)?.eq_ignore_ascii_case("true").then(|| {
         format!(
-            "{} asks to refuse revoked certificates, which Ringlog cannot do: deny their users with ACLs or replace their \
+            "{} asks to reject revoked certificates, which Ringlog cannot do: deny their users with ACLs or replace their \
              authority, and remove the option",
             java.place(REVOCATION)
         )

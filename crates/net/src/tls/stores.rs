@@ -59,7 +59,7 @@ pub(super) fn trusted(store: &Keystore) -> Result<Trusted, String> {
     let entries = open(&store, TRUST, |bytes| {
         let entries = Some(certificates::read_trusted(bytes, &store.password.0)?);
         let entries = entries.filter(|it| !it.is_empty());
-        entries.ok_or_else(|| "it has no certificate: add that of your CA".to_owned())
+        entries.ok_or_else(|| "it has no certificate: add the certificate of your CA".to_owned())
     })?;
     Ok(Trusted {
         name: name(&store, TRUST),

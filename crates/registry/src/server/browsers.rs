@@ -24,7 +24,7 @@ pub(super) fn objection(head: &Parts, caller: &Caller) -> Option<&'static str> {
         )
     } else if !caller.has_login() && !caller.names_own_host(&head.headers, &is_own) {
         Some(
-            "Without a login, a browser must name this port by an IP address, by a host without dots, or by one of advertised.listeners",
+            "Without authentication, a browser must name this port by an IP address, by a host without dots, or by one of advertised.listeners",
         )
     } else {
         None

@@ -277,7 +277,7 @@ impl Server {
                 headers = challenges(passwords, tokens);
                 Err(Fault::new(
                     fault::NO_LOGIN,
-                    "Unauthorized: log in as a user of the brokers",
+                    "Unauthorized: authenticate as a user of the brokers",
                 ))
             }
             Err(Denied::Forbidden(why)) => Err(Fault::new(fault::FORBIDDEN, why)),

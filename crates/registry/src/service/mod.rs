@@ -161,7 +161,7 @@ impl Registry {
                 u32::from(answer.status) * 100 + 1,
                 body["message"]
                     .as_str()
-                    .unwrap_or("The registry that writes the topic has refused it"),
+                    .unwrap_or("The registry that writes the topic has rejected it"),
             )
         };
         if answer.status < 300 {

@@ -82,7 +82,7 @@ fn list(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandE
         match letters {
             Some(letters) => offline.extend(leaderless(topic, &letters.offline)),
             None => terminal::note(format!(
-                "{topic} takes no letters: it must exist, with errors.deadletterqueue.group.enable=true"
+                "{topic} cannot receive dead-letter records: it must exist, with errors.deadletterqueue.group.enable=true"
             )),
         }
     }
@@ -146,11 +146,13 @@ fn put_back(
     let mut last_line = Instant::now();
     let report = redrive(cluster, order, &mut |progress| match progress {
         Progress::Skipped((partition, offset), why) => {
-            terminal::note(format!("skipping the letter {partition}:{offset}: {why}"));
+            terminal::note(format!(
+                "skipping the dead-letter record {partition}:{offset}: {why}"
+            ));
         }
         Progress::Step(report) if order.yes && last_line.elapsed() >= PROGRESS_INTERVAL => {
             terminal::note(format!(
-                "{} redriven, {} letters left",
+                "{} redriven, {} left",
                 report.redriven, report.left
             ));
             last_line = Instant::now();
@@ -210,7 +212,7 @@ fn complete_but_for(partitions: &[String]) -> Result<ExitCode, CommandError> {
     match partitions {
         [] => Ok(ExitCode::SUCCESS),
         _ => Err(CommandError::Usage(format!(
-            "letters were left out, so run the command again later. {}",
+            "dead-letter records were left out, so run the command again later. {}",
             partitions.join("; ")
         ))),
     }

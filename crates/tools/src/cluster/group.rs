@@ -15,7 +15,6 @@ use super::table::{Cell, Table};
 use super::topic::{check_led, narrow};
 use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
-use crate::base::text::count;
 use crate::io::terminal;
 
 #[derive(Clone, Debug, Args)]
@@ -252,10 +251,11 @@ fn one(
         let state = group.state.to_lowercase();
         let members = members.len();
         let plural = if members == 1 { "" } else { "s" };
-        let behind = count(lags.values().sum::<i64>().unsigned_abs());
+        let behind = lags.values().sum::<i64>().unsigned_abs();
+        let behind = values::some(behind as usize, "record");
         let age = oldest.map_or_else(String::new, |ms| format!(" ({})", values::duration(ms)));
         terminal::print_line(format!(
-            "{name}: {state}, {members} member{plural}, {behind} records behind{age}"
+            "{name}: {state}, {members} member{plural}, {behind} behind{age}"
         ))?;
         // Brokers before Kafka 4.0 have no settings for groups.
         for setting in overrides(cluster, Resource::Group(name)).unwrap_or_default() {

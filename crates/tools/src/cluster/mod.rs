@@ -159,7 +159,7 @@ pub enum CommandError {
     NoServer(ClientError),
     /// The broker closes a connection without TLS or a login.
     #[error(
-        "{0}: if the listener needs TLS or a login, give the settings with --command-config FILE"
+        "{0}: if the listener needs TLS or authentication, give the settings with --command-config FILE"
     )]
     NotLetIn(ClientError),
     /// The arguments do not fit the cluster.

@@ -148,7 +148,7 @@ fn produce(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
         let sent = queues(&batches).and_then(|it| writer.write(&mut cluster, &topic, it));
         sent.map_err(with_cure).inspect_err(|_| {
             if writer.written > 0 {
-                terminal::note(format!("{} records were written.", writer.written));
+                terminal::note(written_so_far(writer.written));
             }
         })
     };
@@ -157,9 +157,7 @@ fn produce(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
         reading.number += 1;
         let number = reading.number;
         let failed = |why: String| {
-            CommandError::Usage(format!(
-                "line {number}: {why}. {written} records were written."
-            ))
+            CommandError::Usage(format!("line {number}: {why}. {}", written_so_far(written)))
         };
         let Some(text) = input.next().map_err(|why| failed(why.to_string()))? else {
             break;
@@ -184,6 +182,13 @@ fn produce(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
         terminal::note("The input has no records.");
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn written_so_far(records: u64) -> String {
+    match records {
+        1 => "1 record was written.".to_owned(),
+        _ => format!("{records} records were written."),
+    }
 }
 
 /// Makes records of lines, and says once what a person may not expect.
@@ -246,7 +251,7 @@ impl Reading<'_> {
         let age_ms = line.time_ms.map(|it| now_ms().saturating_sub(it));
         if self.args.keep.is_empty() && age_ms.is_some_and(|it| !self.ages.accepts(it)) {
             self.note(
-                "the topic refuses the time of this record, so it gets the current one".into(),
+                "the topic rejects the time of this record, so it gets the current time".into(),
             );
             line.time_ms = None;
         }

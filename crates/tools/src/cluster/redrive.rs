@@ -148,7 +148,10 @@ fn narrow(
         offsets.retain(|index, all| *index == partition && all.contains(&offset));
         offsets.values_mut().for_each(|it| *it = offset..offset + 1);
         if offsets.is_empty() && extent.offline.is_empty() {
-            let why = format!("{} has no letter {partition}:{offset}", order.topic);
+            let why = format!(
+                "{} has no dead-letter record {partition}:{offset}",
+                order.topic
+            );
             return Err(CommandError::Usage(why));
         }
         return Ok(None);

@@ -29,7 +29,7 @@ pub(in crate::boot::images) fn apply_users(draft: &mut Draft) -> Result<Vec<NewU
     if listeners.is_empty() {
         if draft.variable(USERS).is_some() {
             draft.warn(format!(
-                "{USERS} has no effect, because no listener has the protocol SASL_SSL or SASL_PLAINTEXT: nobody has to log in"
+                "{USERS} has no effect, because no listener has the protocol SASL_SSL or SASL_PLAINTEXT: nobody has to authenticate"
             ));
         }
         return Ok(Vec::new());
@@ -125,7 +125,7 @@ pub(in crate::boot::images) fn stale_users(
         ),
         warning(
             others.collect(),
-            "can log in although the variables do not say so: to end that, use `ringlog user remove`",
+            "can authenticate although the variables do not say so: to end that, use `ringlog user remove`",
         ),
     ];
     warnings.into_iter().flatten().collect()

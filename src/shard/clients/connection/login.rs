@@ -25,7 +25,7 @@ impl Connection {
             return self.end();
         }
         let is_over = Pin::new(limit).poll(cx).is_ready();
-        let why = || format!("it did not log in within {} s", LOGIN_MS_MAX / 1000);
+        let why = || format!("it did not authenticate within {} s", LOGIN_MS_MAX / 1000);
         is_over.then(why).map(End::of_login)
     }
 

@@ -35,7 +35,7 @@ impl Storage {
         if !was_stalled {
             tracing::warn!(
                 target: LOGGER, partition = %hosted.name(), %error,
-                "out of disk space: produce is refused until a retry of the write succeeds"
+                "out of disk space: produce is rejected until a retry of the write succeeds"
             );
         }
         self.change(hosted, Partition::on_write_without_space);

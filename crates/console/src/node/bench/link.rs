@@ -77,7 +77,7 @@ impl Link {
             None => security.protocol == SecurityProtocol::Plaintext,
         });
         let (endpoint, security) = found.ok_or(
-            "no listener has the protection of the admin port (ringlog.admin.listener.name)",
+            "no listener has the security settings of the admin port (ringlog.admin.listener.name)",
         )?;
         let settings = settings(image, security, has_login, basic)?;
         let pairs = Vec::from_iter(settings.iter().map(|(name, value)| (*name, &**value)));
@@ -175,7 +175,7 @@ fn settings(
         settings.extend(trust(tls));
     }
     if let Some(logins) = &security.logins {
-        let basic = basic.ok_or("it can log in only with a password")?;
+        let basic = basic.ok_or("it can authenticate only with a password")?;
         let mechanism = mechanism(image, logins, basic).ok_or("no mechanism has your user")?;
         let entry = jaas_entry(&basic.user, &basic.password.0);
         settings.push(("sasl.mechanism", mechanism.name().to_owned()));

@@ -55,7 +55,7 @@ pub enum MemberError {
     Observe(#[from] ObserveError),
     #[error("no controller of the cluster answers, the last one at {address}: {why}")]
     Unreachable { address: String, why: io::Error },
-    #[error("the cluster refuses this broker: {0}")]
+    #[error("the cluster rejects this broker: {0}")]
     Refused(String),
     #[error(
         "another process has registered as broker {0}: give each broker its own node.id, and start this one again"
@@ -251,7 +251,7 @@ impl Member {
                     target: "ringlog::control::member",
                     count = all.len(), such_as,
                     "Kafka's controllers lead, and will drop the settings of topics and groups that begin with ringlog.: \
-                     give them to the brokers instead, those of groups in ringlog.group.overrides"
+                     give them to the brokers instead, and put group settings in ringlog.group.overrides"
                 );
             }
         }

@@ -409,7 +409,7 @@ impl Connection {
                     .config
                     .connection_failed_authentication_delay_ms;
                 sleep(Duration::from_millis(delay_ms.unsigned_abs())).await;
-                self.last_words = Some(format!("its login failed: {}", refused.reason));
+                self.last_words = Some(format!("authentication failed: {}", refused.reason));
                 asked.frame(&SaslAuthenticateResponse {
                     error_code: ErrorCode::SaslAuthenticationFailed.code(),
                     error_message: Some(&refused.told),

@@ -111,7 +111,7 @@ impl Sessions {
         let mut decided = match office.decider().register(asked) {
             Ok(decided) => decided,
             Err(error) => {
-                tracing::warn!(target: "ringlog::control::voter", broker = node.get(), why = error.message, "refused a broker");
+                tracing::warn!(target: "ringlog::control::voter", broker = node.get(), why = error.message, "rejected a broker");
                 return refusal(error.code);
             }
         };

@@ -28,7 +28,7 @@ use crate::quota::ConnectionLimits;
 const REPLICAS: [(&str, &str); 5] = [
     (
         "default.replication.factor",
-        "topics get 1 replica, and requests for more are refused",
+        "topics get 1 replica, and requests for more are rejected",
     ),
     (
         "offsets.topic.replication.factor",

@@ -64,7 +64,7 @@ fn account(settings: &Settings<'_>) -> Result<Account, String> {
                 .is_some_and(|it| it.eq_ignore_ascii_case("true")) =>
         {
             Err(format!(
-                "{JAAS} has tokenauth, but commands cannot log in with a delegation token: use its owner's login"
+                "{JAAS} has tokenauth, but commands cannot authenticate with a delegation token: use its owner's credentials"
             ))
         }
         (_, Some(entry)) => {

@@ -22,7 +22,7 @@ const fn guard(name: &'static str, accepted: &'static [&'static str], harm: &'st
 const TIERED: &str =
     "it cannot read Confluent's tiered storage, so the records there would be lost";
 const OTHER_TLS: &str = "TLS would use other keys, algorithms or checks of certificates";
-const OTHER_LOGIN: &str = "the broker would log in with other credentials";
+const OTHER_LOGIN: &str = "the broker would authenticate with other credentials";
 
 #[rustfmt::skip]
 const GUARDS: &[Guard] = &[
@@ -34,7 +34,7 @@ const GUARDS: &[Guard] = &[
     guard(
         "group.share.dlq.manager.class.name",
         &["org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager"],
-        "dead letters would go to another place",
+        "dead-letter records would go to another place",
     ),
     guard(
         "group.share.persister.class.name",
@@ -64,7 +64,7 @@ const GUARDS: &[Guard] = &[
         ],
         OTHER_LOGIN,
     ),
-    guard("security.providers", &[], "TLS and logins would not use these providers"),
+    guard("security.providers", &[], "TLS and authentication would not use these providers"),
     guard(
         "ssl.engine.factory.class",
         &[

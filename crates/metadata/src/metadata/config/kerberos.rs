@@ -31,7 +31,7 @@ impl Settings<'_> {
             (Some(name), _) | (_, Some(name)) => name,
             (None, None) => {
                 let why = format!(
-                    "the broker logs in at other nodes with GSSAPI: set {SERVICE_NAME} to the first part of their \
+                    "the broker authenticates to other nodes with GSSAPI: set {SERVICE_NAME} to the first part of their \
                      principals, usually kafka"
                 );
                 return Err(self.problem(chosen_by, why));

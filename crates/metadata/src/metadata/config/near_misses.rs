@@ -92,7 +92,7 @@ pub type Values<'a> = &'a dyn Fn(&str) -> Option<&'a str>;
 fn told(name: &str, meant: &str) -> String {
     let name = name.escape_debug();
     format!(
-        "{name} asks for a protection, but has no effect under this name: set {meant}, or remove it"
+        "{name} looks like a security setting, but has no effect under this name: set {meant}, or remove it"
     )
 }
 
@@ -118,7 +118,7 @@ pub(super) fn of_line(name: &str, text: &str, value: Values<'_>) -> Option<Strin
     Some(match inner == name {
         true => told(name, &meant),
         false => format!(
-            "This line asks for a protection, but has no effect in this form: write {meant}=VALUE without quotes and without \
+            "This line looks like a security setting, but has no effect in this form: write {meant}=VALUE without quotes and without \
              a word before it, or remove it"
         ),
     })
@@ -421,7 +421,8 @@ mod tests {
         ] {
             let error = told(line).expect_err(line);
             assert!(
-                error.contains("asks for a protection") && error.contains(" ssl.client.auth"),
+                error.contains("looks like a security setting")
+                    && error.contains(" ssl.client.auth"),
                 "{error}"
             );
             told(&format!("{line}\nssl.client.auth=required")).expect(line);

@@ -104,7 +104,11 @@ impl Settings<'_> {
         };
         let entry = match &given {
             Some((_, entry)) => entry.as_ref().map_err(|why| problem(why))?,
-            None => return Err(problem("the broker needs it to log in at other nodes")),
+            None => {
+                return Err(problem(
+                    "the broker needs it to authenticate to other nodes",
+                ));
+            }
         };
         password_account(mechanism, entry).map_err(|why| problem(&why))
     }
@@ -159,7 +163,7 @@ mod tests {
                 &[secured][..],
                 "choose another mechanism in sasl.mechanism.controller.protocol",
             ),
-            (&[secured, scram], "the broker needs it to log in"),
+            (&[secured, scram], "the broker needs it to authenticate"),
             (
                 &[secured, scram, (jaas, "a.B required username=\"one\";")],
                 "the option password is missing",

@@ -282,7 +282,7 @@ impl Settings<'_> {
             names.iter().map(mechanism).collect::<Result<_, _>>()?;
         if mechanisms.is_empty() {
             let why = format!(
-                "{ENABLED} is empty, so nobody could log in at the listener {}",
+                "{ENABLED} is empty, so nobody could authenticate on the listener {}",
                 self.listener
             );
             return Err(self.problem(ENABLED, why));
@@ -320,7 +320,7 @@ impl Settings<'_> {
         let name = self.name_for(Mechanism::Plain, JAAS);
         let Some((pair, text)) = self.given(&name) else {
             let why = format!(
-                "the listener {} offers PLAIN, but nobody could log in: set {name} to \
+                "the listener {} offers PLAIN, but nobody could authenticate: set {name} to \
                  org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"PASSWORD\"; or name a JAAS \
                  file in KAFKA_OPTS with -Djava.security.auth.login.config=FILE",
                 self.listener
@@ -478,7 +478,7 @@ mod tests {
         for (settings, part) in [
             (&[][..], "uses GSSAPI, which is Kafka's default"),
             (&[(ENABLED, "PLAIN,NTLM")], "has NTLM"),
-            (&[(ENABLED, "")], "nobody could log in"),
+            (&[(ENABLED, "")], "nobody could authenticate"),
             (&[(ENABLED, "PLAIN")], JAAS),
             (&[(ENABLED, "PLAIN"), ("sasl.jaas.config", PLAIN)], JAAS),
             (

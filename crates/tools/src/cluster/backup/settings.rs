@@ -155,7 +155,7 @@ impl TargetTopic<'_> {
         }
         for ((name, value), why) in refused {
             terminal::note(format!(
-                "Warning: {} is restored without {name}={value}, which this cluster refuses: {why}",
+                "Warning: {} is restored without {name}={value}, which this cluster rejects: {why}",
                 self.name
             ));
         }

@@ -253,7 +253,7 @@ fn warn(layout: &Layout, targets: &Targets) {
     ));
     if pausing > 0 {
         terminal::note(format!(
-            "acks=all is refused in {} until a new replica is in sync. Lower min.insync.replicas first to avoid that.",
+            "acks=all is rejected in {} until a new replica is in sync. Lower min.insync.replicas first to avoid that.",
             some(pausing, "partition")
         ));
     }

@@ -51,7 +51,7 @@ pub(super) fn doors(
     let urls = urls.or(named.get("schema.registry.url").map(String::as_str));
     let login = login(&named, file)?;
     if urls.is_none() && matches!(&login, Some(Login::Inherited(it)) if it.tls.is_some()) {
-        return Err("the login of the brokers would reach the registry without TLS: name its https:// address with --registry URL or schema.registry.url".into());
+        return Err("the credentials for the brokers would reach the registry without TLS: name its https:// address with --registry URL or schema.registry.url".into());
     }
     let first = servers.split(',').next().unwrap_or_default().trim();
     let host = first.rsplit_once(':').map_or(first, |it| it.0);
@@ -122,7 +122,7 @@ fn login(named: &Named, file: Option<&Path>) -> Result<Option<Login>, String> {
         provider::await_token(&security)?;
         if authorization(&security).is_none() {
             return Err(format!(
-                "{source} asks for the login of the brokers, but {} has no password or token for them: set basic.auth.user.info instead",
+                "{source} asks for the credentials for the brokers, but {} has no password or token for them: set basic.auth.user.info instead",
                 file.display()
             ));
         }

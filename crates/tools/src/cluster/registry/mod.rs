@@ -285,11 +285,11 @@ fn read(door: &Door, response: &Response<Bytes>) -> Answer {
             ))
         }),
         401 if door.has_login => Err(Failure::Away(format!(
-            "the registry at {url} refuses the login: check the user and the password, or the token"
+            "the registry at {url} rejects the credentials: check the user and the password, or the token"
         ))),
         401 => Err(Failure::Away(format!(
-            "the registry at {url} needs a login: add basic.auth.user.info=USER:PASSWORD to the file of --command-config, or \
-             basic.auth.credentials.source=SASL_INHERIT to send that of the brokers"
+            "the registry at {url} requires authentication: add basic.auth.user.info=USER:PASSWORD to the file of --command-config, or \
+             basic.auth.credentials.source=SASL_INHERIT to send the credentials for the brokers"
         ))),
         status => Err(Failure::Refused { status, code, why }),
     }
@@ -297,7 +297,7 @@ fn read(door: &Door, response: &Response<Bytes>) -> Answer {
 
 pub(super) fn unexpected(why: impl fmt::Display) -> Failure {
     Failure::Away(format!(
-        "the answer is not that of a schema registry ({why}): check --registry"
+        "the response is not from a schema registry ({why}): check --registry"
     ))
 }
 

@@ -149,7 +149,7 @@ pub(super) fn warn_if_closed(registry: &Registry, subject: &str) {
     let is_validated = config(registry, Some(subject)).is_ok_and(|it| it[VALIDATION].is_some());
     if is_validated && matches!(optional(registry.version(subject, None, false)), Ok(None)) {
         terminal::note(format!(
-            "{subject} has no version, so its topic refuses all records: register a schema, or set validation=none."
+            "{subject} has no version, so its topic rejects all records: register a schema, or set validation=none."
         ));
     }
 }

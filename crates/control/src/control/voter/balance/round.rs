@@ -56,7 +56,7 @@ impl Round {
         moves: &mut Vec<Move>,
     ) -> Result<(), String> {
         let records = begin(office.decider(), moves, |it, why| {
-            tracing::warn!(target: "ringlog::control::balance", partition = %it.place, ?why, "a planned move is refused, and is left out of its round");
+            tracing::warn!(target: "ringlog::control::balance", partition = %it.place, ?why, "a planned move is rejected, and is left out of its round");
         });
         office.change(records)?;
         for it in moves.iter() {
