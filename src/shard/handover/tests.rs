@@ -22,7 +22,7 @@ use crate::metadata::{ClusterImage, testing};
 use crate::node::calls::Message;
 use crate::node::calls::shard::{DeleteRecords, ProducersQuery};
 use crate::node::calls::share::{Acknowledge, AcquireJob, Budget, Member};
-use crate::node::log_dirs::LogDirs;
+use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::protocol::messages::metadata_records::PartitionChangeRecord;
 use crate::protocol::records::BatchBuilder;
 use crate::shard::clients::Clients;
@@ -77,11 +77,20 @@ pub(crate) fn on_two_shards_with(
     placement: &'static str,
     test: impl AsyncFnOnce(&mut TwoShards) + Send + 'static,
 ) {
+    on_two_shards_and_disks(placement, 1, test);
+}
+
+/// The same with this number of data directories.
+pub(crate) fn on_two_shards_and_disks(
+    placement: &'static str,
+    disks: u8,
+    test: impl AsyncFnOnce(&mut TwoShards) + Send + 'static,
+) {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().to_owned();
     run_on_shard(move || async move {
         executor::spawn(timer::start()).detach();
-        let mut node = TwoShards::start(&path, placement);
+        let mut node = TwoShards::start(&path, placement, disks);
         for id in PARTITIONS {
             node.produce(id).await;
         }
@@ -133,11 +142,16 @@ fn start_shard(start: ShardStart) -> Rc<Shard> {
 }
 
 impl TwoShards {
-    fn start(path: &std::path::Path, placement: &str) -> TwoShards {
+    fn start(path: &std::path::Path, placement: &str, disks: u8) -> TwoShards {
         let peer = TcpListener::bind("127.0.0.1:0").unwrap();
         peer.set_nonblocking(true).unwrap();
         let image = first_image(peer.local_addr().unwrap().port(), placement);
-        let log_dirs = Arc::new(LogDirs::one(path, false));
+        let log_dirs = (0..disks).map(|number| {
+            let path = path.join(number.to_string());
+            std::fs::create_dir(&path).unwrap();
+            LogDir::read(TopicId([number; 16]), &path, false)
+        });
+        let log_dirs = Arc::new(LogDirs::new(log_dirs.collect()));
         let mesh = connect(2, MeshBounds::for_shards(2)).unwrap();
         let starts = (0..).zip(mesh.shards).map(|(id, mesh)| ShardStart {
             id: ShardId(id),
@@ -480,6 +494,25 @@ fn a_scrub_reaches_the_end_of_a_partition_whose_segments_change_after_each_step(
             node.hand_over(FIRST).await;
         }
         assert!(checked >= size, "the pass skipped records");
+    });
+}
+
+#[test]
+fn a_handover_that_begins_during_a_scrub_step_makes_it_skip_nothing() {
+    on_two_shards(async |node| {
+        let (shard, hosted) = (node.owner(FIRST), node.hosted(FIRST));
+        for _ in 0..60 {
+            node.produce_in(&shard.image(), FIRST, &[7; 64_000]).await;
+        }
+        while hosted.scrub_progress().pass.is_none() {
+            shard.maintenance.scrub_step(TOPIC).await;
+        }
+        hosted.end_swap();
+        let mut step = pin!(shard.maintenance.scrub_step(TOPIC));
+        assert!(poll_once(&mut step).await.is_none());
+        shard.hold(&hosted);
+        step.await;
+        assert!(hosted.scrub_progress().pass.is_some());
     });
 }
 

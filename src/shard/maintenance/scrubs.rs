@@ -118,6 +118,10 @@ impl Maintenance {
         let Some((segment, next_base)) = next_segment(hosted, pass) else {
             return 0;
         };
+        // If a handover began during this step, the check would fail, and the pass would skip the rest of the segment.
+        let Some(_job) = hosted.begin_job() else {
+            return 0;
+        };
         let changes = hosted.changes();
         let from = match pass.place.filter(|_| pass.segment == segment.base_offset) {
             // A pass that began the segment again after each compaction might never end, and keep other partitions waiting.

@@ -249,8 +249,9 @@ impl Hosted {
             return start_of(&segment);
         }
         let index = self.index_of(segment.base_offset).await;
+        let epochs = self.state.borrow().epochs_to_check();
         let found = self.look_at(segment, next_base, move |closed| {
-            closed.place_before(offset, &index)
+            closed.place_before(offset, &index, &epochs)
         });
         found.await.unwrap_or(start_of(&segment))
     }

@@ -101,13 +101,7 @@ impl<R: ReadAt> Closed<'_, R> {
         let stop = stop.min(self.segment.size_bytes);
         let mut scan = self.scan(from.position);
         let (mut end, mut before) = (from, None);
-        // The next part would not know the batch before its first one.
-        let needs_neighbour = |position| {
-            let mut scan = self.scan(position);
-            let next = scan.next().ok().flatten();
-            next.is_some_and(|it| epochs.contradict(&it.header, [None, scan.peek()]))
-        };
-        while (end.position < stop || needs_neighbour(end.position))
+        while (end.position < stop || self.needs_predecessor(end.position, epochs))
             && let Some(header) = self.next_intact(&mut scan, end.offset)
             && !epochs.contradict(&header, [before.replace(header), scan.peek()])
         {
@@ -117,6 +111,13 @@ impl<R: ReadAt> Closed<'_, R> {
             };
         }
         end
+    }
+
+    /// True if a check must not begin with this batch: without the batch before it, its epoch would look damaged.
+    fn needs_predecessor(&self, position: u32, epochs: &LeaderEpochs) -> bool {
+        let mut scan = self.scan(position);
+        let next = scan.next().ok().flatten();
+        next.is_some_and(|it| epochs.contradict(&it.header, [None, scan.peek()]))
     }
 
     /// The damage that begins at `from`. It ends with the next intact batch, which follows at once or is in the index.
@@ -154,13 +155,18 @@ impl<R: ReadAt> Closed<'_, R> {
 
     /// The place from which to check the batch with `offset`: the last intact batch before it that is in the index.
     #[doc(hidden)]
-    pub fn place_before(&self, offset: Offset, index: &[OffsetEntry]) -> Place {
+    pub fn place_before(
+        &self,
+        offset: Offset,
+        index: &[OffsetEntry],
+        epochs: &LeaderEpochs,
+    ) -> Place {
         let base = self.segment.base_offset;
         let is_before = |entry: &&OffsetEntry| base.plus(entry.relative_offset.into()) < offset;
         let mut before = index.iter().rev().filter(is_before);
         let found = before.find_map(|entry| {
             let place = self.intact_at(entry.position, base);
-            place.filter(|place| place.offset < offset)
+            place.filter(|it| it.offset < offset && !self.needs_predecessor(it.position, epochs))
         });
         found.unwrap_or(self.start())
     }
@@ -318,7 +324,7 @@ mod tests {
             position: batch * size,
         });
         for (offset, batch) in [(10, 0), (13, 0), (14, 1), (17, 1), (19, 1)] {
-            let place = closed.place_before(Offset(offset), &index);
+            let place = closed.place_before(Offset(offset), &index, &LeaderEpochs::default());
             assert_eq!(place.position, batch * size, "{offset}");
         }
     }

@@ -112,7 +112,7 @@ fn scrub(file: &Vec<u8>, shape: Shape<'_>, offset: i64, step: u32) -> Option<Dam
         next_base: Offset(shape[shape.len() - 1].0 + 2),
     };
     let index = index(shape);
-    let mut from = closed.place_before(Offset(offset), &index);
+    let mut from = closed.place_before(Offset(offset), &index, &history(shape));
     while from.position < size_bytes {
         let end = closed.intact_in_epochs(from, step, &history(shape));
         if end.position < from.position.saturating_add(step).min(size_bytes) {
@@ -244,6 +244,19 @@ fn only_a_single_batch_with_another_epoch_is_damage() {
         let step = if expected.is_some() { u32::MAX } else { 1 };
         let damage = scrub(&file(&shape(epochs)), &shape(known), 16, step);
         assert_eq!(damage.map(|it| it.from.offset.0), expected, "{epochs:?}");
+    }
+}
+
+#[test]
+fn a_check_of_a_restored_log_finds_no_damage_wherever_it_begins() {
+    let shape = |epochs: &[i32]| (16..).step_by(2).zip(epochs.to_vec()).collect::<Vec<_>>();
+    for restored in 2..7 {
+        let mut epochs = [0; 8];
+        epochs[..restored].fill(7);
+        for offset in 16..32 {
+            let damage = scrub(&file(&shape(&epochs)), &shape(&[0; 8]), offset, 1);
+            assert_eq!(damage, None, "{epochs:?} from {offset}");
+        }
     }
 }
 
