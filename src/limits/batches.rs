@@ -8,7 +8,7 @@ pub const RECORD_ERRORS_PER_REQUEST_MAX: usize = 5_000;
 /// Without this limit, a request of some hundred KiB could use any amount of memory. Producers send about 1 MiB at once.
 pub const RECOMPRESSED_GROWTH_BYTES_MAX: usize = 128 << 20;
 
-/// The same for all batches of a request: a few milliseconds with the slowest codec.
+/// The decompressed size of all batches of a request that a shard checks on its own core: a few milliseconds with the slowest codec.
 pub(crate) const INFLATED_ON_CORE_PER_REQUEST_BYTES_MAX: usize = 1 << 20;
 
 /// How many times its own size a batch may grow on the core. So the work follows the bytes that have arrived, however many

@@ -143,7 +143,10 @@ impl Shard {
                 hosted.progress.until(|| condition(hosted)).await;
             }
         };
-        let disk_ms = HANDOVER_HOLD_OPERATIONS * self.partitions.storage.queue.latency_us() / 1000;
+        let latencies_us = all
+            .iter()
+            .map(|it| self.partitions.storage.latency_us_of(it));
+        let disk_ms = HANDOVER_HOLD_OPERATIONS * latencies_us.max().unwrap_or(0) / 1000;
         let limit_ms = disk_ms.clamp(HANDOVER_HOLD_MS_MAX, HANDOVER_DISK_WAIT_MS_MAX);
         in_time(limit_ms, each).await;
     }

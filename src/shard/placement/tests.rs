@@ -165,10 +165,13 @@ fn a_journal_that_writes_full_blocks_to_a_slow_disk_is_saturated() {
 }
 
 #[test]
-fn a_shard_reports_that_its_journal_has_ended() {
+fn a_shard_reports_that_its_journal_has_failed() {
     on_two_shards(async |node| {
         let (shard, placement) = (&node.shards[1], placement_of(&node.shards[1]));
-        shard.partitions.storage.close_journals().await;
+        let healthy = &node.shards[0].partitions.storage;
+        healthy.close_journals().await;
+        assert!(!healthy.has_failed_journal());
+        shard.partitions.storage.fail_first_journal();
         shard.spawn(placement.clone().run_reports());
         placement.move_bell.rung().await;
         let demands = placement.set.demands();

@@ -101,6 +101,8 @@ pub(crate) struct Journal {
     /// The start of the write that is in flight.
     busy_since_us: Cell<Option<u64>>,
     write_clock: Cell<WriteClock>,
+    /// True after a disk error other than a full disk.
+    has_failed: Cell<bool>,
 }
 
 impl Journal {
@@ -138,6 +140,7 @@ impl Journal {
             free_bytes_min: JOURNAL_FREE_BYTES_MIN.into(),
             busy_since_us: Cell::default(),
             write_clock: Cell::default(),
+            has_failed: Cell::default(),
         })
     }
 
@@ -234,6 +237,7 @@ impl Journal {
         }
         self.end();
         self.is_suspended.set(is_full && !has_ended);
+        self.has_failed.update(|it| it || !is_full);
     }
 
     /// Lets a suspended journal create new files. The segments have synced all its entries by then, so nothing depends on the failed
@@ -300,7 +304,7 @@ impl Storage {
 
     /// True if a journal was given up after a disk error.
     pub(crate) fn has_failed_journal(&self) -> bool {
-        self.journals.iter().any(|it| it.has_ended())
+        self.journals.iter().any(|it| it.has_failed.get())
     }
 
     /// The total time of the journals' writes, [weighted](utilization) by the sizes of their blocks.

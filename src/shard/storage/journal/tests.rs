@@ -9,7 +9,15 @@ use crate::io::clock::mono_us;
 use crate::io::timer::sleep;
 use crate::log::files::META_PROPERTIES;
 use crate::node::calls::handover::{IfBusy, Step};
-use crate::shard::handover::tests::{PARTITIONS, TwoShards, on_two_shards};
+use crate::shard::handover::tests::{
+    PARTITIONS, TwoShards, on_two_shards, on_two_shards_and_disks,
+};
+
+impl Storage {
+    pub(crate) fn fail_first_journal(&self) {
+        self.journals[0].fail(&io::Error::other("an injected disk error"));
+    }
+}
 
 async fn write_to_journal(node: &TwoShards, id: TopicPartition) -> Rc<Hosted> {
     let (shard, hosted) = (node.owner(id), node.hosted(id));
@@ -53,11 +61,12 @@ fn a_partition_that_a_failed_neighbor_keeps_in_place_is_reported() {
 
 #[test]
 fn a_handover_waits_longer_for_a_partition_on_a_slow_disk() {
-    on_two_shards(async |node| {
+    on_two_shards_and_disks("adaptive", 2, async |node| {
         let (shard, all) = (node.owner(PARTITIONS[0]), [node.hosted(PARTITIONS[0])]);
         shard.prepare_handovers(&all).await;
+        let storage = &shard.partitions.storage;
         for _ in 0..200 {
-            shard.partitions.storage.queue.observe(0, 10_000_000);
+            (storage.queue).observe(storage.directory_index(&all[0].log_dir()), 10_000_000);
         }
         let job = all[0].begin_job().unwrap();
         let control = async {
