@@ -3,11 +3,20 @@
 use std::path::Path;
 use std::process::Command;
 
-/// The inputs of the binary. A change there rebuilds this package anyway, so watching them costs nothing.
-const SOURCES: [&str; 4] = ["src", "crates", "Cargo.toml", "Cargo.lock"];
+/// The inputs of the binary. It embeds some files of `packaging`.
+const SOURCES: [&str; 6] = [
+    "src",
+    "crates",
+    "packaging",
+    ".cargo",
+    "Cargo.toml",
+    "Cargo.lock",
+];
 
 fn main() {
-    let references = ["HEAD", "logs/HEAD"].map(|it| git(&["rev-parse", "--git-path", it]));
+    // A commit changes at least one of these, however the repository stores its references.
+    let references = ["HEAD", "refs/heads", "packed-refs", "reftable"];
+    let references = references.map(|it| git(&["rev-parse", "--git-path", it]));
     let references = references.iter().flatten().map(String::as_str);
     // Cargo would run this script on every build if a watched path did not exist.
     for path in references.chain(SOURCES) {

@@ -64,7 +64,8 @@ def document(revision: str, work: Path) -> Path:
     """Returns the directory with rustdoc's JSON files for a revision."""
     source = Path(tempfile.mkdtemp(dir=work))
     archive = subprocess.run(["git", "archive", revision], cwd=CHECKOUT, check=True, stdout=subprocess.PIPE).stdout
-    subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
+    # With the commit's old timestamps, cargo would reuse the build of another revision.
+    subprocess.run(["tar", "-x", "--touch"], input=archive, cwd=source, check=True)
     # The JSON output is an unstable feature of rustdoc.
     flags = {"RUSTC_BOOTSTRAP": "1", "RUSTDOCFLAGS": "-Z unstable-options --output-format json --cap-lints allow"}
     command = ["cargo", "doc", "--workspace", "--lib", "--no-deps", "--locked", "--target-dir", str(work / "target")]
