@@ -94,7 +94,7 @@ compare() {
         }' "$1" "$2"
 }
 
-command -v valgrind > /dev/null || fail "valgrind is needed; scripts/test.sh installs it where it may"
+command -v valgrind > /dev/null || fail "valgrind is needed; scripts/test.sh --all installs it where it may"
 install_runner
 if [[ ${1:-} == --update ]]; then
     write_baseline

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Checks Python files with ruff, those that are no tests with mypy, and shell scripts with shellcheck. scripts/unlinted.txt
 # lists the exempt files. Each Python script, exempt or not, must show its --help, which tries its imports.
-# Run scripts/test.sh once before: it installs the tools.
+# Run scripts/test.sh --all once before: it installs the tools.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 

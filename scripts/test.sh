@@ -1,11 +1,13 @@
 #!/bin/bash
-# Installs the dependencies of the tests, and runs all tests but the long trials.
+# Installs the dependencies of the tests, and runs the tests.
 #
-#   ./scripts/test.sh                  everything
-#   ./scripts/test.sh --test broker hostile::   any arguments of `cargo test`
+#   ./scripts/test.sh                          the tests that need only Rust, a C compiler and Python
+#   ./scripts/test.sh --all                    also those that need Kafka, other clients, a browser, servers or root
+#   ./scripts/test.sh [--all] --test broker hostile::   any arguments of `cargo test`, with the dependencies that are installed
 #
-# It uses the system's package manager as root, or with sudo if that needs no password. Everything else goes into
-# .test-deps. It reports dependencies that it cannot install, and skips their tests. With CI=true, that is a failure.
+# Without --all, it installs only the Python clients, into .test-deps. With --all, it also uses the system's package manager, as
+# root or with sudo if that needs no password. It reports dependencies that it cannot install, and skips their tests. With CI=true,
+# that is a failure.
 # RINGLOG_LONG_TRIALS=1 gives the trials their long forms, and the property tests fresh seeds.
 # RINGLOG_TEST_BROKER=kafka runs the client tests with Apache Kafka instead.
 set -euo pipefail
@@ -261,33 +263,54 @@ prometheus_tools() {
     rm -rf "$home"
 }
 
+install_all() {
+    system_packages
+    have kcat || lacks kcat "not installed"
+    python_clients
+    node_client
+    browser_tools
+    go_client
+    rdkafka_client
+    kafka_jars
+    kafka_class_archive
+    avro_jars
+    tiered_plugin
+    s3_server
+    azurite
+    prometheus_tools
+}
+
 summary() {
-    local log=$1 skipped
+    local log=$1 skipped deferred=0
     skipped=$(grep -a -o 'SKIPPED .*' "$log" || true)
     say "summary"
     [[ ${#missing[@]} -eq 0 ]] || printf 'missing: %s\n' "${missing[@]}"
     [[ -z $skipped ]] || printf '%s\n' "$skipped"
-    awk '/^test result: / { passed += $4; failed += $6; ignored += $8 }
+    if [[ -n ${DEFERRED_TESTS:-} ]]; then
+        sort -u -o "$DEFERRED_TESTS" "$DEFERRED_TESTS"
+        deferred=$(wc -l < "$DEFERRED_TESTS")
+        echo "$deferred tests need more than Python, and run with ./scripts/test.sh --all"
+    fi
+    awk -v deferred="$deferred" '/^test result: / { passed += $4; failed += $6; ignored += $8 }
          /SKIPPED / { skipped++ }
-         END { printf "%d passed, %d failed, %d skipped\n", passed - skipped, failed, ignored + skipped }' "$log"
+         END { printf "%d passed, %d failed, %d skipped\n", passed - skipped - deferred, failed, ignored + skipped }' "$log"
 }
 
 mkdir -p "$deps/bin"
 have cargo || { echo "Rust is needed: https://rustup.rs" >&2; exit 1; }
-system_packages
-have kcat || lacks kcat "not installed"
-python_clients
-node_client
-browser_tools
-go_client
-rdkafka_client
-kafka_jars
-kafka_class_archive
-avro_jars
-tiered_plugin
-s3_server
-azurite
-prometheus_tools
+if [[ ${1:-} == --all ]]; then
+    shift
+    install_all
+else
+    python_clients
+    if [[ $# -eq 0 ]]; then
+        # Each test that needs more adds its name to this file, instead of running.
+        export DEFERRED_TESTS=$deps/deferred
+        : > "$DEFERRED_TESTS"
+        # These tests mostly wait for brokers and timers, so a small machine can run more of them than it has cores.
+        export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) < 4 ? 4 : $(nproc)))}
+    fi
+fi
 if [[ ${CI:-} == true && ${#missing[@]} -gt 0 ]]; then
     printf 'missing, and CI skips nothing: %s\n' "${missing[@]}" >&2
     exit 1

@@ -11,7 +11,7 @@
 The brokers of one make replace those of the other in place. Ringlog syncs its disk before each answer, and Kafka does not. All
 nodes and clients share the machine, so the CPU times say more than the rates. A run takes about ten minutes.
 
-It needs the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs the clients and the jars that scripts/test.sh --all installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse

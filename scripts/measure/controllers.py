@@ -26,7 +26,7 @@ has the time until other leaders serve, and waits for the producers only in the 
 For each replica, Kafka needs an open file and two memory maps: raise `ulimit -n`, vm.max_map_count and --heap for the last part.
 If a part fails for one make, the table says why, the others go on, and the exit code is 1. A run takes about 15 minutes.
 
-It needs the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs the clients and the jars that scripts/test.sh --all installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse
@@ -465,7 +465,7 @@ def parse() -> argparse.Namespace:
     if "ringlog" in options.makes and not options.ringlog.is_file():
         parser.error(f"{options.ringlog} is missing: build it, or name another binary with --ringlog")
     if not options.kafka.is_dir():
-        parser.error(f"{options.kafka} is missing: run scripts/test.sh")
+        parser.error(f"{options.kafka} is missing: run scripts/test.sh --all")
     if options.home and options.home.exists():
         parser.error(f"{options.home} exists: name a new directory")
     return options

@@ -13,7 +13,7 @@ Ringlog syncs its disk before each answer, and Kafka does not. So `write` runs R
 Kafka warms up with commits and transactions for three times as long as they are measured. The clients share the machine with
 the broker, so the CPU time says more than the rate. A run takes about three minutes.
 
-It needs Go, and the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs Go, and the clients and the jars that scripts/test.sh --all installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse

@@ -8,7 +8,7 @@ floods   the p99 of a producer, while strangers flood the listener with TLS; and
          The flood itself uses this machine, too. So the comparison is with a flood that goes to another process.
 acls     the share of the checks in the broker's CPU time for small produce requests, with 1,000 ACLs
 
-It needs openssl, perf, and the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs openssl, perf, and the clients and the jars that scripts/test.sh --all installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse

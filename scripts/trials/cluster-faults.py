@@ -27,7 +27,7 @@ At the end, each replica leads each partition in turn. All of them must return e
 offset, and the same records as the other replicas. No consumer may have read anything else. The seed chooses the faults.
 After a defect, all data and logs stay, and the trial shows the batches of doubled records with their leaders.
 
-It needs the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python. Nodes are only cut off
+It needs the clients and the jars that scripts/test.sh --all installs: run it with .test-deps/python/bin/python. Nodes are only cut off
 if this process may create network namespaces, usually as root.
 """
 

@@ -6,7 +6,7 @@
 A tool that only looks must print the same, whichever broker it asks first. Tools that change something ask a Ringlog broker:
 they move replicas between the two makes and between directories, and elect leaders. The records must stay as they were.
 
-It needs the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs the clients and the jars that scripts/test.sh --all installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse

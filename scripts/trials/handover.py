@@ -10,7 +10,7 @@ Two transactions with records and offsets are open during each move. Afterwards,
 Two consumers (KIP-848) must read exactly the committed records, and Kafka Streams (KIP-1071, exactly_once_v2) must count
 exactly their words. Neither group may get a new epoch. Ringlog must get the description of the topology each time.
 
-It needs the clients and the jars that scripts/test.sh installs: run it with .test-deps/python/bin/python. Maven downloads
+It needs the clients and the jars that scripts/test.sh --all installs: run it with .test-deps/python/bin/python. Maven downloads
 Kafka Streams.
 """
 

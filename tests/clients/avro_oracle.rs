@@ -14,7 +14,7 @@ const PAIRS: usize = 5000;
 #[test]
 fn java_reads_prints_and_compares_schemas_alike() {
     let jars = deps::dir().join("avro");
-    if !(jars.join("avro-1.12.0.jar").exists() && deps::on_path("java")) {
+    if !(deps::on_path("java") && jars.join("avro-1.12.0.jar").exists()) {
         return deps::skip("avro_oracle", "Java and Avro's jars");
     }
     let mut random = Random(0x9e37_79b9_7f4a_7c15);

@@ -262,8 +262,7 @@ fn run_group(test: &str, protocols: &str) {
         return deps::skip(test, "Python with confluent-kafka");
     };
     command.arg(protocols);
-    let franz_go = deps::dir().join("bin/franz-go");
-    if franz_go.exists() {
+    if let Some(franz_go) = deps::installed("bin/franz-go") {
         command.env("FRANZ_GO", franz_go);
     }
     if deps::kafka_class_path().is_some() {

@@ -15,10 +15,12 @@ use kafka_protocol::messages::{
 };
 
 use crate::common::broker::Kind;
-use crate::common::groups::await_coordinator;
+use crate::common::cluster::Cluster;
+use crate::common::groups::{await_coordinator, find_request};
+use crate::common::topics::{creatable, creation};
 use crate::common::transactions::{init_request, marker, new_producer};
 use crate::common::wire::{Connection, text};
-use crate::common::{Broker, Options, client, deps, kafka, wait_for, wait_until};
+use crate::common::{Broker, Options, client, deps, is_ringlog, kafka, wait_for, wait_until};
 
 const LIMIT: Duration = Duration::from_secs(180);
 
@@ -51,7 +53,28 @@ fn records_move_once_with_confluent_kafka() {
     }
 }
 
-/// Kafka's client leaves that to the broker, and gets an epoch for each transaction (KIP-890).
+/// The next coordinator ends the transaction that was open, while the killed node stays down.
+#[test]
+fn records_move_once_in_a_cluster_whose_transaction_coordinator_is_killed() {
+    let Some(command) = deps::python_client("confluent_kafka", "transfer.py") else {
+        return deps::skip("transactions in a cluster", "Python with confluent-kafka");
+    };
+    if !is_ringlog() {
+        return;
+    }
+    let mut cluster = Cluster::combined("log.dirs=data");
+    let topics = vec![creatable("in", 1, 3), creatable("out", 3, 3)];
+    let created = cluster.connect(1).call(7, &creation(topics));
+    assert!(created.topics.iter().all(|it| it.error_code == 0));
+    let bootstrap = [1, 2, 3].map(|id| cluster.address(id).to_string());
+    let verdict = client::run_with(&bootstrap.join(","), command, LIMIT, || {
+        let found = cluster.connect(1).call(3, &find_request("mover", 1));
+        cluster.kill(&[found.node_id.0]);
+    });
+    assert_eq!(verdict, r#"{"moved": 300}"#);
+}
+
+/// Kafka's client leaves it to the broker to add the partitions, and gets an epoch for each transaction (KIP-890).
 #[test]
 fn records_move_once_with_kafkas_client() {
     if deps::skips_without_kafka("transactions::records_move_once_with_kafkas_client") {

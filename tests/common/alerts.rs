@@ -17,7 +17,7 @@ const LAST_MINUTES: usize = 20;
 
 /// `None` if the test must do without it.
 pub fn promtool() -> Option<PathBuf> {
-    let installed = Some(deps::dir().join("bin/promtool")).filter(|it| it.exists());
+    let installed = deps::installed("bin/promtool");
     let found = installed.or(deps::on_path("promtool").then(|| "promtool".into()));
     if found.is_none() {
         deps::skip("promtool", "Prometheus");

@@ -24,11 +24,10 @@ pub struct Azurite {
 impl Azurite {
     /// Starts it with the empty container `old`. Without it, `test` is reported as skipped.
     pub fn start(test: &str) -> Option<Azurite> {
-        let program = deps::dir().join("azurite/node_modules/.bin/azurite-blob");
-        if !program.exists() {
+        let Some(program) = deps::installed("azurite/node_modules/.bin/azurite-blob") else {
             deps::skip(test, "Azurite");
             return None;
-        }
+        };
         let (home, address) = (tempfile::tempdir().expect("a directory"), free_address());
         let process = Command::new(program)
             .args(["--disableTelemetry", "--inMemoryPersistence", "--silent"])

@@ -1,5 +1,9 @@
 //! The external dependencies of the tests, which `scripts/test.sh` installs in `.test-deps`.
+//!
+//! Without `--all`, that script lets the tests use only Python and its clients. All other dependencies then count as missing, so
+//! the run takes equally long whatever is installed.
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -13,8 +17,34 @@ pub fn dir() -> PathBuf {
     root().join(".test-deps")
 }
 
+/// The file that lists the tests which need `--all`. It is only set in a run without that option.
+fn deferred_list() -> Option<PathBuf> {
+    std::env::var_os("DEFERRED_TESTS").map(PathBuf::from)
+}
+
+/// True if this run may use more than Python. Otherwise, the calling test is added to the list of deferred tests.
+pub fn may_use_all() -> bool {
+    let Some(path) = deferred_list() else {
+        return true;
+    };
+    let thread = std::thread::current();
+    let test = thread.name().filter(|name| *name != "main");
+    let line = format!("{}\n", test.expect("libtest names a test's thread"));
+    let list = std::fs::File::options().append(true).open(path);
+    (list.and_then(|mut it| it.write_all(line.as_bytes()))).expect("the script created the list");
+    false
+}
+
+/// A file that `scripts/test.sh --all` installs, if it is there.
+pub fn installed(file: &str) -> Option<PathBuf> {
+    Some(dir().join(file)).filter(|path| may_use_all() && path.exists())
+}
+
 /// True if `program` can be started.
 pub fn on_path(program: &str) -> bool {
+    if program != "python3" && !may_use_all() {
+        return false;
+    }
     Command::new("sh")
         .args(["-c", &format!("command -v {program}")])
         .stdout(Stdio::null())
@@ -34,14 +64,14 @@ pub fn kafka() -> PathBuf {
 pub fn kafka_class_path() -> Option<String> {
     let jars = kafka();
     let clients = format!("kafka-clients-{KAFKA}.jar");
-    let complete = jars.join(clients).exists() && on_path("java");
+    let complete = on_path("java") && jars.join(clients).exists();
     complete.then(|| format!("{}/*", jars.display()))
 }
 
 /// The Java class path of Aiven's plugin for tiered storage, if it is installed, and Kafka too.
 pub fn tiered_class_path() -> Option<String> {
     let jars = dir().join("tiered");
-    let complete = jars.join("moved.jar").exists() && kafka_class_path().is_some();
+    let complete = kafka_class_path().is_some() && jars.join("moved.jar").exists();
     complete.then(|| format!("{}/*", jars.display()))
 }
 
@@ -64,8 +94,7 @@ pub fn python_client(modules: &str, program: &str) -> Option<Command> {
 
 /// A program that `scripts/test.sh` has compiled, if it is there.
 pub fn built(program: &str) -> Option<Command> {
-    let path = dir().join("bin").join(program);
-    path.exists().then(|| Command::new(path))
+    installed(&format!("bin/{program}")).map(Command::new)
 }
 
 /// Node with a program of `tests/clients/node`, if kafkajs is installed.
@@ -77,12 +106,15 @@ pub fn kafkajs(program: &str) -> Option<Command> {
     (on_path("node") && modules.join("kafkajs").exists()).then_some(command)
 }
 
-/// Reports that `test` is skipped, and why. With `CI=true`, a missing dependency is a failure.
+/// Reports that `test` is skipped, and why. With `CI=true`, a missing dependency is a failure, unless the test is deferred.
 pub fn skip(test: &str, missing: &str) {
+    if !may_use_all() {
+        return;
+    }
     let ci = std::env::var("CI").is_ok_and(|ci| ci == "true");
     assert!(!ci, "{test} needs {missing}, and CI skips nothing");
     super::announce(&format!(
-        "SKIPPED {test}: needs {missing} (./scripts/test.sh installs it)"
+        "SKIPPED {test}: needs {missing} (./scripts/test.sh --all installs it)"
     ));
 }
 

@@ -20,6 +20,9 @@ pub struct Kdc {
 impl Kdc {
     /// Starts a KDC with these principals. Each has a keytab of its own. `None` if Kerberos is not installed.
     pub fn start(principals: &[&str]) -> Option<Kdc> {
+        if !super::deps::may_use_all() {
+            return None;
+        }
         let home = tempfile::tempdir().expect("a temporary directory");
         let (folder, address) = (home.path().display().to_string(), free_address());
         let settings = format!(

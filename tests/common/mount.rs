@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use super::{Broker, Options, announce, is_ringlog, wait_for};
+use super::{Broker, Options, announce, deps, is_ringlog, wait_for};
 
 /// Shuts down the file system of a path with `EXT4_IOC_SHUTDOWN`, which is the same as XFS's `XFS_IOC_GOINGDOWN`. The
 /// flag drops all parts of the journal that are not written yet.
@@ -43,6 +43,9 @@ impl Mount {
     /// Mounts a new file system. Without the permission for that, reports that `test` is skipped. As root in CI, it
     /// must succeed.
     pub fn new(test: &str, kind: Kind, at: &Path) -> Option<Mount> {
+        if !deps::may_use_all() {
+            return None;
+        }
         Mount::attempt(kind, at)
             .inspect_err(|why| skip(test, why))
             .ok()
@@ -215,6 +218,9 @@ pub fn in_control_group(quota: &str, memory: &str) -> Vec<String> {
 
 /// True if the test may have a mount namespace of its own. Otherwise it is reported as skipped.
 pub fn may_mount(test: &str) -> bool {
+    if !deps::may_use_all() {
+        return false;
+    }
     let tried = run("unshare", ["--mount", "--uts", "true"].map(OsStr::new));
     tried.inspect_err(|why| skip(test, why)).is_ok()
 }

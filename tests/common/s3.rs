@@ -54,10 +54,13 @@ impl S3 {
     /// Starts a server with an empty bucket. Without one, `test` is reported as skipped.
     pub fn start(test: &str) -> Option<S3> {
         let (home, server) = (tempfile::tempdir().expect("a directory"), free_address());
-        let minio = Some(deps::dir().join("minio/bin/minio")).filter(|it| it.exists());
+        let minio = deps::installed("minio/bin/minio");
         let minio = minio.or(deps::on_path("minio").then(|| "minio".into()));
-        let moto = deps::dir().join("moto/bin/moto_server");
-        let mut command = Command::new(minio.as_ref().unwrap_or(&moto));
+        let Some(program) = minio.clone().or(deps::installed("moto/bin/moto_server")) else {
+            deps::skip(test, "MinIO or moto");
+            return None;
+        };
+        let mut command = Command::new(program);
         if minio.is_some() {
             command.args(["server", "--quiet", "--address", &server.to_string()]);
             command
@@ -69,12 +72,9 @@ impl S3 {
                 ("MINIO_BROWSER", "off"),
                 ("MINIO_UPDATE", "off"),
             ]);
-        } else if moto.exists() {
+        } else {
             announce(&format!("{test} uses moto, because MinIO is not installed"));
             command.args(["-H", "127.0.0.1", "-p", &server.port().to_string()]);
-        } else {
-            deps::skip(test, "MinIO or moto");
-            return None;
         }
         let process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");

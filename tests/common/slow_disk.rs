@@ -33,6 +33,9 @@ pub struct SlowDisk {
 impl SlowDisk {
     /// Mounts a new file system, such as `ext4`. Without the permission for that, reports that `test` is skipped.
     pub fn mount(test: &str, file_system: &str, at: &Path) -> Option<SlowDisk> {
+        if !super::deps::may_use_all() {
+            return None;
+        }
         let mounted = SlowDisk::attempt(file_system, at);
         mounted.inspect_err(|why| skip(test, why)).ok()
     }

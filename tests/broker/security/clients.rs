@@ -49,10 +49,9 @@ fn log_in_with(program: impl Fn() -> Command, denial: &str) {
 
 #[test]
 fn franz_go() {
-    let path = deps::dir().join("bin/franz-go");
-    if !path.exists() {
+    let Some(path) = deps::installed("bin/franz-go") else {
         return deps::skip("security::franz_go", "the Go toolchain");
-    }
+    };
     let program = || {
         let mut command = Command::new(&path);
         command.arg("login");

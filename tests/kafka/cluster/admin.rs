@@ -12,7 +12,7 @@ fn tools_see_and_change_the_cluster() {
     if deps::skips_without_kafka("tools_see_and_change_the_cluster") {
         return;
     }
-    let cluster = Cluster::with_settings("min.insync.replicas=3\n");
+    let cluster = Cluster::under_kafka("min.insync.replicas=3\n");
     cluster.create_topic();
     wrong_settings_are_refused(&cluster);
     cluster.check_refused_voters();
@@ -70,7 +70,7 @@ fn replicas_of_a_tiered_topic_stay_offline() {
     if deps::skips_without_kafka("replicas_of_a_tiered_topic_stay_offline") {
         return;
     }
-    let cluster = Cluster::stopped("remote.log.storage.system.enable=true\n");
+    let cluster = Cluster::stopped_under_kafka("remote.log.storage.system.enable=true\n");
     cluster.script(&["up", "0"]);
     std::fs::write(cluster.home.path().join("settings"), "").expect("writable");
     cluster.script(&["up", "2"]);

@@ -11,14 +11,11 @@ use crate::common::codes::{
 };
 use crate::common::transactions::{marker, write_marker};
 use crate::common::wire::{Heard, config_change, metadata_request};
-use crate::common::{deps, quotas, topics, wait_for, wait_until};
+use crate::common::{quotas, topics, wait_for, wait_until};
 
 /// The topic has one partition, so two brokers must send their events to the third.
 #[test]
 fn every_broker_writes_the_audit_topic() {
-    if deps::skips_without_kafka("every_broker_writes_the_audit_topic") {
-        return;
-    }
     let cluster = Cluster::with_settings(
         "ringlog.audit.topic=audit\nnum.partitions=1\nallow.everyone.if.no.acl.found=true\n\
          authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n",

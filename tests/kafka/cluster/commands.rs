@@ -313,6 +313,6 @@ fn replicas_and_voters_change_with_ringlogs_controllers() {
 #[test]
 fn replicas_change_with_kafkas_controller() {
     if !skips_without_kcat("replicas_change_with_kafkas_controller") {
-        rearrange(&Cluster::stopped(""));
+        rearrange(&Cluster::stopped_under_kafka(""));
     }
 }

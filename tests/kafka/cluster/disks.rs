@@ -1,6 +1,6 @@
 //! Disks that fail, fill up, or lose records.
 
-use crate::cluster::{Cluster, LIMIT, skips_without_kcat};
+use crate::cluster::{CALM, Cluster, LIMIT, skips_without_kcat};
 use crate::common::files::overwrite;
 use crate::common::mount::{self, Mount};
 use crate::common::wire::batch;
@@ -35,7 +35,7 @@ fn others_take_over_from_a_broker_whose_disk_is_full() {
     if skips_without_kcat(test) {
         return;
     }
-    let cluster = Cluster::stopped("");
+    let cluster = Cluster::stopped(CALM);
     let mut disks = Vec::new();
     for broker in 1..=3 {
         let data_dir = cluster.data_dir(broker);

@@ -13,7 +13,7 @@ fn kafkas_controller_waits_for_a_disk_and_is_led_to_the_most_complete_log() {
     {
         return;
     }
-    let cluster = Cluster::with_settings("min.insync.replicas=1\n");
+    let cluster = Cluster::under_kafka("min.insync.replicas=1\n");
     for (topic, brokers) in [("t", "1,2,3"), ("kept", "3"), ("lost", "3")] {
         cluster.run(&format!("topic create {topic} -p 1 -r 1 min-isr=1"));
         cluster.run(&format!("cluster move {topic} -p 0 --to {brokers} --yes"));

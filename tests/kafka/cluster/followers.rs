@@ -28,10 +28,7 @@ const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 #[test]
 fn progress_and_health_of_replicas_depend_on_no_other_observer() {
     let test = "progress_and_health_of_replicas_depend_on_no_other_observer";
-    if deps::skips_without_kafka(test) {
-        return;
-    }
-    let cluster = Cluster::stopped(SETTINGS);
+    let cluster = Cluster::stopped(&format!("{CALM}{SETTINGS}"));
     std::fs::create_dir_all(cluster.data_dir(2)).expect("writable");
     let small_disk = Mount::new(test, mount::Kind::Ext4(64), &cluster.data_dir(2));
     cluster.script(&["up", "3"]);

@@ -17,7 +17,7 @@ fn nodes_log_in_with_kerberos_and_share_tokens() {
         return deps::skip(test, "Java with Kafka's jars, and krb5kdc");
     };
     let jaas = kdc.jaas(BROKER);
-    let mut cluster = Cluster::stopped(&format!(
+    let mut cluster = Cluster::stopped_under_kafka(&format!(
         "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT\n\
          sasl.kerberos.service.name=kafka\n\
          listener.name.controller.gssapi.sasl.jaas.config={jaas}\n\

@@ -12,10 +12,7 @@ const PARTITIONS: i32 = 60;
 #[test]
 fn a_follower_copies_no_more_than_its_disk_takes() {
     let test = "a_follower_copies_no_more_than_its_disk_takes";
-    if deps::skips_without_kafka(test) {
-        return;
-    }
-    let mut cluster = Cluster::stopped(SETTINGS);
+    let mut cluster = Cluster::stopped(&format!("{CALM}{SETTINGS}"));
     std::fs::create_dir_all(cluster.data_dir(2)).expect("writable");
     let Some(disk) = Mount::new(test, mount::Kind::Ext4(400), &cluster.data_dir(2)) else {
         return;

@@ -1,5 +1,5 @@
-//! Brokers of Ringlog in a cluster. Its controller is Apache Kafka's, except in `quorum` and `controllers`, or with
-//! `CONTROLLER_MAKE=ringlog`.
+//! Brokers of Ringlog in a cluster. Its controller is Ringlog's too, except in the tests that ask for Kafka's.
+//! `CONTROLLER_MAKE=kafka` gives Kafka's controller to all tests that can use either.
 
 mod admin;
 mod audit;
@@ -67,8 +67,21 @@ impl Cluster {
 
     /// Starts a cluster whose nodes have more settings.
     fn with_settings(settings: &str) -> Cluster {
-        let cluster = Cluster::stopped(settings);
+        let cluster = Cluster::stopped(&format!("{CALM}{settings}"));
         cluster.script(&["up", "3"]);
+        cluster
+    }
+
+    /// The same with Kafka's controller.
+    fn under_kafka(settings: &str) -> Cluster {
+        let cluster = Cluster::stopped_under_kafka(settings);
+        cluster.script(&["up", "3"]);
+        cluster
+    }
+
+    fn stopped_under_kafka(settings: &str) -> Cluster {
+        let mut cluster = Cluster::stopped(settings);
+        (cluster.environment).push(("CONTROLLER_MAKE", "kafka".to_owned()));
         cluster
     }
 
@@ -127,15 +140,20 @@ impl Cluster {
 
     fn script(&self, arguments: &[&str]) {
         let log = std::fs::File::create(self.home.path().join("script.log")).expect("writable");
+        let controller = std::env::var("CONTROLLER_MAKE");
         let status = Command::new("scripts/cluster.sh")
             .args(arguments)
             .env("CLUSTER_DIR", self.home.path())
             .env("CONTROLLERS", "1")
+            .env(
+                "CONTROLLER_MAKE",
+                controller.as_deref().unwrap_or("ringlog"),
+            )
             .env("CORES", "1")
             .env("SETTINGS", self.home.path().join("settings"))
             .env("PORT", self.port.to_string())
             .env("RINGLOG", ringlog_binary())
-            .env("KAFKA_JARS", kafka_jars())
+            .env("KAFKA_JARS", deps::kafka())
             .envs(self.environment.clone())
             .stdout(log.try_clone().expect("a descriptor"))
             .stderr(log)
@@ -311,11 +329,6 @@ fn name() -> TopicName {
     TopicName(text("t"))
 }
 
-fn kafka_jars() -> PathBuf {
-    let path = deps::kafka_class_path().expect("Apache Kafka in .test-deps/kafka");
-    Path::new(path.trim_end_matches('*')).to_owned()
-}
-
 /// A port that is free with the three after it, and with the ports of the controllers.
 fn free_ports() -> u16 {
     let is_free = |port: u16| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok();
@@ -329,10 +342,19 @@ fn free_ports() -> u16 {
 
 #[test]
 fn other_brokers_take_over_and_nothing_is_lost() {
-    if skips_without_kcat("other_brokers_take_over_and_nothing_is_lost") {
-        return;
+    if !skips_without_kcat("other_brokers_take_over_and_nothing_is_lost") {
+        check_failover(&Cluster::start());
     }
-    let cluster = Cluster::start();
+}
+
+#[test]
+fn other_brokers_take_over_under_kafkas_controller() {
+    if !skips_without_kcat("other_brokers_take_over_under_kafkas_controller") {
+        check_failover(&Cluster::under_kafka(""));
+    }
+}
+
+fn check_failover(cluster: &Cluster) {
     cluster.create_topic();
     cluster.write(0..1000);
     cluster.check_closest_reads();
@@ -377,7 +399,7 @@ fn brokers_log_in_at_each_other_and_at_the_controller() {
     }
     let account = "org.apache.kafka.common.security.plain.PlainLoginModule required \
                    username=\"node\" password=\"secret\" user_node=\"secret\";";
-    let cluster = Cluster::with_settings(&format!(
+    let cluster = Cluster::under_kafka(&format!(
         "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT\n\
          sasl.enabled.mechanisms=PLAIN\n\
          sasl.mechanism.controller.protocol=PLAIN\n\
@@ -397,7 +419,7 @@ fn nodes_encrypt_their_connections() {
     }
     let folder = deps::root().join("tests/certificates");
     let folder = folder.display();
-    let mut cluster = Cluster::with_two_cores(&format!(
+    let mut cluster = Cluster::with_two_cores_under_kafka(&format!(
         "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SSL\n\
          ssl.client.auth=required\n\
          ssl.keystore.location={folder}/broker.p12\n\

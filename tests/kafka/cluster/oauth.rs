@@ -61,7 +61,7 @@ fn nodes_and_clients_log_in_with_tokens() {
     }
     let provider = Provider::start();
     provider.state().lifetime_seconds = 8;
-    let mut cluster = Cluster::stopped(&settings(&provider));
+    let mut cluster = Cluster::stopped_under_kafka(&settings(&provider));
     let urls = ["keys", "token"].map(|page| provider.url("http", page));
     let allowed = format!(
         "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={}",

@@ -11,7 +11,7 @@ fn nodes_accept_certificates_of_version_1() {
         return;
     }
     let (own, root) = (store("leaf-v1.pem"), store("root.pem"));
-    let mut cluster = Cluster::with_two_cores(&format!(
+    let mut cluster = Cluster::with_two_cores_under_kafka(&format!(
         "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SSL\n\
          ssl.client.auth=required\n\
          ssl.enabled.protocols=TLSv1.2,TLSv1.1,TLSv1\n\

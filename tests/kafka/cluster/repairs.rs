@@ -33,9 +33,6 @@ type Case = fn(&Topic<'_>);
 /// `REPAIRS_ONLY=missing` runs the cases whose name contains that.
 #[test]
 fn replicas_return_with_the_records_of_their_leader() {
-    if deps::skips_without_kafka("replicas_return_with_the_records_of_their_leader") {
-        return;
-    }
     // Transactions need no coordinator then.
     let unverified = "transaction.partition.verification.enable=false\n";
     let cluster = Cluster::with_settings(&format!("{SETTINGS}{unverified}"));

@@ -3,7 +3,7 @@
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 
-use crate::cluster::{Cluster, LIMIT, deletion, skips_without_kcat};
+use crate::cluster::{CALM, Cluster, LIMIT, deletion, skips_without_kcat};
 use crate::common::broker::ringlog_binary;
 use crate::common::metrics::Page;
 use crate::common::wait_until;
@@ -14,11 +14,18 @@ const PARTITIONS: i32 = 12;
 impl Cluster {
     /// Streams then have to find the core of their partitions.
     pub(super) fn with_two_cores(settings: &str) -> Cluster {
-        let mut cluster = Cluster::stopped(settings);
+        Cluster::stopped(&format!("{CALM}{settings}")).started_with_two_cores()
+    }
+
+    pub(super) fn with_two_cores_under_kafka(settings: &str) -> Cluster {
+        Cluster::stopped_under_kafka(settings).started_with_two_cores()
+    }
+
+    fn started_with_two_cores(mut self) -> Cluster {
         let cores = std::thread::available_parallelism().map_or(1, |it| it.get().min(2));
-        cluster.environment.push(("CORES", cores.to_string()));
-        cluster.script(&["up", "3"]);
-        cluster
+        self.environment.push(("CORES", cores.to_string()));
+        self.script(&["up", "3"]);
+        self
     }
 
     pub(super) fn metrics(&self, broker: i32) -> Page {
@@ -89,7 +96,7 @@ fn streams_leave_descriptors_for_clients() {
     if skips_without_kcat("streams_leave_descriptors_for_clients") {
         return;
     }
-    let mut cluster = Cluster::stopped("");
+    let mut cluster = Cluster::stopped(CALM);
     let (limited, binary) = (cluster.home.path().join("limited"), ringlog_binary());
     let binary = binary.display();
     let script = format!("#!/bin/sh\nexec prlimit --nofile=400:400 '{binary}' \"$@\"\n");
