@@ -10,6 +10,7 @@
 mod deps;
 
 use std::io::Write;
+use std::os::unix::fs::MetadataExt;
 use std::process::Command;
 
 /// The runner's exit code on a host that allows no user namespaces.
@@ -55,7 +56,7 @@ fn run_guides(folder: &str) {
         .expect("Python starts");
     let errors = String::from_utf8_lossy(&output.stderr);
     if output.status.code() == Some(CANNOT_ISOLATE) {
-        return announce(&format!("SKIPPED {folder}: {}", errors.trim()));
+        return skip_without_namespaces(folder);
     }
     assert!(output.status.success(), "{errors}");
 }
@@ -72,19 +73,32 @@ fn the_runner_ignores_only_what_differs_between_runs() {
             .output();
         output.expect("Python starts").status.code()
     };
-    if !deps::on_path("python3") || run("$ true") == Some(CANNOT_ISOLATE) {
-        return announce("SKIPPED the runner of guides: it needs Python and user namespaces");
+    if !deps::on_path("unshare") || !deps::on_path("python3") {
+        return deps::skip("the runner of guides", "Python and unshare");
+    }
+    if run("$ true") == Some(CANNOT_ISOLATE) {
+        return skip_without_namespaces("the runner of guides");
     }
     for (transcript, status) in [
         ("$ echo 'size   12 KiB'\nsize 3 MB", 0),
         ("$ printf 'a\\nb\\nc d\\n'\n...\nc ...", 0),
         ("$ false # exits with 1", 0),
         ("$ false", 1),
+        ("$ echo 'offset 0'\noffset 100", 1),
+        ("$ echo 1\n1,2,3", 1),
         ("$ echo up\ndown", 1),
         ("$ printf 'a\\nb\\n'\na", 1),
     ] {
         assert_eq!(run(transcript), Some(status), "{transcript}");
     }
+}
+
+/// As root in CI, nothing is skipped.
+fn skip_without_namespaces(test: &str) {
+    let is_ci = std::env::var("CI").is_ok_and(|it| it == "true");
+    let is_root = std::fs::metadata("/proc/self").is_ok_and(|it| it.uid() == 0);
+    assert!(!(is_ci && is_root), "{test}: cannot create namespaces");
+    announce(&format!("SKIPPED {test}: cannot create user namespaces"));
 }
 
 /// Writes to the real standard error, because libtest hides the output of tests that pass.

@@ -19,7 +19,7 @@ def run_command(shell: Shell, command: Command, is_verbose: bool) -> str | None:
         print(f"$ {command.text}\n{output}", end="", flush=True)
     if status != command.exit_status:
         return f"exit status {status} of: {command.text}\n{output}"
-    if command.output is not None and not matches(command.output, output.splitlines()):
+    if command.output is not None and not matches(command.output, output.splitlines(), command.numbers_vary):
         return f"the guide shows other output for: {command.text}\n{output}"
     return None
 

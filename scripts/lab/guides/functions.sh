@@ -6,12 +6,15 @@ brokers=()
 
 # start_broker COMMAND...: runs a broker in the background, and prints its line "ringlog ready".
 start_broker() {
-    local log
+    local log deadline=$((SECONDS + 150))
     log=$(mktemp "$GUIDE_HOME/broker-XXXX.log")
     "$@" > "$log" 2>&1 &
     brokers+=($!)
     until grep '^ringlog ready' "$log"; do
-        kill -0 $! 2> /dev/null || { cat "$log" && return 1; }
+        if ! kill -0 $! 2> /dev/null || ((SECONDS > deadline)); then
+            cat "$log"
+            return 1
+        fi
         sleep 0.1
     done
 }

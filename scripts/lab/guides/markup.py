@@ -13,7 +13,8 @@ FILE_NAME = re.compile(r'title="([^"]+)"( append)?')
 EXIT_STATUS = re.compile(r"# exits with (\d+)$")
 UUID = re.compile(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b")
 KAFKA_ID = re.compile(r"(?<![\w.-])[\w-]{21}[AQgw](?![\w-])")
-QUANTITY = re.compile(r"\d[\d,.]*( ?([KMGT]i?B|kB|B|[mµ]?s)\b)?")
+QUANTITY = re.compile(r"\d[\d,.]* ?([KMGT]i?B|kB|B|[mµ]?s)\b|(?<=shards=)\d+")
+NUMBER = re.compile(r"\d[\d,.]*")
 
 
 @dataclass(frozen=True)
@@ -23,6 +24,7 @@ class Command:
     line: int
     text: str
     output: list[str] | None
+    numbers_vary: bool = False
 
     @property
     def exit_status(self) -> int:
@@ -65,14 +67,14 @@ def steps(markdown: str) -> list[Step]:
         body = [it.removeprefix(match["indent"]) for it in match["body"].splitlines()]
         if name := FILE_NAME.search(match["info"]):
             found.append(File(line, name[1], "\n".join(body) + "\n", bool(name[2])))
-        elif match["info"] == "console":
-            found.extend(transcript(line + 1, body))
+        elif match["info"] in ("console", "console varies"):
+            found.extend(transcript(line + 1, body, numbers_vary=match["info"] != "console"))
         elif match["info"] == "sh":
             found.extend(Example(line, it) for it in "\n".join(body).replace("\\\n", " ").splitlines())
     return found
 
 
-def transcript(first_line: int, body: list[str]) -> list[Command]:
+def transcript(first_line: int, body: list[str], numbers_vary: bool) -> list[Command]:
     starts = [index for index, text in enumerate(body) if text.startswith("$ ")]
     if starts[:1] != [0]:
         raise ValueError(f"line {first_line}: a console block must begin with '$ '")
@@ -80,20 +82,22 @@ def transcript(first_line: int, body: list[str]) -> list[Command]:
     for start, end in zip(starts, [*starts[1:], len(body)], strict=True):
         last = next((index for index in range(start, end) if not body[index].endswith("\\")), end - 1)
         text = "\n".join(body[start : last + 1]).removeprefix("$ ")
-        commands.append(Command(first_line + start, text, body[last + 1 : end]))
+        commands.append(Command(first_line + start, text, body[last + 1 : end], numbers_vary))
     return commands
 
 
-def normalized(lines: list[str]) -> list[str]:
-    """Drops what differs between runs: ids, numbers with their units, column widths and blank lines."""
-    masked = (QUANTITY.sub("0", KAFKA_ID.sub("ID", UUID.sub("ID", it))) for it in lines)
+def normalized(lines: list[str], numbers_vary: bool) -> list[str]:
+    """Drops what differs between runs: ids, sizes, times, the number of shards, column widths and blank lines."""
+    masked = [QUANTITY.sub("0", KAFKA_ID.sub("ID", UUID.sub("ID", it))) for it in lines]
+    if numbers_vary:
+        masked = [NUMBER.sub("0", it) for it in masked]
     return [" ".join(it.split()) for it in masked if it.strip()]
 
 
-def matches(shown: list[str], printed: list[str]) -> bool:
+def matches(shown: list[str], printed: list[str], numbers_vary: bool) -> bool:
     """In the shown output, `...` stands for any text, and alone on its line for any number of lines."""
     pattern = "".join(
         "(?:.*\n)*?" if it == OMISSION else ".*".join(map(re.escape, it.split(OMISSION))) + "\n"
-        for it in normalized([it.replace(OMISSION, f" {OMISSION} ") for it in shown])
+        for it in normalized([it.replace(OMISSION, f" {OMISSION} ") for it in shown], numbers_vary)
     ).replace(r"\ .*", ".*").replace(r".*\ ", ".*")
-    return re.fullmatch(pattern, "".join(f"{it}\n" for it in normalized(printed))) is not None
+    return re.fullmatch(pattern, "".join(f"{it}\n" for it in normalized(printed, numbers_vary))) is not None

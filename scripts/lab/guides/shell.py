@@ -10,8 +10,10 @@ COMMAND_SECONDS_MAX = 180
 CHECKOUT = Path(__file__).resolve().parents[3]
 SHOWN_DIRECTORY = "/home/user"
 HOSTS = "127.0.0.1 localhost\n" + "".join(f"127.0.0.1{it} kafka{it}\n" for it in range(1, 7))
+# In a user namespace, root would lose its access to a checkout in another user's home directory.
+AS_ROOT = [] if os.geteuid() == 0 else ["--map-root-user"]
 # When the first process of a PID namespace exits, the kernel kills all others.
-UNSHARE = ["unshare", "--map-root-user", "--net", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"]
+UNSHARE = ["unshare", *AS_ROOT, "--net", "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"]
 # SIOCSIFFLAGS with IFF_UP. The command `ip` may be missing.
 LOOPBACK_UP = "import fcntl, socket, struct; fcntl.ioctl(socket.socket(), 0x8914, struct.pack('16sH22x', b'lo', 1))"
 
