@@ -1,4 +1,4 @@
-//! ring plays the kernel here, so that this runs on every machine. scripts/kernel-tls.py tries a real one.
+//! ring plays the kernel here, so that this runs on every machine. scripts/trials/kernel-tls.py tries a real one.
 
 use std::io::Read;
 
