@@ -29,9 +29,18 @@ use crate::shard::hosted::remote::Round;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The partitions of each handover, by their destination and by whether they are internal. A share-partition must finish its writes
-/// before it moves, which it cannot do while its coordinator is held for the same handover.
-type Moves = BTreeMap<(ShardId, bool), Vec<Rc<Hosted>>>;
+/// The partitions of each handover.
+type Moves = BTreeMap<MoveGroup, Vec<Rc<Hosted>>>;
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct MoveGroup {
+    to: ShardId,
+    /// A share-partition must finish its writes before it moves, which it cannot do while its coordinator is held for the same
+    /// handover.
+    is_internal: bool,
+    /// A handover holds all its partitions until the slowest one is ready, so each disk gets its own.
+    directory: usize,
+}
 
 struct Placement {
     shard: Rc<Shard>,
@@ -182,10 +191,12 @@ impl Placement {
                 self.sheds_load(&hosted, to) || hosted.remote.round.get() == Round::Idle;
             if is_due && may_leave && shard.may_hand_over(&hosted) {
                 hosted.load.home.set(Some(home));
-                moves
-                    .entry((to, hosted.is_internal()))
-                    .or_default()
-                    .push(hosted);
+                let group = MoveGroup {
+                    to,
+                    is_internal: hosted.is_internal(),
+                    directory: shard.partitions.storage.directory_of(&hosted),
+                };
+                moves.entry(group).or_default().push(hosted);
             }
         }
         // The control thread then copies each topic once.
@@ -212,11 +223,11 @@ impl Placement {
     async fn carry_out(&self, moves: Moves, size: u16) {
         let shard = &self.shard;
         let mut all = moves.iter();
-        let sheds =
-            all.any(|((to, _), partitions)| partitions.iter().any(|it| self.sheds_load(it, *to)));
+        let sheds = all
+            .any(|(group, partitions)| partitions.iter().any(|it| self.sheds_load(it, group.to)));
         self.is_shedding.set(sheds);
         shard.prepare_handovers(moves.values().flatten()).await;
-        for ((to, _), partitions) in moves {
+        for (MoveGroup { to, .. }, partitions) in moves {
             if self.set.size() != size {
                 partitions.iter().for_each(|it| shard.stay(it, 0));
                 continue;

@@ -1,5 +1,7 @@
 //! Two real shards on one thread. The test plays the control thread, so it can act in the middle of a handover.
 
+mod scrubs;
+
 use std::collections::VecDeque;
 use std::net::{TcpListener, TcpStream};
 use std::pin::pin;
@@ -146,6 +148,13 @@ impl TwoShards {
         let peer = TcpListener::bind("127.0.0.1:0").unwrap();
         peer.set_nonblocking(true).unwrap();
         let image = first_image(peer.local_addr().unwrap().port(), placement);
+        let on_last_disk = PartitionChangeRecord {
+            topic_id: TOPIC,
+            partition_id: 1,
+            directories: Some(vec![TopicId([disks - 1; 16])]),
+            ..Default::default()
+        };
+        let image = image.apply(&[on_last_disk.into()]).unwrap();
         let log_dirs = (0..disks).map(|number| {
             let path = path.join(number.to_string());
             std::fs::create_dir(&path).unwrap();
@@ -445,74 +454,6 @@ fn the_broker_writes_to_a_topic_that_it_has_looked_up_before_a_move() {
         let earlier = node.shards[0].image();
         node.hand_over(FIRST).await;
         node.produce_in(&earlier, FIRST, b"value").await;
-    });
-}
-
-#[test]
-fn a_scrub_reaches_the_end_of_a_partition_that_moves_after_each_step() {
-    on_two_shards(async |node| {
-        let image = node.shards[0].image();
-        for _ in 0..8 {
-            node.produce_in(&image, FIRST, &[7; 500_000]).await;
-        }
-        let progress = |node: &TwoShards, id| node.hosted(id).scrub_progress();
-        let created = progress(node, PARTITIONS[1]).last_pass;
-        assert!(created.is_some(), "a new partition waits for its turn");
-        let size = node.hosted(FIRST).state.borrow().log().size_bytes();
-        let mut checked = 0;
-        while checked == 0 || progress(node, FIRST).pass.is_some() {
-            assert!(checked < size, "the pass began again");
-            timer::sleep(Duration::from_millis(2)).await;
-            checked += u64::from(node.owner(FIRST).maintenance.scrub_step(TOPIC).await);
-            node.hand_over(FIRST).await;
-        }
-        assert_eq!(checked, size);
-
-        // Then a partition that has waited longer gets its turn.
-        if node.owner(FIRST).id == ShardId(0) {
-            node.hand_over(FIRST).await;
-        }
-        node.shards[1].maintenance.scrub_step(TOPIC).await;
-        assert!(progress(node, PARTITIONS[1]).last_pass > created);
-    });
-}
-
-#[test]
-fn a_scrub_reaches_the_end_of_a_partition_whose_segments_change_after_each_step() {
-    on_two_shards(async |node| {
-        let image = node.shards[0].image();
-        for _ in 0..60 {
-            node.produce_in(&image, FIRST, &[7; 64_000]).await;
-        }
-        let size = node.hosted(FIRST).state.borrow().log().size_bytes();
-        let mut checked = 0;
-        while checked == 0 || node.hosted(FIRST).scrub_progress().pass.is_some() {
-            assert!(checked < 2 * size, "the pass began again");
-            timer::sleep(Duration::from_millis(2)).await;
-            checked += u64::from(node.owner(FIRST).maintenance.scrub_step(TOPIC).await);
-            node.hosted(FIRST).end_swap();
-            node.hand_over(FIRST).await;
-        }
-        assert!(checked >= size, "the pass skipped records");
-    });
-}
-
-#[test]
-fn a_handover_that_begins_during_a_scrub_step_makes_it_skip_nothing() {
-    on_two_shards(async |node| {
-        let (shard, hosted) = (node.owner(FIRST), node.hosted(FIRST));
-        for _ in 0..60 {
-            node.produce_in(&shard.image(), FIRST, &[7; 64_000]).await;
-        }
-        while hosted.scrub_progress().pass.is_none() {
-            shard.maintenance.scrub_step(TOPIC).await;
-        }
-        hosted.end_swap();
-        let mut step = pin!(shard.maintenance.scrub_step(TOPIC));
-        assert!(poll_once(&mut step).await.is_none());
-        shard.hold(&hosted);
-        step.await;
-        assert!(hosted.scrub_progress().pass.is_some());
     });
 }
 

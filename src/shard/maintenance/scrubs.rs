@@ -138,7 +138,7 @@ impl Maintenance {
                 .scrub_part(hosted, segment, next_base, from)
                 .await;
         }
-        pass.is_position_stale = hosted.changes() != changes;
+        pass.is_position_stale = !hosted.is_steady(changes);
         if pass.is_position_stale {
             return 0;
         }
@@ -154,7 +154,7 @@ impl Maintenance {
         let all = self.hub.partitions.by_id();
         let is_ready = |it: &&Rc<Hosted>| {
             let has_records = || it.written_segment(|_, _| true).is_some();
-            it.is_in_place() && !it.is_closed() && !it.is_swapping() && has_records()
+            it.is_in_place() && it.is_steady(it.changes()) && has_records()
         };
         let order = |it: &&Rc<Hosted>| {
             let Progress { last_pass, pass } = it.scrub_progress();

@@ -9,7 +9,7 @@ use crate::base::{LeaderEpoch, Offset};
 use crate::io::timer::in_time;
 use crate::node::calls::handover::Step;
 use crate::protocol::records::BatchBuilder;
-use crate::shard::handover::tests::{PARTITIONS, on_two_shards};
+use crate::shard::handover::tests::{PARTITIONS, on_two_shards, on_two_shards_and_disks};
 
 fn placement_of(shard: &Rc<Shard>) -> Rc<Placement> {
     Placement::new(shard, ActiveSet::of(&shard.image()).unwrap())
@@ -100,6 +100,20 @@ fn a_refused_move_is_retried_after_growing_pauses() {
         }
         node.allow(ask).await;
         assert_eq!(node.owner(hosted.id).id, ShardId(1));
+    });
+}
+
+#[test]
+fn partitions_on_different_disks_move_in_separate_handovers() {
+    on_two_shards_and_disks("adaptive", 2, async |node| {
+        node.hand_over(PARTITIONS[1]).await;
+        let all = PARTITIONS.map(|id| node.hosted(id));
+        assert_ne!(all[0].log_dir().path, all[1].log_dir().path);
+        for hosted in &all {
+            hosted.load.home.set(Some(ShardId(1)));
+        }
+        let moves = placement_of(&node.shards[0]).plan_moves(2);
+        assert_eq!(Vec::from_iter(moves.values().map(Vec::len)), [1, 1]);
     });
 }
 

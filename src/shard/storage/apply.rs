@@ -173,12 +173,11 @@ impl Storage {
 
     /// The same in the data directory of one partition.
     pub(crate) fn disk_wait_us_of(&self, hosted: &Hosted) -> u64 {
-        let directory_of = |it: &Hosted| self.directory_index(&it.borrow_log_dir());
-        let directory = directory_of(hosted);
+        let directory = self.directory_of(hosted);
         let open = self.disk_ops.open.borrow();
         let own = open
             .values()
-            .filter(|it| directory_of(&it.hosted) == directory);
+            .filter(|it| self.directory_of(&it.hosted) == directory);
         let journal = self.journals[directory].busy_since_us();
         let oldest_us = own.map(|it| it.at_us).chain(journal).min();
         oldest_us.map_or(0, |at_us| mono_us() - at_us)
@@ -186,8 +185,12 @@ impl Storage {
 
     /// The time of a recent write or sync in the data directory of a partition.
     pub(crate) fn latency_us_of(&self, hosted: &Hosted) -> u64 {
-        let directory = self.directory_index(&hosted.borrow_log_dir());
-        self.queue.latency_us_in(directory)
+        self.queue.latency_us_in(self.directory_of(hosted))
+    }
+
+    /// The index of a partition's data directory.
+    pub(crate) fn directory_of(&self, hosted: &Hosted) -> usize {
+        self.directory_index(&hosted.borrow_log_dir())
     }
 
     fn complete(self: &Rc<Self>, completion: Completion, now_us: u64, effects: &mut Effects) {

@@ -213,7 +213,7 @@ impl Hosted {
     }
 
     /// True if its files are those of the log in memory, and have had no [changes](Hosted::changes) since.
-    fn is_steady(&self, changes: u32) -> bool {
+    pub(crate) fn is_steady(&self, changes: u32) -> bool {
         let is_changing = self.is_swapping() || self.state.borrow().is_truncating();
         self.changes() == changes && !is_changing && !self.is_closed()
     }

@@ -66,7 +66,7 @@ fn a_handover_waits_longer_for_a_partition_on_a_slow_disk() {
         shard.prepare_handovers(&all).await;
         let storage = &shard.partitions.storage;
         for _ in 0..200 {
-            (storage.queue).observe(storage.directory_index(&all[0].log_dir()), 10_000_000);
+            (storage.queue).observe(storage.directory_of(&all[0]), 10_000_000);
         }
         let job = all[0].begin_job().unwrap();
         let control = async {
