@@ -110,9 +110,14 @@ python_clients() {
     fresh python "$recipe" && return
     say "Python clients"
     rm -rf "$deps/python"
-    quietly python python3 -m venv "$deps/python" || return 0
-    quietly python "$deps/python/bin/pip" install --quiet --disable-pip-version-check "${python_packages[@]}" || return 0
-    done_with python "$recipe"
+    present venv || { lacks python "Python has no venv module: install the package python3-venv"; return; }
+    if quietly python python3 -m venv "$deps/python" &&
+        quietly python "$deps/python/bin/pip" install --quiet --disable-pip-version-check "${python_packages[@]}"; then
+        done_with python "$recipe"
+    else
+        # The tests would take an environment without the clients for a complete one.
+        rm -rf "$deps/python" "$deps/stamp-python"
+    fi
 }
 
 node_client() {
@@ -289,7 +294,7 @@ summary() {
     if [[ -n ${DEFERRED_TESTS:-} ]]; then
         sort -u -o "$DEFERRED_TESTS" "$DEFERRED_TESTS"
         deferred=$(wc -l < "$DEFERRED_TESTS")
-        echo "$deferred tests need more than Python, and run with ./scripts/test.sh --all"
+        echo "$deferred tests need more than this run has installed, and run with ./scripts/test.sh --all"
     fi
     awk -v deferred="$deferred" '/^test result: / { passed += $4; failed += $6; ignored += $8 }
          /SKIPPED / { skipped++ }

@@ -18,7 +18,7 @@ started again. At the end, a consumer with read_committed must find every number
 With --power-cuts, the data is on a file system of its own, which loses its power at every other kill. That needs root.
 
 With --broker kafka, Apache Kafka is the broker. That shows whose fault a failure is. The script needs the clients that
-scripts/test.sh installs: run it with .test-deps/python/bin/python. Maven downloads Flink and Spark, about 400 MB.
+scripts/test.sh --all installs: run it with .test-deps/python/bin/python. Maven downloads Flink and Spark, about 400 MB.
 """
 
 import argparse

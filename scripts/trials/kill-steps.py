@@ -15,7 +15,7 @@ In the change `cleaning`, Kafka is killed while it compacts a topic, and Ringlog
 
 Afterwards, the other broker must return all acknowledged records, settings and committed offsets, and must not log an error.
 
-It needs a C compiler, and the clients that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs a C compiler, and the clients that scripts/test.sh --all installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse

@@ -12,7 +12,7 @@ At the end, both the topic and the second file must have every line, and no word
 topic. All of them promise "at least once", so more is allowed; the script prints how much more. With --exactly-once, Streams
 uses transactions, and must count every word of the topic exactly once. With --protocol streams, the broker assigns its tasks.
 
-It needs the clients that scripts/test.sh installs: run it with .test-deps/python/bin/python. Maven downloads Connect
+It needs the clients that scripts/test.sh --all installs: run it with .test-deps/python/bin/python. Maven downloads Connect
 and Streams, unless --jars names their directory.
 """
 

@@ -10,7 +10,7 @@ codecs, and consumer groups of the same three clients read and commit. While Kaf
 At the end, both brokers must return each acknowledged record once, in order, with its offset and time. Topic ids, settings,
 ends of leader epochs, transactions and committed offsets must be kept. After a clean shutdown, Kafka must not log a warning.
 
-It needs the clients that scripts/test.sh installs: run it with .test-deps/python/bin/python.
+It needs the clients that scripts/test.sh --all installs: run it with .test-deps/python/bin/python.
 """
 
 import argparse
