@@ -30,7 +30,7 @@ proofs=(
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:183
     ReplayRestoresRemoved:404
-    DeletionKeepsFirstEntries:191
+    DeletionKeepsFirstEntries:254
     TakenNameLosesRecords:227
     TrimBeforeFiles:53
     HandoverKeepsEntries:4
@@ -41,8 +41,8 @@ proofs=(
     ReplayMissesFiles:15
     ReplayMissesFolder:19
     MissingIsDeleted:27
-    MissingIsSealed:42
-    ReplayOverwritesOthers:54
+    MissingIsSealed:50
+    ReplayOverwritesOthers:63
     ReplayLeavesGap:24
     EntriesProveNothing:76
 )
@@ -67,9 +67,9 @@ adaptive_proofs=(
     ConnectionLeavesUnreadBytes:1
     ConnectionLeavesFetchSession:1
     HandoverDropsShareLocks:1
-    HandoverIgnoresShareWrites:7
+    HandoverIgnoresShareWrites:24
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:18
+    HandoverDropsEndings:25
     CallsOvertakeHandover:1
     HandoverDropsWaitingRequests:2
     HandoverExpiresMembers:1
