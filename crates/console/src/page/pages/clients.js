@@ -75,7 +75,7 @@ function Connections({ clients, total, now_ms }) {
     { title: "Age", kind: "number minor", cell: (client) => since(client.connected_ms) },
     { title: "Idle", kind: "number minor", cell: (client) => since(client.last_request_ms) },
     {
-      title: "Refused",
+      title: "Rejected",
       kind: "prose",
       cell: (client) => client.refusals.map((refusal) => html`<p class="bad">${reasonOf(refusal)}</p>`),
     },

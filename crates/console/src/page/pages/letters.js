@@ -15,7 +15,7 @@ const LETTERS_SHOWN = 100;
 
 const TOPIC_COLUMNS = [
   { title: "Topic", cell: ({ name }) => html`<${Name} text=${name} to=${["letters", name]} />` },
-  { title: "Letters", kind: "number", cell: ({ letters }) => dimmed(letters, count) },
+  { title: "Records", kind: "number", cell: ({ letters }) => dimmed(letters, count) },
 ];
 
 export function LetterTopics() {
