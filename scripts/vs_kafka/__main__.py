@@ -223,13 +223,13 @@ def prepared(options, data, drivers, chosen):
 
 
 def built():
-    subprocess.run(["cargo", "build", "--profile", "dist", "--quiet"], cwd=ROOT, check=True)
+    subprocess.run(["cargo", "build", "--profile", "dist"], cwd=ROOT, check=True)
     return ROOT / "target" / "dist" / "ringlog"
 
 
 def built_floor():
     """Builds the floor benchmark. Its path has a hash, so cargo must report it."""
-    told = subprocess.run(["cargo", "bench", "--bench", "floor", "--profile", "counted", "--no-run", "--quiet",
+    told = subprocess.run(["cargo", "bench", "--bench", "floor", "--profile", "counted", "--no-run",
                            "--message-format", "json"], cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
     artifacts = map(json.loads, told.splitlines())
     return next(Path(each["executable"]) for each in artifacts if each.get("target", {}).get("name") == "floor")
