@@ -67,9 +67,9 @@ adaptive_proofs=(
     ConnectionLeavesUnreadBytes:1
     ConnectionLeavesFetchSession:1
     HandoverDropsShareLocks:1
-    HandoverIgnoresShareWrites:24
+    HandoverIgnoresShareWrites:33
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:25
+    HandoverDropsEndings:33
     CallsOvertakeHandover:1
     HandoverDropsWaitingRequests:2
     HandoverExpiresMembers:1

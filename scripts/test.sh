@@ -109,14 +109,14 @@ python_clients() {
     local recipe="$(python3 --version) ${python_packages[*]}"
     fresh python "$recipe" && return
     say "Python clients"
-    rm -rf "$deps/python"
+    rm -rf "$deps/python" "$deps/stamp-python"
     present venv || { lacks python "Python has no venv module: install the package python3-venv"; return; }
     if quietly python python3 -m venv "$deps/python" &&
         quietly python "$deps/python/bin/pip" install --quiet --disable-pip-version-check "${python_packages[@]}"; then
         done_with python "$recipe"
     else
         # The tests would take an environment without the clients for a complete one.
-        rm -rf "$deps/python" "$deps/stamp-python"
+        rm -rf "$deps/python"
     fi
 }
 

@@ -81,12 +81,17 @@ fn a_scrub_skips_nothing_while_a_truncation_is_pending() {
             shard.maintenance.scrub_step(TOPIC).await;
         }
         node.follow(FIRST);
+        // The truncation begins while this step searches for its place.
+        hosted.end_swap();
+        let mut step = pin!(shard.maintenance.scrub_step(TOPIC));
+        assert!(poll_once(&mut step).await.is_none());
         let _delays_the_truncation = hosted.begin_job();
         let storage = &shard.partitions.storage;
         storage.change(&hosted, |state, effects| {
             state.truncate(Offset(60), effects)
         });
         assert!(hosted.state.borrow().is_truncating());
+        step.await;
         for _ in 0..10 {
             shard.maintenance.scrub_step(TOPIC).await;
         }
