@@ -123,7 +123,7 @@ impl Catalog {
         &self.deleted
     }
 
-    /// Forgets those of these deleted topics that have no segments.
+    /// Removes each given topic from the set of deleted topics, unless it still has segments.
     pub fn forget_emptied(&mut self, topics: &BTreeSet<TopicId>) {
         for topic in topics {
             if !self.has_topic(*topic) {
