@@ -23,7 +23,7 @@ pub(crate) const PAGE: usize = PAGE_BYTES as usize;
 const CLASSES: [(usize, usize); 4] = [
     (PAGE, 64),
     (16 * 1024, 32),
-    (128 * 1024, 64),
+    (128 * 1024, 256),
     (1024 * 1024, 8),
 ];
 
@@ -51,6 +51,8 @@ pub(crate) struct ChunkClass(u8);
 impl ChunkClass {
     pub(crate) const SMALLEST: ChunkClass = ChunkClass(0);
     const LARGEST: ChunkClass = ChunkClass(CLASSES.len() as u8 - 1);
+    /// The class that a tail of small batches grows to.
+    const FULLY_GROWN: ChunkClass = ChunkClass(ChunkClass::LARGEST.0 - 1);
 
     /// The smallest class that holds `bytes`, or else the largest class.
     pub(crate) fn holding(bytes: usize) -> ChunkClass {
@@ -67,7 +69,7 @@ impl ChunkClass {
     /// The class of a tail's next chunk. Only a batch that needs it gets the largest class, because a chunk cannot be freed
     /// before it is full.
     pub(crate) fn grown(self) -> ChunkClass {
-        ChunkClass((self.0 + 1).min(ChunkClass::LARGEST.0 - 1))
+        ChunkClass(self.0 + 1).min(ChunkClass::FULLY_GROWN)
     }
 
     pub(crate) fn bytes(self) -> usize {
@@ -80,6 +82,8 @@ pub struct ChunkPool {
     idle: [ArrayQueue<Memory>; CLASSES.len()],
     held_bytes: AtomicUsize,
     held_bytes_max: usize,
+    /// The highest value of `held_bytes` in the current second.
+    peak_bytes: AtomicUsize,
     /// The size of all chunks that are not full yet, without the smallest ones.
     open_bytes: AtomicUsize,
     /// The size of the chunks that tails have released, but that readers still hold.
@@ -92,11 +96,18 @@ pub struct ChunkPool {
 impl ChunkPool {
     /// A pool whose chunks should not hold more than `held_bytes_max`; see [`Self::is_over`].
     pub fn new(held_bytes_max: usize) -> Arc<ChunkPool> {
-        let idle_bytes_max = (held_bytes_max / 4).max(HUGE_PAGE);
+        let idle = CLASSES.map(|(size, keep)| {
+            let bytes_max = match size == ChunkClass::FULLY_GROWN.bytes() {
+                true => held_bytes_max.max(HUGE_PAGE),
+                false => usual_idle_bytes(held_bytes_max),
+            };
+            ArrayQueue::new(keep.min(bytes_max / size))
+        });
         Arc::new(ChunkPool {
-            idle: CLASSES.map(|(size, keep)| ArrayQueue::new(keep.min(idle_bytes_max / size))),
+            idle,
             held_bytes: AtomicUsize::new(0),
             held_bytes_max,
+            peak_bytes: AtomicUsize::new(0),
             open_bytes: AtomicUsize::new(0),
             pinned_bytes: AtomicUsize::new(0),
             appended_bytes: AtomicUsize::new(0),
@@ -172,8 +183,14 @@ impl ChunkPool {
     pub fn begin_second(&self) {
         let appended = self.appended_bytes.swap(0, Ordering::Relaxed);
         self.last_second_bytes.store(appended, Ordering::Relaxed);
+        // Partitions that share a journal write their segments, and so free their chunks, at about the same time. They need that
+        // memory again before the next such write, and it does not raise the peak.
+        let held = self.held_bytes();
+        let peak = self.peak_bytes.swap(held, Ordering::Relaxed);
+        let needed = usual_idle_bytes(self.held_bytes_max).max(peak.saturating_sub(held));
+        let kept = needed.min(IDLE_SECONDS * appended);
         for (idle, (size, _)) in self.idle.iter().zip(CLASSES) {
-            while idle.len() * size > IDLE_SECONDS * appended && idle.pop().is_some() {}
+            while idle.len() * size > kept && idle.pop().is_some() {}
         }
     }
 
@@ -181,7 +198,10 @@ impl ChunkPool {
         let memory = self.idle[class.0 as usize]
             .pop()
             .unwrap_or_else(|| self.new_memory(class));
-        self.held_bytes.fetch_add(class.bytes(), Ordering::Relaxed);
+        let held = self.held_bytes.fetch_add(class.bytes(), Ordering::Relaxed) + class.bytes();
+        if held > self.peak_bytes.load(Ordering::Relaxed) {
+            self.peak_bytes.store(held, Ordering::Relaxed);
+        }
         let chunk = Chunk {
             memory: Some(memory),
             home: self.clone(),
@@ -243,6 +263,11 @@ impl ChunkPool {
         // If the queue is full, it returns the memory, which is then freed.
         drop(self.idle[memory.class().0 as usize].push(memory));
     }
+}
+
+/// The idle memory of one class that a busy pool keeps even if its use is constant.
+fn usual_idle_bytes(target_bytes: usize) -> usize {
+    (target_bytes / 4).max(HUGE_PAGE)
 }
 
 impl fmt::Debug for ChunkPool {
@@ -445,14 +470,41 @@ mod tests {
         }
     }
 
+    /// Holds this much memory of a class at once, and frees it again.
+    fn use_briefly(pool: &Arc<ChunkPool>, class: ChunkClass, bytes: usize) {
+        let chunks = (0..bytes / class.bytes()).map(|_| pool.take(class));
+        drop(Vec::from_iter(chunks));
+    }
+
+    /// Ends a second with a throughput that justifies all idle chunks. Returns their size.
+    fn idle_bytes_after_busy_second(pool: &ChunkPool) -> usize {
+        pool.appended_bytes.store(1 << 30, Ordering::Relaxed);
+        pool.begin_second();
+        let classes = pool.idle.iter().zip(CLASSES);
+        classes.map(|(idle, (size, _))| idle.len() * size).sum()
+    }
+
     #[test]
-    fn idle_chunks_use_at_most_half_of_the_target() {
+    fn idle_chunks_use_at_most_half_of_the_target_while_the_use_is_constant() {
         for target in [16 << 20, 32 << 20] {
             let pool = ChunkPool::new(target);
-            let sizes = pool.idle.iter().zip(CLASSES).skip(2);
-            let large: usize = sizes.map(|(idle, (size, _))| idle.capacity() * size).sum();
-            assert!(large <= target / 2, "{large}");
+            use_briefly(&pool, ChunkClass::FULLY_GROWN, 2 * target);
+            use_briefly(&pool, ChunkClass::LARGEST, 2 * target);
+            assert!(idle_bytes_after_busy_second(&pool) <= target + target / 4);
+            assert!(idle_bytes_after_busy_second(&pool) <= target / 2);
         }
+    }
+
+    #[test]
+    fn chunks_that_are_freed_together_stay_while_each_second_needs_them() {
+        const SWING: usize = 24 << 20;
+        let pool = ChunkPool::new(32 << 20);
+        for _ in 0..3 {
+            use_briefly(&pool, ChunkClass::FULLY_GROWN, SWING);
+            let idle = idle_bytes_after_busy_second(&pool);
+            assert!((SWING..SWING + HUGE_PAGE).contains(&idle), "{idle}");
+        }
+        assert_eq!(idle_bytes_after_busy_second(&pool), 8 << 20);
     }
 
     #[test]
