@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf, absolute};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tokio::sync::Semaphore;
+
 use super::checkpoints::{Checkpoints, PartitionCheckpoint};
 use super::journal_folder::{self, JournalFolder};
 use super::leaderless::LeaderlessReplicas;
@@ -16,6 +18,7 @@ use super::used_producer_ids::UsedProducerIds;
 use crate::base::{MonoMs, ProducerId, ShardId, TopicId, TopicPartition};
 use crate::io::files::{is_shortage, remove_file};
 use crate::io::spare_space;
+use crate::limits::SHARED_WRITE_BACKS;
 use crate::log::files::{LOG_START_OFFSETS, META_PROPERTIES, future_directory};
 use crate::metadata::{ClusterImage, INCOMPLETE, LOST, is_named};
 
@@ -33,6 +36,9 @@ pub struct LogDir {
     /// The records of all shards that may be only in the page cache.
     #[doc(hidden)]
     pub buffered_bytes: AtomicU64,
+    /// The turns to write these records back that any shard may take.
+    #[doc(hidden)]
+    pub shared_write_backs: Arc<Semaphore>,
     unreplayed: Mutex<BTreeSet<TopicPartition>>,
     leftovers: Mutex<Vec<PathBuf>>,
     spare_turn: Mutex<Option<(TopicPartition, MonoMs)>>,
@@ -65,6 +71,7 @@ impl LogDir {
             unreplayed: Mutex::new(journal_folder::left(path)),
             journal_folder: JournalFolder::of(path),
             buffered_bytes: AtomicU64::default(),
+            shared_write_backs: Arc::new(Semaphore::new(SHARED_WRITE_BACKS)),
             leftovers: Mutex::default(),
             spare_turn: Mutex::default(),
             producer_ids: UsedProducerIds::read(path),

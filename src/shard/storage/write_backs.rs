@@ -6,8 +6,10 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::base::TopicId;
 use crate::io::timer::in_time;
@@ -15,24 +17,34 @@ use crate::limits::{
     BUFFERED_RETRY_MS, BUFFERED_WAIT_MS_MAX, DIRECTORY_BUFFERED_BYTES_MAX, WRITE_BACK_BYTES_MIN,
     WRITE_BACKS_AT_ONCE,
 };
+use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::storage::Storage;
 
-/// The turns of each data directory, by its id.
+/// A shard's turns in each data directory, by the directory's id.
 #[derive(Default)]
-pub(super) struct WriteBacks(RefCell<BTreeMap<TopicId, Rc<Semaphore>>>);
+pub(super) struct WriteBacks(RefCell<BTreeMap<TopicId, Arc<Semaphore>>>);
 
 impl WriteBacks {
-    fn turns(&self, log_dir: TopicId) -> Rc<Semaphore> {
-        let new = || Rc::new(Semaphore::new(WRITE_BACKS_AT_ONCE));
-        self.0
-            .borrow_mut()
-            .entry(log_dir)
-            .or_insert_with(new)
-            .clone()
+    /// Waits for one of the shard's turns. If the disk has fallen behind, the turn is exchanged for one that all shards share, which
+    /// lets the next partition start immediately.
+    async fn take_turn(&self, log_dir: &LogDir) -> OwnedSemaphorePermit {
+        let new = || Arc::new(Semaphore::new(WRITE_BACKS_AT_ONCE));
+        let turns = (self.0.borrow_mut().entry(log_dir.id).or_insert_with(new)).clone();
+        let own = turns.acquire_owned().await.expect("it is never closed");
+        if !is_filling(log_dir) {
+            return own;
+        }
+        let shared = log_dir.shared_write_backs.clone();
+        shared.try_acquire_owned().unwrap_or(own)
     }
+}
+
+/// True if the page cache receives records faster than the disk writes them.
+fn is_filling(log_dir: &LogDir) -> bool {
+    log_dir.buffered_bytes.load(Relaxed) >= DIRECTORY_BUFFERED_BYTES_MAX / 2
 }
 
 pub(super) fn needs_write_back(hosted: &Hosted) -> bool {
@@ -66,7 +78,7 @@ impl Storage {
 
     /// Syncs a partition if its waypoints need that, or if the page cache is filling up.
     pub(super) fn write_back_if_due(self: &Rc<Self>, hosted: &Rc<Hosted>) {
-        let is_filling = hosted.buffered_in_directory() >= DIRECTORY_BUFFERED_BYTES_MAX / 2;
+        let is_filling = is_filling(&hosted.borrow_log_dir());
         if is_filling || self.recovery_points.lacks_sync(&hosted.state.borrow()) {
             self.queue_write_back(hosted);
         }
@@ -80,8 +92,7 @@ impl Storage {
     }
 
     async fn write_back(self: Rc<Self>, hosted: Rc<Hosted>) {
-        let turns = self.write_backs.turns(hosted.log_dir().id);
-        let _turn = turns.acquire().await;
+        let _turn = self.write_backs.take_turn(&hosted.log_dir()).await;
         if hosted.tenure.get() == Tenure::Own && needs_write_back(&hosted) {
             self.change(&hosted, Partition::sync_for_waypoint);
             // Under load, the next sync may be wanted as soon as this one ends.
@@ -98,5 +109,33 @@ impl Storage {
         }
         hosted.count_buffered();
         hosted.awaits_write_back.set(false);
+    }
+}
+
+#[cfg(all(test, not(feature = "sim")))]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+    use crate::limits::SHARED_WRITE_BACKS;
+
+    fn free_turns(shard: &WriteBacks, log_dir: &LogDir) -> Vec<OwnedSemaphorePermit> {
+        std::iter::from_fn(|| shard.take_turn(log_dir).now_or_never()).collect()
+    }
+
+    #[test]
+    fn shards_share_additional_turns_while_the_disk_is_behind() {
+        let directory = tempfile::tempdir().unwrap();
+        let log_dir = LogDir::read(TopicId([1; 16]), directory.path(), false);
+        let [first, second] = <[WriteBacks; 2]>::default();
+        let all = WRITE_BACKS_AT_ONCE + SHARED_WRITE_BACKS;
+        assert_eq!(free_turns(&first, &log_dir).len(), WRITE_BACKS_AT_ONCE);
+
+        (log_dir.buffered_bytes).store(DIRECTORY_BUFFERED_BYTES_MAX / 2, Relaxed);
+        let turns = free_turns(&first, &log_dir);
+        assert_eq!(turns.len(), all);
+        assert_eq!(free_turns(&second, &log_dir).len(), WRITE_BACKS_AT_ONCE);
+        drop(turns);
+        assert_eq!(free_turns(&second, &log_dir).len(), all);
     }
 }

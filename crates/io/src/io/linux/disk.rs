@@ -34,6 +34,16 @@ pub fn keep_open(files: &[Arc<File>]) -> io::Result<()> {
     }
 }
 
+/// Lets `count` more blocking file operations of the current shard run at the same time. The kernel starts threads only on demand.
+#[doc(hidden)]
+pub fn add_workers(count: usize) -> io::Result<()> {
+    match &*reactor::current() {
+        Reactor::Ring(ring) => ring.add_workers(count as u32).map(drop),
+        // Each data directory has its own threads for writes and for syncs.
+        Reactor::Epoll(_) => Ok(()),
+    }
+}
+
 /// The file operations of one shard. It stays on the shard's thread.
 pub struct DiskRing {
     ops: Rc<Ops>,

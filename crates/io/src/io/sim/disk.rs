@@ -19,6 +19,12 @@ pub fn keep_open(_files: &[Arc<std::fs::File>]) -> io::Result<()> {
     Ok(())
 }
 
+/// Simulated operations need no threads.
+#[doc(hidden)]
+pub fn add_workers(_count: usize) -> io::Result<()> {
+    Ok(())
+}
+
 /// The file operations of one shard.
 #[derive(Default, Debug)]
 pub struct DiskRing {

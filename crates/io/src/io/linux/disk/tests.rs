@@ -176,3 +176,15 @@ fn a_file_is_created_once_and_opened_again_where_it_was() {
         io::ErrorKind::NotFound
     );
 }
+
+#[test]
+fn added_workers_raise_the_limit_of_the_kernel() {
+    run_on_shard(|| async {
+        if let Reactor::Ring(ring) = &*reactor::current() {
+            let before = ring.add_workers(0).unwrap();
+            add_workers(9).unwrap();
+            assert!(before > 0);
+            assert_eq!(ring.add_workers(0).unwrap(), before + 9);
+        }
+    });
+}

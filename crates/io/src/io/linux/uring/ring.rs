@@ -95,6 +95,17 @@ impl Ring {
         state.uring.submitter().register_files(descriptors)
     }
 
+    /// Raises the number of kernel threads that may run this thread's file operations. Returns the previous limit.
+    pub(in crate::io::linux) fn add_workers(&self, count: u32) -> io::Result<u32> {
+        let state = self.0.borrow();
+        let submitter = state.uring.submitter();
+        // The first limit is that for files. A 0 changes nothing, and the kernel returns the previous limits.
+        let mut limits = [0; 2];
+        submitter.register_iowq_max_workers(&mut limits)?;
+        submitter.register_iowq_max_workers(&mut [limits[0].saturating_add(count), 0])?;
+        Ok(limits[0])
+    }
+
     pub(in crate::io::linux) fn watch(
         &self,
         fd: RawFd,
