@@ -112,7 +112,8 @@ profdata() {
 compile_with_pgo() {
     # Zig's linker rejects the option with which rustc adds the profiler's runtime.
     RUSTFLAGS="${RUSTFLAGS:-} -Cprofile-generate -Clinker=rust-lld" compile "$@"
-    # If the training fails, nobody must mistake this binary for the result.
+    # If the training fails, nobody must mistake this binary for the result. An earlier build may have left a link to the same file.
+    rm -f "$target/ringlog-instrumented"
     mv "$target/$1-unknown-linux-musl/$2/ringlog" "$target/ringlog-instrumented"
     PYTHONPATH=scripts python3 -B -m lab.train_pgo --broker "$target/ringlog-instrumented" --directory "$target" "$work/profiles"
     "$(profdata)" merge --output "$work/ringlog.profdata" "$work/profiles"
