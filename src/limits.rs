@@ -193,7 +193,7 @@ pub(crate) const DIRECTORY_BUFFERED_BYTES_MAX: u64 = 1 << 30;
 pub(crate) const BUFFERED_RETRY_MS: u64 = 20;
 pub(crate) const BUFFERED_WAIT_MS_MAX: u64 = 2_000;
 
-/// The write-backs of a shard in one data directory. Each occupies a worker of the ring, which has four for each core of the host.
+/// The write-backs of a shard in one data directory. Each occupies a worker of the ring, which may have as few as eight.
 /// Writes need these workers, too.
 pub(crate) const WRITE_BACKS_AT_ONCE: usize = 3;
 

@@ -11,7 +11,6 @@ use crate::io::backend::{self, Backend, Choice, Seat};
 use crate::io::checks::HostError;
 use crate::io::disk;
 use crate::io::executor::spawn_shard_at;
-use crate::limits::SHARED_WRITE_BACKS;
 use crate::metadata::config::BrokerConfig;
 use crate::shard;
 use crate::shard::start::ShardStart;
@@ -65,12 +64,6 @@ pub(super) fn spawn(
                 target: "ringlog::boot", %why,
                 "cannot register the locks of the data directories with io_uring: after a kill, run `ringlog log replay` before \
                  Kafka opens them, or set ringlog.io=epoll"
-            );
-        }
-        if let Err(why) = disk::add_workers(SHARED_WRITE_BACKS * locks.len()) {
-            tracing::warn!(
-                target: "ringlog::boot", %why,
-                "cannot raise the number of io_uring workers: with ringlog.durability=write, syncs to a slow disk may delay writes"
             );
         }
         teller.tell_start();

@@ -119,7 +119,7 @@ impl Storage {
             queue: queue::DiskQueue::new(journals.len()),
             disk_ops: Default::default(),
             syncs: Default::default(),
-            write_backs: Default::default(),
+            write_backs: write_backs::WriteBacks::of_this_shard(start.shards),
             founding: start
                 .log_dirs
                 .iter()

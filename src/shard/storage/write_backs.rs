@@ -12,10 +12,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::base::TopicId;
+use crate::io::disk;
 use crate::io::timer::in_time;
 use crate::limits::{
-    BUFFERED_RETRY_MS, BUFFERED_WAIT_MS_MAX, DIRECTORY_BUFFERED_BYTES_MAX, WRITE_BACK_BYTES_MIN,
-    WRITE_BACKS_AT_ONCE,
+    BUFFERED_RETRY_MS, BUFFERED_WAIT_MS_MAX, DIRECTORY_BUFFERED_BYTES_MAX, SHARED_WRITE_BACKS,
+    WRITE_BACK_BYTES_MIN, WRITE_BACKS_AT_ONCE,
 };
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
@@ -23,22 +24,56 @@ use crate::shard::calls::spawn;
 use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::storage::Storage;
 
-/// A shard's turns in each data directory, by the directory's id.
-#[derive(Default)]
-pub(super) struct WriteBacks(RefCell<BTreeMap<TopicId, Arc<Semaphore>>>);
+/// The turns of one shard.
+pub(super) struct WriteBacks {
+    /// Its own turns in each data directory, by the directory's id.
+    own: RefCell<BTreeMap<TopicId, Arc<Semaphore>>>,
+    /// Each shared turn needs one of these, so that writes do not have to wait for a worker.
+    spare_workers: Arc<Semaphore>,
+}
+
+/// A write-back may run for as long as this exists.
+struct Turn {
+    _permit: OwnedSemaphorePermit,
+    _worker: Option<OwnedSemaphorePermit>,
+}
 
 impl WriteBacks {
-    /// Waits for one of the shard's turns. If the disk has fallen behind, the turn is exchanged for one that all shards share, which
-    /// lets the next partition start immediately.
-    async fn take_turn(&self, log_dir: &LogDir) -> OwnedSemaphorePermit {
-        let new = || Arc::new(Semaphore::new(WRITE_BACKS_AT_ONCE));
-        let turns = (self.0.borrow_mut().entry(log_dir.id).or_insert_with(new)).clone();
-        let own = turns.acquire_owned().await.expect("it is never closed");
-        if !is_filling(log_dir) {
-            return own;
+    /// The turns of the current shard, which is one of `shards`.
+    pub(super) fn of_this_shard(shards: usize) -> WriteBacks {
+        // If the kernel's limit is unknown, no worker counts as spare.
+        let spare = disk::limit_workers(shards, SHARED_WRITE_BACKS as u32).unwrap_or(0);
+        WriteBacks::new(spare as usize)
+    }
+
+    fn new(spare_workers: usize) -> WriteBacks {
+        WriteBacks {
+            own: RefCell::default(),
+            spare_workers: Arc::new(Semaphore::new(spare_workers)),
         }
-        let shared = log_dir.shared_write_backs.clone();
-        shared.try_acquire_owned().unwrap_or(own)
+    }
+
+    /// Waits for one of the shard's turns. If the disk has fallen behind, that turn is exchanged for a shared one, which lets the next
+    /// partition start immediately.
+    async fn take_turn(&self, log_dir: &LogDir) -> Turn {
+        let new = || Arc::new(Semaphore::new(WRITE_BACKS_AT_ONCE));
+        let turns = (self.own.borrow_mut().entry(log_dir.id).or_insert_with(new)).clone();
+        let own = Turn {
+            _permit: turns.acquire_owned().await.expect("it is never closed"),
+            _worker: None,
+        };
+        self.take_shared_turn(log_dir).unwrap_or(own)
+    }
+
+    fn take_shared_turn(&self, log_dir: &LogDir) -> Option<Turn> {
+        if !is_filling(log_dir) {
+            return None;
+        }
+        let take = |permits: &Arc<Semaphore>| permits.clone().try_acquire_owned().ok();
+        Some(Turn {
+            _worker: Some(take(&self.spare_workers)?),
+            _permit: take(&log_dir.shared_write_backs)?,
+        })
     }
 }
 
@@ -117,9 +152,8 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
-    use crate::limits::SHARED_WRITE_BACKS;
 
-    fn free_turns(shard: &WriteBacks, log_dir: &LogDir) -> Vec<OwnedSemaphorePermit> {
+    fn free_turns(shard: &WriteBacks, log_dir: &LogDir) -> Vec<Turn> {
         std::iter::from_fn(|| shard.take_turn(log_dir).now_or_never()).collect()
     }
 
@@ -127,7 +161,7 @@ mod tests {
     fn shards_share_additional_turns_while_the_disk_is_behind() {
         let directory = tempfile::tempdir().unwrap();
         let log_dir = LogDir::read(TopicId([1; 16]), directory.path(), false);
-        let [first, second] = <[WriteBacks; 2]>::default();
+        let [first, second] = [SHARED_WRITE_BACKS; 2].map(WriteBacks::new);
         let all = WRITE_BACKS_AT_ONCE + SHARED_WRITE_BACKS;
         assert_eq!(free_turns(&first, &log_dir).len(), WRITE_BACKS_AT_ONCE);
 
@@ -137,5 +171,8 @@ mod tests {
         assert_eq!(free_turns(&second, &log_dir).len(), WRITE_BACKS_AT_ONCE);
         drop(turns);
         assert_eq!(free_turns(&second, &log_dir).len(), all);
+
+        let with_one_spare_worker = free_turns(&WriteBacks::new(1), &log_dir);
+        assert_eq!(with_one_spare_worker.len(), WRITE_BACKS_AT_ONCE + 1);
     }
 }

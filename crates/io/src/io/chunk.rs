@@ -184,7 +184,7 @@ impl ChunkPool {
         let appended = self.appended_bytes.swap(0, Ordering::Relaxed);
         self.last_second_bytes.store(appended, Ordering::Relaxed);
         // Partitions that share a journal write their segments, and so free their chunks, at about the same time. They need that
-        // memory again before the next such write, and it does not raise the peak.
+        // memory again before the next such write.
         let held = self.held_bytes();
         let peak = self.peak_bytes.swap(held, Ordering::Relaxed);
         let needed = usual_idle_bytes(self.held_bytes_max).max(peak.saturating_sub(held));

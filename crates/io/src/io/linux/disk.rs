@@ -15,12 +15,16 @@ use std::task::{Context, Poll, Waker};
 
 use super::operation::{FileCall, FileCallKind, Sink, Wait};
 use super::reactor::{self, Reactor};
+use super::threads::PROCESS_LIMIT;
 use crate::io::chunk::{PAGE, WritePiece};
 pub use crate::io::disk_op::{Completion, OpId};
 use crate::io::segment_file::SegmentFile;
 
 /// Short writes without progress after which a write fails. A full disk returns its error on the second attempt.
 const STALLS_MAX: u32 = 3;
+
+/// The io_uring workers that a shard may always have. They are part of the threads that the manual asks operators to allow.
+const WORKERS_MIN: u32 = 8;
 
 /// Keeps these files open, and so their OFD locks held, until all writes of the current shard have completed. That may be long after
 /// the process was killed. Call it once, before the shard's first write.
@@ -34,14 +38,25 @@ pub fn keep_open(files: &[Arc<File>]) -> io::Result<()> {
     }
 }
 
-/// Lets `count` more blocking file operations of the current shard run at the same time. The kernel starts threads only on demand.
+/// Limits the threads for the file operations of the current shard, which is one of `shards`. Returns how many of them, up to `spare`,
+/// may be kept busy for long without delaying other operations.
 #[doc(hidden)]
-pub fn add_workers(count: usize) -> io::Result<()> {
-    match &*reactor::current() {
-        Reactor::Ring(ring) => ring.add_workers(count as u32).map(drop),
-        // Each data directory has its own threads for writes and for syncs.
-        Reactor::Epoll(_) => Ok(()),
-    }
+pub fn limit_workers(shards: usize, spare: u32) -> io::Result<u32> {
+    let reactor = reactor::current();
+    let Reactor::Ring(ring) = &*reactor else {
+        // Each data directory has separate threads for writes and for syncs.
+        return Ok(spare);
+    };
+    let workers = workers(ring.limit_workers(0)?, spare, shards, *PROCESS_LIMIT);
+    ring.limit_workers(workers)?;
+    Ok(spare.min(workers - WORKERS_MIN))
+}
+
+/// The kernel's `default` is four for each core of the host, whatever the process may use. Workers start on demand, and a slow disk
+/// keeps all of them busy. So those beyond the minimum get at most an eighth of the process limit.
+fn workers(default: u32, spare: u32, shards: usize, process_limit: u64) -> u32 {
+    let allowed = u64::from(WORKERS_MIN) + process_limit / 8 / shards as u64;
+    u64::from(default.max(WORKERS_MIN + spare)).min(allowed) as u32
 }
 
 /// The file operations of one shard. It stays on the shard's thread.

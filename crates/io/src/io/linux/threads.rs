@@ -20,13 +20,16 @@ const IDLE_MAX: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
 /// A thread without work releases its free memory after this time, by which the results of its jobs have usually been freed.
 const RELEASE_AFTER: Duration = Duration::from_secs(1);
 
-/// The threads that the process may still start beside the first one of each kind. They only make work faster, so they get a
-/// quarter of its limit, and leave the rest for those that it cannot do without.
-static EXTRAS_LEFT: LazyLock<AtomicU64> = LazyLock::new(|| {
+/// The threads that the process was allowed to start when it began.
+pub(super) static PROCESS_LIMIT: LazyLock<u64> = LazyLock::new(|| {
     let of_user = Resource::NPROC.get().map_or(u64::MAX, |(soft, _)| soft);
     let of_group = cgroup::threads_left(Path::new("/")).unwrap_or(u64::MAX);
-    AtomicU64::new(of_user.min(of_group) / 4)
+    of_user.min(of_group)
 });
+
+/// The threads that the process may still start beside the first one of each kind. They only make work faster, so they get a
+/// quarter of its limit, and leave the rest for those that it cannot do without.
+static EXTRAS_LEFT: LazyLock<AtomicU64> = LazyLock::new(|| AtomicU64::new(*PROCESS_LIMIT / 4));
 
 pub(super) type Job = Box<dyn FnOnce() + Send>;
 

@@ -21,8 +21,8 @@ pub fn keep_open(_files: &[Arc<std::fs::File>]) -> io::Result<()> {
 
 /// Simulated operations need no threads.
 #[doc(hidden)]
-pub fn add_workers(_count: usize) -> io::Result<()> {
-    Ok(())
+pub fn limit_workers(_shards: usize, spare: u32) -> io::Result<u32> {
+    Ok(spare)
 }
 
 /// The file operations of one shard.

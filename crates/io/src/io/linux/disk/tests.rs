@@ -178,13 +178,28 @@ fn a_file_is_created_once_and_opened_again_where_it_was() {
 }
 
 #[test]
-fn added_workers_raise_the_limit_of_the_kernel() {
+fn workers_stay_within_the_process_limit() {
+    // The kernel's default, the shards, the process limit, and the expected workers of a shard.
+    for (default, shards, limit, expected) in [
+        (8, 2, u64::MAX, 17),
+        (128, 32, u64::MAX, 128),
+        (8, 1, 48, 14),
+        (128, 32, 32 * 16 + 32, 10),
+        (4, 1, 0, 8),
+    ] {
+        assert_eq!(workers(default, 9, shards, limit), expected, "{limit}");
+    }
+}
+
+#[test]
+fn the_kernel_gets_the_limit_of_workers() {
     run_on_shard(|| async {
         if let Reactor::Ring(ring) = &*reactor::current() {
-            let before = ring.add_workers(0).unwrap();
-            add_workers(9).unwrap();
-            assert!(before > 0);
-            assert_eq!(ring.add_workers(0).unwrap(), before + 9);
+            ring.limit_workers(2).unwrap();
+            let spare = limit_workers(1, 9).unwrap();
+            assert_eq!(ring.limit_workers(0).unwrap(), WORKERS_MIN + spare);
+            assert_eq!(limit_workers(usize::MAX, 9).unwrap(), 0);
+            assert_eq!(ring.limit_workers(0).unwrap(), WORKERS_MIN);
         }
     });
 }

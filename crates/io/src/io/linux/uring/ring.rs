@@ -95,14 +95,12 @@ impl Ring {
         state.uring.submitter().register_files(descriptors)
     }
 
-    /// Raises the number of kernel threads that may run this thread's file operations. Returns the previous limit.
-    pub(in crate::io::linux) fn add_workers(&self, count: u32) -> io::Result<u32> {
+    /// Sets the number of kernel threads that may run this thread's file operations, unless `count` is 0. Returns the previous limit.
+    pub(in crate::io::linux) fn limit_workers(&self, count: u32) -> io::Result<u32> {
+        // The second limit is that for sockets, which stays.
+        let mut limits = [count, 0];
         let state = self.0.borrow();
-        let submitter = state.uring.submitter();
-        // The first limit is that for files. A 0 changes nothing, and the kernel returns the previous limits.
-        let mut limits = [0; 2];
-        submitter.register_iowq_max_workers(&mut limits)?;
-        submitter.register_iowq_max_workers(&mut [limits[0].saturating_add(count), 0])?;
+        (state.uring.submitter()).register_iowq_max_workers(&mut limits)?;
         Ok(limits[0])
     }
 
