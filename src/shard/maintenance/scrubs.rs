@@ -5,19 +5,22 @@
 //! replica then [steps aside](crate::shard::replicas::aside) and copies the records again.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{MonoMs, Offset, TopicId};
 use crate::io::clock;
+use crate::io::files::is_shortage;
 use crate::io::timer::sleep;
 use crate::io::{blocking, random};
 use crate::limits::{SCRUB_CHECK_MS_MAX, SCRUB_STEP_BYTES};
 use crate::log::Segment;
 use crate::log::files::{DAMAGED, parse_damage};
-use crate::log::scrub::{Pass, Progress, start_of};
+use crate::log::scrub::{Pass, Place, Progress, start_of};
 use crate::shard::hosted::Hosted;
 use crate::shard::maintenance::Maintenance;
+use crate::shard::storage::apply::SPACE_RETRY;
 
 impl Maintenance {
     /// Runs for as long as the shard does. After a start it begins with a random topic, so that brokers that restart often check
@@ -39,7 +42,7 @@ impl Maintenance {
     }
 
     /// Checks the places where damage was found before the start. The files may have been restored since.
-    async fn look_again(self: &Rc<Self>) {
+    pub(crate) async fn look_again(self: &Rc<Self>) {
         for hosted in self.hub.partitions.all() {
             let path = hosted.directory().join(DAMAGED);
             let known = blocking::background(move || std::fs::read_to_string(path)).await;
@@ -50,29 +53,43 @@ impl Maintenance {
                 let position = last.entry(base).or_insert(place.position);
                 *position = place.position.max(*position);
             }
+            let mut is_complete = true;
             for (base, last) in last {
-                self.look_through(&hosted, base, last).await;
+                is_complete &= self.look_through(&hosted, base, last).await.is_ok();
             }
-            hosted.note_damages().await;
+            // A segment that could not be opened is not known to be repaired.
+            if is_complete {
+                hosted.note_damages().await;
+            }
         }
     }
 
     /// Checks a segment from its start to a position.
-    async fn look_through(self: &Rc<Self>, hosted: &Rc<Hosted>, base: Offset, last: u32) {
+    async fn look_through(
+        self: &Rc<Self>,
+        hosted: &Rc<Hosted>,
+        base: Offset,
+        last: u32,
+    ) -> io::Result<()> {
         let found = hosted.written_segment(|it, _| it == base);
         let Some((segment, next_base)) = found else {
-            return;
+            return Ok(());
         };
         let (changes, end) = (hosted.changes(), segment.size_bytes);
         let mut next = Some(start_of(&segment));
         while let Some(from) = next.filter(|it| it.position <= last && it.position < end)
             && hosted.changes() == changes
         {
-            next = self
+            match self
                 .storage
                 .scrub_part(hosted, segment, next_base, from)
-                .await;
+                .await
+            {
+                Err(error) if is_shortage(&error) => sleep(SPACE_RETRY).await,
+                checked => next = checked?,
+            }
         }
+        Ok(())
     }
 
     /// The time until the next step, after one of `checked` bytes. All segments have their turn in `ringlog.scrub.interval.ms`.
@@ -131,22 +148,18 @@ impl Maintenance {
             Some(place) => place,
             None => start_of(&segment),
         };
-        let mut end = None;
+        let mut checked = Ok(None);
         if hosted.changes() == changes {
-            end = self
+            checked = self
                 .storage
                 .scrub_part(hosted, segment, next_base, from)
                 .await;
         }
-        pass.is_position_stale = !hosted.is_steady(changes);
-        if pass.is_position_stale {
+        if !hosted.is_steady(changes) {
+            pass.is_position_stale = true;
             return 0;
         }
-        (pass.segment, pass.place) = match end {
-            Some(end) if end.position < segment.size_bytes => (segment.base_offset, Some(end)),
-            _ => (segment.base_offset.next(), None),
-        };
-        end.map_or(0, |end| end.position.saturating_sub(from.position))
+        advance(pass, &segment, from, checked)
     }
 
     /// The partition whose last pass is the oldest. Among equals, a pass that has begun continues, and the others take turns by id.
@@ -167,4 +180,60 @@ impl Maintenance {
 /// The written part of the next segment of a pass, with the offset after it.
 fn next_segment(hosted: &Hosted, pass: &Pass) -> Option<(Segment, Offset)> {
     hosted.written_segment(|base, _| (pass.segment..pass.end).contains(&base))
+}
+
+/// Moves a pass beyond the part of `segment` that was checked from `from` on. Returns the size of that part.
+fn advance(
+    pass: &mut Pass,
+    segment: &Segment,
+    from: Place,
+    checked: io::Result<Option<Place>>,
+) -> u32 {
+    let end = match checked {
+        Err(error) if is_shortage(&error) => return 0,
+        // A file that can never be opened must not stop the checks of all others.
+        checked => checked.unwrap_or(None),
+    };
+    pass.is_position_stale = false;
+    (pass.segment, pass.place) = match end {
+        Some(end) if end.position < segment.size_bytes => (segment.base_offset, Some(end)),
+        _ => (segment.base_offset.next(), None),
+    };
+    end.map_or(0, |end| end.position.saturating_sub(from.position))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::TimestampMs;
+
+    #[test]
+    fn a_pass_waits_for_a_file_descriptor_but_skips_a_file_that_it_may_not_open() {
+        let segment = Segment {
+            base_offset: Offset(10),
+            size_bytes: 5_000_000,
+            first_timestamp: None,
+            max_timestamp: TimestampMs(0),
+            max_timestamp_offset: Offset(10),
+            last_modified: TimestampMs(0),
+        };
+        let from = Place {
+            position: 1_000_000,
+            offset: Offset(20),
+        };
+        for (errno, expected) in [
+            (libc::EMFILE, (Offset(10), Some(from))),
+            (libc::EACCES, (Offset(11), None)),
+        ] {
+            let mut pass = Pass {
+                end: Offset(100),
+                segment: segment.base_offset,
+                place: Some(from),
+                is_position_stale: false,
+            };
+            let failure = Err(io::Error::from_raw_os_error(errno));
+            assert_eq!(advance(&mut pass, &segment, from, failure), 0);
+            assert_eq!((pass.segment, pass.place), expected);
+        }
+    }
 }

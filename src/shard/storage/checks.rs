@@ -8,7 +8,7 @@ use crate::base::{NodeId, Offset};
 use crate::io::blocking;
 use crate::io::clock;
 use crate::io::direct_read::DirectFile;
-use crate::io::files::{remove_file, replace};
+use crate::io::files::{is_shortage, remove_file, replace};
 use crate::io::timer::sleep;
 use crate::limits::{SCRUB_STEP_BYTES, SUSPICION_PAUSE_MS};
 use crate::log::files::{DAMAGED, FileKind, format_damage};
@@ -76,7 +76,7 @@ impl Storage {
                 if left == 0 || hosted.changes() != changes {
                     return;
                 }
-                let Some(end) = self.scrub_part(hosted, segment, next_base, place).await else {
+                let Ok(Some(end)) = self.scrub_part(hosted, segment, next_base, place).await else {
                     return;
                 };
                 if end.offset > from {
@@ -94,16 +94,18 @@ impl Storage {
         }
     }
 
-    /// Checks a part of a segment. Returns its end, or `None` if the segment has gone.
+    /// Checks a part of a segment. Returns its end, or `None` if the segment has gone. Fails if its file cannot be opened.
     pub(crate) async fn scrub_part(
         self: &Rc<Self>,
         hosted: &Rc<Hosted>,
         segment: Segment,
         next_base: Offset,
         from: Place,
-    ) -> Option<Place> {
+    ) -> io::Result<Option<Place>> {
         let changes = hosted.changes();
-        let _job = hosted.begin_job().filter(|_| hosted.is_steady(changes))?;
+        let Some(_job) = hosted.begin_job().filter(|_| hosted.is_steady(changes)) else {
+            return Ok(None);
+        };
         let check = |index: Vec<OffsetEntry>| {
             let epochs = hosted.state.borrow().epochs_to_check();
             hosted.look_at(segment, next_base, move |closed| {
@@ -123,11 +125,11 @@ impl Storage {
                     damage: Some(damage),
                 }
             }
-            checked => checked.ok()?,
+            checked => checked.inspect_err(|error| report_unopened(hosted, &segment, error))?,
         };
         let is_there = hosted.written_segment(|base, _| base == segment.base_offset);
         if is_there.is_none() || !hosted.is_steady(changes) {
-            return None;
+            return Ok(None);
         }
         let bytes = part.end.position.saturating_sub(from.position);
         self.metrics.scrubbed_bytes.add(bytes.into());
@@ -144,7 +146,7 @@ impl Storage {
         if is_less || new.is_some() {
             hosted.note_damages().await;
         }
-        Some(part.end)
+        Ok(Some(part.end))
     }
 
     fn damage_found(&self, hosted: &Rc<Hosted>, damage: &Damage) {
@@ -157,6 +159,17 @@ impl Storage {
              file from a backup, with the broker stopped"
         );
         self.note_unfit(hosted);
+    }
+}
+
+/// A lack of file descriptors says nothing about this file, and the check is repeated.
+fn report_unopened(hosted: &Hosted, segment: &Segment, error: &io::Error) {
+    if !is_shortage(error) {
+        let file = segment_path(&hosted.directory(), segment.base_offset, FileKind::Log);
+        tracing::warn!(
+            target: "ringlog::shard::partitions::scrubs", partition = %hosted.name(), file = %file.display(), %error,
+            "cannot open a segment to check it for damage: check its permissions and the disk"
+        );
     }
 }
 

@@ -1,6 +1,8 @@
 //! How a scrub continues across handovers, compactions and truncations.
 
 use super::*;
+use crate::log::files::{DAMAGED, FileKind};
+use crate::shard::storage::open_files::segment_path;
 
 #[test]
 fn a_scrub_reaches_the_end_of_a_partition_that_moves_after_each_step() {
@@ -96,5 +98,29 @@ fn a_scrub_skips_nothing_while_a_truncation_is_pending() {
             shard.maintenance.scrub_step(TOPIC).await;
         }
         assert!(hosted.scrub_progress().pass.is_some());
+    });
+}
+
+#[test]
+fn known_damage_is_not_forgotten_while_its_segment_cannot_be_opened() {
+    on_two_shards(async |node| {
+        let (shard, hosted) = (node.owner(FIRST), node.hosted(FIRST));
+        node.produce_in(&shard.image(), FIRST, &[7; 64_000]).await;
+        let segment = segment_path(&hosted.directory(), Offset::ZERO, FileKind::Log);
+        let (aside, damaged) = (
+            segment.with_extension("aside"),
+            hosted.directory().join(DAMAGED),
+        );
+        std::fs::write(&damaged, "0\n1\n0 0 0\n").unwrap();
+
+        // Not even root can open a link to itself.
+        std::fs::rename(&segment, &aside).unwrap();
+        std::os::unix::fs::symlink(&segment, &segment).unwrap();
+        shard.maintenance.look_again().await;
+        assert!(damaged.exists());
+
+        std::fs::rename(&aside, &segment).unwrap();
+        shard.maintenance.look_again().await;
+        assert!(!damaged.exists());
     });
 }
