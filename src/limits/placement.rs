@@ -27,7 +27,7 @@ pub(crate) const ACTIVE_SET_GROWTH_FACTOR: u16 = 4;
 pub(crate) const SHRINK_WAIT_SECONDS_MIN: u32 = 10;
 pub(crate) const SHRINK_WAIT_SECONDS_MAX: u32 = 320;
 
-/// A broker with less load, about 60 batches a second, gains nothing by gathering. It stays spread, and so is ready for a burst.
+/// A broker with less load, about 60 small batches a second, gains nothing by gathering. It stays spread, and so is ready for a burst.
 pub(crate) const GATHERED_BROKER_LOAD_MIN: u64 = 256 << 10;
 
 /// A partition leaves its home shard after appends in this many seconds in a row. Sporadic ones would move back and forth.
@@ -57,3 +57,6 @@ pub(crate) const MESH_POLL_LATENCY_US_MIN: u64 = 2_000;
 
 /// The longest time that these appends wait for a completion. Writes on a saturated disk take up to about half as long.
 pub(crate) const MESH_POLL_US_MAX: u64 = 40_000;
+
+/// The interval of the warning that partitions cannot move. The cause can end and return without a restart.
+pub(crate) const STUCK_MOVES_WARNING_MS: i64 = 600_000;

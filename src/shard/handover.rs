@@ -20,7 +20,7 @@ use crate::io::timer::{in_time, sleep};
 use crate::io::{executor, random};
 use crate::limits::{
     HANDOVER_DISK_WAIT_MS_MAX, HANDOVER_HOLD_MS_MAX, HANDOVER_HOLD_OPERATIONS,
-    HANDOVER_QUEUE_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX,
+    HANDOVER_QUEUE_MS_MAX, HANDOVER_UNWRITTEN_BYTES_MAX, STUCK_MOVES_WARNING_MS,
 };
 use crate::mesh::Address;
 use crate::metadata::ImageUpdate;
@@ -53,12 +53,14 @@ impl Shard {
         let storage = &self.partitions.storage;
         let leave = |it: &Rc<Hosted>| executor::spawn(leave_journal(storage.clone(), it.clone()));
         let errors = join_all(all.into_iter().map(leave)).await;
+        let (next_warning, now) = (&self.transit.next_kept_entries_warning, self.now().mono);
         if let Some(error) = errors
             .iter()
             .flatten()
             .find(|it| EntriesKept::is_cause_of(it))
-            && !self.transit.has_warned_of_kept_entries.replace(true)
+            && next_warning.get().is_none_or(|at| at <= now)
         {
+            next_warning.set(Some(now.plus_ms(STUCK_MOVES_WARNING_MS)));
             tracing::warn!(
                 %error,
                 "partitions cannot move to other cores, so the load may stay on fewer cores than it needs"

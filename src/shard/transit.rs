@@ -25,8 +25,8 @@ pub(super) struct Transit {
     role: Cell<Role>,
     /// The time at which this shard began to hold calls.
     pub holding_since: Cell<Option<MonoMs>>,
-    /// Moves are retried until the broker restarts, but their obstacle is logged once.
-    pub has_warned_of_kept_entries: Cell<bool>,
+    /// Moves are retried until the broker restarts, but their obstacle is not logged again before this time.
+    pub next_kept_entries_warning: Cell<Option<MonoMs>>,
     calls: RefCell<Vec<(Call, Sender<Work>)>>,
     /// The images after the one with the new owner. `None` unless they have to wait.
     images: RefCell<Option<Vec<ImageUpdate>>>,

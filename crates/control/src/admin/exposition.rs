@@ -244,12 +244,12 @@ const COUNTERS: &[Row] = &[
     ),
     (
         "ringlog_disk_writes",
-        "Writes to segments and journals",
+        "Writes to segments and journals, including writes to the page cache",
         |m| &m.disk_writes,
     ),
     (
         "ringlog_disk_written_bytes",
-        "Bytes written to segments and journals, padding included",
+        "Bytes written to segments and journals, including padding and writes to the page cache",
         |m| &m.disk_write_bytes,
     ),
     (

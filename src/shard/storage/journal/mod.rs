@@ -58,7 +58,8 @@ use utilization::WriteClock;
 /// The disk that has failed may be another one than the partition's own.
 #[derive(Debug, Error)]
 #[error(
-    "the journal in {} keeps earlier records of it after a disk error: repair that disk, and restart the broker",
+    "the journal in {} keeps the records of an offline partition after a disk error: repair that disk and restart the broker, or \
+     delete that partition's topic",
     .0.display()
 )]
 pub(in crate::shard) struct EntriesKept(PathBuf);

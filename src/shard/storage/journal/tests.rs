@@ -53,9 +53,13 @@ fn a_partition_that_a_failed_neighbor_keeps_in_place_is_reported() {
         let failed = write_to_journal(node, PARTITIONS[1]).await;
         let shard = node.owner(healthy.id);
         shard.partitions.storage.change(&failed, Partition::poison);
-        assert!(!shard.transit.has_warned_of_kept_entries.get());
-        shard.prepare_handovers([&healthy]).await;
-        assert!(shard.transit.has_warned_of_kept_entries.get());
+        let next_warning = &shard.transit.next_kept_entries_warning;
+        // The second round is that of a later incident.
+        for due in [None, Some(shard.now().mono)] {
+            next_warning.set(due);
+            shard.prepare_handovers([&healthy]).await;
+            assert!(next_warning.get() > Some(shard.now().mono));
+        }
     });
 }
 

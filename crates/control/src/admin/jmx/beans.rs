@@ -107,7 +107,7 @@ const OF_BROKER: &[Bean] = &[
     bean(Gauge("kafka.server:ReplicaFetcherManager:MaxLag"), "Maximum lag of a follower, in records", |it| labelled("clientId", "Replica", it.findings.summary.details.follower_lag_records as f64)),
     bean(Gauge("kafka.server:KafkaServer:BrokerState"), "3 if the broker is running, and 2 if it is fenced", |it| one(if it.findings.contact.is_fenced { 2.0 } else { 3.0 })),
     bean(Gauge("kafka.server:KafkaServer:linux-disk-read-bytes"), "Bytes of files read ahead for fetches", |it| it.sum(|m| &m.disk_read_bytes)),
-    bean(Gauge("kafka.server:KafkaServer:linux-disk-write-bytes"), "Bytes written to segments and journals", |it| it.sum(|m| &m.disk_write_bytes)),
+    bean(Gauge("kafka.server:KafkaServer:linux-disk-write-bytes"), "Bytes written to segments and journals, including writes to the page cache", |it| it.sum(|m| &m.disk_write_bytes)),
     bean(Ruled([Some("kafka_server_brokermetadatametrics_last_applied_record_lag_ms"), None]), "The age of this broker's metadata", |it| one(it.findings.contact.metadata_age_ms as f64)),
     bean(Meter("kafka.server:BrokerTopicMetrics:MessagesInPerSec"), "Records from producers, in total and by topic", |it| it.traffic(|it| it.in_records)),
     bean(Meter("kafka.server:BrokerTopicMetrics:BytesInPerSec"), "Bytes from producers, in total and by topic", |it| it.traffic(|it| it.in_bytes)),
