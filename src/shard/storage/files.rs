@@ -2,6 +2,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::base::defects::{Defect, has};
@@ -9,7 +10,7 @@ use crate::base::{Offset, TopicId};
 use crate::io::files::{self, Draft};
 use crate::io::fs;
 use crate::io::segment_file::SegmentFile;
-use crate::limits::PAGE_BYTES;
+use crate::limits::{FILE_SYSTEM_SYNC_BYTES_MAX, PAGE_BYTES};
 use crate::log::SealedSegment;
 use crate::log::files::{self as names, FileKind, FileName};
 use crate::log::index::index_files;
@@ -39,15 +40,19 @@ pub(crate) type Founded = Option<SegmentFile>;
 /// tried again.
 pub(crate) fn found(log_dir: &LogDir, sites: &[Site]) -> Vec<io::Result<Founded>> {
     let data_dir = &log_dir.path;
-    let drafts = sites.iter().map(|it| lay_out(log_dir, it)).collect();
-    let all_synced = sync_many(data_dir, sites);
+    let drafts: Vec<_> = sites.iter().map(|it| lay_out(log_dir, it)).collect();
+    let all_synced = sync_many(log_dir, sites);
+    if !all_synced {
+        let all = drafts.iter().flatten().flatten().flat_map(Drafts::iter);
+        all.for_each(Draft::begin_write_back);
+    }
     let segments = go_on(sites, drafts, |site, drafts: Drafts| {
         if !all_synced {
             drafts.sync()?;
         }
         drafts.put_in_place(site)
     });
-    let all_synced = sync_many(data_dir, sites);
+    let all_synced = sync_many(log_dir, sites);
     let names_synced = match all_synced {
         true => Ok(()),
         false => files::sync_directory(data_dir),
@@ -77,8 +82,12 @@ fn go_on<T, R>(
 }
 
 /// Syncs the whole file system if `sites` is long. Returns false if each site needs its own syncs.
-fn sync_many(data_dir: &Path, sites: &[Site]) -> bool {
-    sites.len() * 2 > files::SINGLE_SYNCS_MAX && files::sync_file_system(data_dir).is_ok()
+fn sync_many(log_dir: &LogDir, sites: &[Site]) -> bool {
+    // That sync would also wait for all records in the page cache, while their producers add more.
+    let is_quick = log_dir.buffered_bytes.load(Relaxed) <= FILE_SYSTEM_SYNC_BYTES_MAX;
+    is_quick
+        && sites.len() * 2 > files::SINGLE_SYNCS_MAX
+        && files::sync_file_system(&log_dir.path).is_ok()
 }
 
 /// The small files of a site, with temporary names, so that no incomplete file ever has its final name.
@@ -116,9 +125,12 @@ fn lay_out(log_dir: &LogDir, site: &Site) -> io::Result<Option<Drafts>> {
 }
 
 impl Drafts {
+    fn iter(&self) -> impl Iterator<Item = &Draft> {
+        self.metadata.iter().chain([&self.epochs])
+    }
+
     fn sync(&self) -> io::Result<()> {
-        let drafts = self.metadata.iter().chain([&self.epochs]);
-        drafts.into_iter().try_for_each(Draft::sync)
+        self.iter().try_for_each(Draft::sync)
     }
 
     /// Assigns the directory to the site's topic, and then creates the other files. `None` if another topic was faster.
@@ -548,21 +560,25 @@ mod tests {
     }
 
     #[test]
-    fn a_site_that_fails_leaves_the_others_alone() {
-        let data = tempfile::tempdir().unwrap();
-        let site = |name: String| Site {
-            directory: data.path().join(name),
-            topic: TopicId([1; 16]),
-            epochs: String::new(),
-            segment: Offset(0),
-        };
-        let mut sites: Vec<_> = (0..20).map(|n| site(format!("t-{n}"))).collect();
-        sites[3] = site("missing/t-3".to_owned());
-        let founded = found(&log_dir(&data), &sites);
-        for (n, result) in founded.into_iter().enumerate() {
-            assert_eq!(result.is_err(), n == 3, "{n}");
+    fn a_site_that_fails_leaves_the_others_alone_with_either_kind_of_sync() {
+        for (buffered_bytes, syncs_all) in [(0, true), (512 << 20, false)] {
+            let data = tempfile::tempdir().unwrap();
+            let site = |name: String| Site {
+                directory: data.path().join(name),
+                topic: TopicId([1; 16]),
+                epochs: String::new(),
+                segment: Offset(0),
+            };
+            let mut sites: Vec<_> = (0..20).map(|n| site(format!("t-{n}"))).collect();
+            sites[3] = site("missing/t-3".to_owned());
+            let log_dir = log_dir(&data);
+            log_dir.buffered_bytes.store(buffered_bytes, Relaxed);
+            assert_eq!(sync_many(&log_dir, &sites), syncs_all);
+            for (n, result) in found(&log_dir, &sites).into_iter().enumerate() {
+                assert_eq!(result.is_err(), n == 3, "{n}");
+            }
+            let segment = data.path().join("t-19/00000000000000000000.log");
+            assert!(segment.exists());
         }
-        let segment = data.path().join("t-19/00000000000000000000.log");
-        assert!(segment.exists());
     }
 }

@@ -151,6 +151,13 @@ impl Draft {
         Ok(draft)
     }
 
+    /// Starts to write the contents, so that the syncs of many drafts share one commit of the file system.
+    #[doc(hidden)]
+    pub fn begin_write_back(&self) {
+        // The sync does the same work, and reports any error.
+        let _ = fs::begin_write_back(&self.fresh);
+    }
+
     /// Makes the contents durable.
     pub fn sync(&self) -> io::Result<()> {
         fs::sync(&self.fresh)

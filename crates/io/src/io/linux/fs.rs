@@ -26,6 +26,12 @@ pub fn sync(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
+/// Passes the changed pages of an existing file to the disk, without waiting.
+pub(crate) fn begin_write_back(path: &Path) -> io::Result<()> {
+    let (file, is_direct) = (File::open(path)?, false);
+    WriteFile { file, is_direct }.begin_write_back()
+}
+
 /// Makes everything that was written to the file system of `path` durable.
 pub fn sync_file_system(path: &Path) -> io::Result<()> {
     let directory = File::open(path)?;

@@ -505,6 +505,11 @@ pub fn sync(path: &Path) -> io::Result<()> {
     })
 }
 
+/// Makes nothing durable.
+pub(crate) fn begin_write_back(_path: &Path) -> io::Result<()> {
+    Ok(())
+}
+
 /// Makes everything durable.
 pub fn sync_file_system(_path: &Path) -> io::Result<()> {
     with(|disk| {
