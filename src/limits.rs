@@ -189,12 +189,13 @@ pub(crate) const WRITE_BACK_BYTES_MIN: u32 = 64 << 10;
 /// The unsynced records of a data directory in the page cache. A volume with 125 MB/s writes them in half the time that a shutdown has.
 pub(crate) const DIRECTORY_BUFFERED_BYTES_MAX: u64 = 1 << 30;
 
-/// New partitions share syncs of the whole file system only while it has at most this many of them. Such a sync writes them all.
-pub(crate) const FILE_SYSTEM_SYNC_BYTES_MAX: u64 = 8 << 20;
-
-/// With a full page cache, a write checks at this interval whether other shards have made room. After the longest wait, it bypasses the page cache.
+/// Beyond that, a write checks at this interval whether other shards have made room. After the longest wait, it bypasses the page cache.
 pub(crate) const BUFFERED_RETRY_MS: u64 = 20;
 pub(crate) const BUFFERED_WAIT_MS_MAX: u64 = 2_000;
+
+/// New partitions are synced with syncfs only while their data directory has at most this many unsynced bytes in the page cache,
+/// because syncfs writes them all.
+pub(crate) const FILE_SYSTEM_SYNC_BYTES_MAX: u64 = 8 << 20;
 
 /// The write-backs of a shard in one data directory. Each occupies a worker of the ring, which may have as few as eight.
 /// Writes need these workers, too.

@@ -44,6 +44,10 @@ impl Maintenance {
     /// Checks the places where damage was found before the start. The files may have been restored since.
     pub(crate) async fn look_again(self: &Rc<Self>) {
         for hosted in self.hub.partitions.all() {
+            // If its recovery has failed, it has an empty log, in which nothing looks damaged.
+            if hosted.state.borrow().writes().is_poisoned() {
+                continue;
+            }
             let path = hosted.directory().join(DAMAGED);
             let known = blocking::background(move || std::fs::read_to_string(path)).await;
             let Ok(known) = known else { continue };

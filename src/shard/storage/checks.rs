@@ -162,7 +162,7 @@ impl Storage {
     }
 }
 
-/// A lack of file descriptors says nothing about this file, and the check is repeated.
+/// A lack of file descriptors says nothing about this file.
 fn report_unopened(hosted: &Hosted, segment: &Segment, error: &io::Error) {
     if !is_shortage(error) {
         let file = segment_path(&hosted.directory(), segment.base_offset, FileKind::Log);

@@ -124,3 +124,16 @@ fn known_damage_is_not_forgotten_while_its_segment_cannot_be_opened() {
         assert!(!damaged.exists());
     });
 }
+
+#[test]
+fn known_damage_is_not_forgotten_while_its_partition_is_offline() {
+    on_two_shards(async |node| {
+        let (shard, hosted) = (node.owner(FIRST), node.hosted(FIRST));
+        node.produce_in(&shard.image(), FIRST, &[7; 64_000]).await;
+        let damaged = hosted.directory().join(DAMAGED);
+        std::fs::write(&damaged, "0\n1\n500 0 500\n").unwrap();
+        (shard.partitions.storage).change(&hosted, crate::partition::Partition::poison);
+        shard.maintenance.look_again().await;
+        assert!(damaged.exists());
+    });
+}

@@ -59,7 +59,7 @@ use utilization::WriteClock;
 #[derive(Debug, Error)]
 #[error(
     "the journal in {} keeps the records of an offline partition after a disk error: repair that disk and restart the broker, or \
-     delete that partition's topic",
+     give up the records by deleting the topic that `ringlog status` shows as offline",
     .0.display()
 )]
 pub(in crate::shard) struct EntriesKept(PathBuf);

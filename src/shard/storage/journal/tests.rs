@@ -60,6 +60,10 @@ fn a_partition_that_a_failed_neighbor_keeps_in_place_is_reported() {
             shard.prepare_handovers([&healthy]).await;
             assert!(next_warning.get() > Some(shard.now().mono));
         }
+        let not_due = Some(shard.now().mono.plus_ms(100_000));
+        next_warning.set(not_due);
+        shard.prepare_handovers([&healthy]).await;
+        assert_eq!(next_warning.get(), not_due);
     });
 }
 

@@ -196,8 +196,8 @@ fn the_kernel_gets_the_limit_of_workers() {
     run_on_shard(|| async {
         if let Reactor::Ring(ring) = &*reactor::current() {
             ring.limit_workers(2).unwrap();
-            let spare = limit_workers(1, 9).unwrap();
-            assert_eq!(ring.limit_workers(0).unwrap(), WORKERS_MIN + spare);
+            assert_eq!(limit_workers(1, 3).unwrap(), 3);
+            assert_eq!(ring.limit_workers(0).unwrap(), WORKERS_MIN + 3);
             assert_eq!(limit_workers(usize::MAX, 9).unwrap(), 0);
             assert_eq!(ring.limit_workers(0).unwrap(), WORKERS_MIN);
         }
