@@ -69,7 +69,7 @@ adaptive_proofs=(
     HandoverDropsShareLocks:1
     HandoverIgnoresShareWrites:33
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:33
+    HandoverDropsEndings:34
     CallsOvertakeHandover:1
     HandoverDropsWaitingRequests:2
     HandoverExpiresMembers:1
