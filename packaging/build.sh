@@ -117,7 +117,8 @@ compile_with_pgo() {
     mv "$target/$1-unknown-linux-musl/$2/ringlog" "$target/ringlog-instrumented"
     PYTHONPATH=scripts python3 -B -m lab.train_pgo --broker "$target/ringlog-instrumented" --directory "$target" "$work/profiles"
     "$(profdata)" merge --output "$work/ringlog.profdata" "$work/profiles"
-    RUSTFLAGS="${RUSTFLAGS:-} -Cprofile-use=$work/ringlog.profdata" compile "$@"
+    # With a profile and LTO, LLVM's SLP vectorizer makes the last step take many times as long. Loops are still vectorized.
+    RUSTFLAGS="${RUSTFLAGS:-} -Cprofile-use=$work/ringlog.profdata -Cno-vectorize-slp" compile "$@"
 }
 
 compile() {
