@@ -3,7 +3,9 @@
 import os
 import random
 import shutil
+import socket
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
 # The port of every node. Each has an address of its own.
@@ -27,12 +29,24 @@ def enter(command):
         os.execvp("unshare", [*unshare, *command])
 
 
+def claim_loopback_prefix() -> tuple[str, socket.socket]:
+    """Nodes use fixed ports, so each cluster needs its own addresses. They stay reserved while the socket is open."""
+    claim = socket.socket(socket.AF_UNIX)
+    for number in random.sample(range(2, 250), 248):
+        prefix = f"127.{number}.0"
+        with suppress(OSError):
+            claim.bind(f"\0ringlog-lab-{prefix}")
+            return prefix, claim
+    claim.close()
+    raise OSError("other clusters use all loopback addresses")
+
+
 class Network:
     """Addresses for the nodes. As root, each node has a network namespace, and this process routes between them."""
 
     def __init__(self):
         self.can_cut = "CLUSTER_NETWORK" in os.environ
-        self.prefix = "10.77.0" if self.can_cut else f"127.{random.randrange(2, 250)}.0"
+        self.prefix, self.claim = ("10.77.0", None) if self.can_cut else claim_loopback_prefix()
         if self.can_cut:
             Path("/run/netns").mkdir(exist_ok=True)
             run("mount", "-t", "tmpfs", "none", "/run/netns")
