@@ -54,7 +54,7 @@ fn a_partition_that_a_failed_neighbor_keeps_in_place_is_reported() {
         let shard = node.owner(healthy.id);
         shard.partitions.storage.change(&failed, Partition::poison);
         let next_warning = &shard.transit.next_kept_entries_warning;
-        // The second round is that of a later incident.
+        // The warning is logged the first time, and again once its interval has passed.
         for due in [None, Some(shard.now().mono)] {
             next_warning.set(due);
             shard.prepare_handovers([&healthy]).await;
