@@ -32,6 +32,6 @@ pub const LOGIN_MS_MAX: u64 = 20_000;
 pub const REFUSAL_LOG_LINES_MAX: u32 = 20;
 
 /// The write-backs that the shards of a data directory share, in addition to their own, while its disk is behind. A single active shard
-/// then has twelve. Fewer leave a cloud volume idle between commits. Twice as many gain about 2%, but double its queue.
+/// then has twelve. Fewer leave a cloud volume idle between commits. More would lengthen its queue for all other writes.
 #[doc(hidden)]
 pub const SHARED_WRITE_BACKS: usize = 9;
