@@ -97,7 +97,8 @@ fn pure(file: &Source) -> Vec<Fault> {
     }
     let rule = "pure code has no clock, files, sockets, threads or randomness";
     naming(file, rule, |path| {
-        IMPURE.iter().any(|name| path.is_in(name))
+        // This is only the type of a `thread_local!`.
+        IMPURE.iter().any(|name| path.is_in(name)) && !path.is_in("std::thread::LocalKey")
     })
 }
 

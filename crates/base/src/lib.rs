@@ -3,6 +3,7 @@
 
 mod collect;
 pub mod defects;
+mod distinct;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod fuzz;
@@ -16,6 +17,8 @@ pub mod mounts;
 mod read_at;
 #[doc(hidden)]
 pub mod readings;
+#[doc(hidden)]
+pub mod recycle;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod testing;
@@ -25,6 +28,8 @@ mod time;
 
 #[doc(hidden)]
 pub use collect::CollectMap;
+#[doc(hidden)]
+pub use distinct::are_distinct;
 pub use ids::{
     GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerEpoch, ProducerId, ShardId,
     TopicId, TopicPartition,

@@ -10,6 +10,14 @@ pub const SHARDS_MAX: usize = 256;
 #[doc(hidden)]
 pub const SHARD_MEMORY_BYTES_MIN: u64 = 128 << 20;
 
+/// The memory in the free lists of one shard. It must cover the requests that finish together, such as those of one journal block.
+#[doc(hidden)]
+pub const RECYCLED_BYTES_MAX: usize = 4 << 20;
+
+/// The largest capacity of a recycled value. Clients send requests of at most a megabyte by default.
+#[doc(hidden)]
+pub const RECYCLED_CAPACITY_MAX: usize = 1 << 20;
+
 /// Without io_uring: the writes that a shard makes side by side in one data directory, and as many syncs. A file system commits
 /// syncs together only if they overlap. Threads start with the need.
 #[doc(hidden)]
