@@ -94,9 +94,19 @@ pub fn encode_response<'a, M: Message<'a>>(
     version: i16,
     message: &M,
 ) -> Result<Encoded, EncodeError> {
-    let api_key = M::API_KEY.expect("a response belongs to an API");
     // Room for the usual answer about one partition, which would otherwise grow four times.
-    let mut w = Writer::with_capacity(128);
+    encode_response_with(Writer::with_capacity(128), correlation_id, version, message)
+}
+
+/// The same with an empty writer that the caller provides.
+#[doc(hidden)]
+pub fn encode_response_with<'a, M: Message<'a>>(
+    mut w: Writer,
+    correlation_id: i32,
+    version: i16,
+    message: &M,
+) -> Result<Encoded, EncodeError> {
+    let api_key = M::API_KEY.expect("a response belongs to an API");
     w.raw(&[0; LENGTH_BYTES]);
     w.i32(correlation_id);
     if has_flexible_response_header(api_key, is_flexible::<M>(version)) {

@@ -20,6 +20,8 @@ pub mod fuzz;
 pub mod header;
 #[doc(hidden)]
 pub mod limits;
+#[doc(hidden)]
+pub mod lists;
 mod message;
 pub mod messages;
 #[doc(hidden)]
@@ -34,6 +36,8 @@ pub use api::{ApiKey, ApiSpec};
 pub use error::{DecodeError, DecodeFault, EncodeError};
 pub use error_code::ErrorCode;
 pub use frame::{FrameError, FrameSplitter, Split};
+#[doc(hidden)]
+pub use header::encode_response_with;
 pub use header::{
     RequestHeader, decode_header_for, decode_response_header, encode_header, encode_request,
     encode_response,

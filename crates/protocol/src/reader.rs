@@ -273,13 +273,35 @@ impl<'a> Reader<'a> {
         &mut self,
         flexible: bool,
         element_bytes_min: usize,
+        element: impl FnMut(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<Option<Vec<T>>, DecodeError> {
+        self.nullable_array_in(Vec::with_capacity, flexible, element_bytes_min, element)
+    }
+
+    /// A (COMPACT_)ARRAY in the memory that `allocate` returns for its length.
+    pub(crate) fn array_in<T>(
+        &mut self,
+        allocate: impl FnOnce(usize) -> Vec<T>,
+        flexible: bool,
+        element_bytes_min: usize,
+        element: impl FnMut(&mut Self) -> Result<T, DecodeError>,
+    ) -> Result<Vec<T>, DecodeError> {
+        let value = self.nullable_array_in(allocate, flexible, element_bytes_min, element)?;
+        self.not_null(value)
+    }
+
+    fn nullable_array_in<T>(
+        &mut self,
+        allocate: impl FnOnce(usize) -> Vec<T>,
+        flexible: bool,
+        element_bytes_min: usize,
         mut element: impl FnMut(&mut Self) -> Result<T, DecodeError>,
     ) -> Result<Option<Vec<T>>, DecodeError> {
         let Some(length) = self.length(flexible, false)? else {
             return Ok(None);
         };
         self.admit_array(length, element_bytes_min, size_of::<T>())?;
-        let mut elements = Vec::with_capacity(length);
+        let mut elements = allocate(length);
         for _ in 0..length {
             elements.push(element(self)?);
         }

@@ -64,6 +64,18 @@ impl Writer {
         Writer::default()
     }
 
+    /// A writer that uses the memory of these empty lists.
+    #[doc(hidden)]
+    #[inline]
+    pub fn reusing(buf: Vec<u8>, gaps: Vec<Gap>) -> Writer {
+        debug_assert!(buf.is_empty() && gaps.is_empty());
+        Writer {
+            buf,
+            gaps,
+            ..Writer::default()
+        }
+    }
+
     /// An empty writer with room for so many bytes.
     #[doc(hidden)]
     pub fn with_capacity(bytes: usize) -> Writer {

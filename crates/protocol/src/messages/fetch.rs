@@ -46,6 +46,10 @@ impl Default for FetchRequest<'_> {
     }
 }
 
+crate::base::free_lists! { pub(crate) static FETCH_TOPIC: Vec<FetchTopic<'static>>; }
+
+crate::base::free_lists! { pub(crate) static FORGOTTEN_TOPIC: Vec<ForgottenTopic<'static>>; }
+
 impl<'a> Message<'a> for FetchRequest<'a> {
     const NAME: &'static str = "FetchRequest";
     const API_KEY: Option<i16> = Some(1);
@@ -65,9 +69,19 @@ impl<'a> Message<'a> for FetchRequest<'a> {
             isolation_level: r.i8()?,
             session_id: if version >= 7 { r.i32()? } else { 0 },
             session_epoch: if version >= 7 { r.i32()? } else { -1 },
-            topics: r.array(flexible, 3, |r| FetchTopic::read(r, version))?,
+            topics: r.array_in(
+                |len| FETCH_TOPIC.take(len),
+                flexible,
+                3,
+                |r| FetchTopic::read(r, version),
+            )?,
             forgotten_topics_data: if version >= 7 {
-                r.array(flexible, 3, |r| ForgottenTopic::read(r, version))?
+                r.array_in(
+                    |len| FORGOTTEN_TOPIC.take(len),
+                    flexible,
+                    3,
+                    |r| ForgottenTopic::read(r, version),
+                )?
             } else {
                 Vec::new()
             },
@@ -181,6 +195,8 @@ pub struct FetchTopic<'a> {
     pub partitions: Vec<FetchPartition>,
 }
 
+crate::base::free_lists! { pub(crate) static FETCH_PARTITION: Vec<FetchPartition>; }
+
 impl<'a> FetchTopic<'a> {
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 12;
@@ -195,7 +211,12 @@ impl<'a> FetchTopic<'a> {
             } else {
                 TopicId::ZERO
             },
-            partitions: r.array(flexible, 16, |r| FetchPartition::read(r, version))?,
+            partitions: r.array_in(
+                |len| FETCH_PARTITION.take(len),
+                flexible,
+                16,
+                |r| FetchPartition::read(r, version),
+            )?,
         };
         r.end_struct(flexible)?;
         Ok(it)
@@ -325,6 +346,8 @@ pub struct ForgottenTopic<'a> {
     pub partitions: Vec<i32>,
 }
 
+crate::base::free_lists! { pub(crate) static I32: Vec<i32>; }
+
 impl<'a> ForgottenTopic<'a> {
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 12;
@@ -339,7 +362,7 @@ impl<'a> ForgottenTopic<'a> {
             } else {
                 TopicId::ZERO
             },
-            partitions: r.array(flexible, 4, Reader::i32)?,
+            partitions: r.array_in(|len| I32.take(len), flexible, 4, Reader::i32)?,
         };
         r.end_struct(flexible)?;
         Ok(it)

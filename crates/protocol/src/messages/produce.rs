@@ -12,6 +12,8 @@ pub struct ProduceRequest<'a> {
     pub topic_data: Vec<TopicProduceData<'a>>,
 }
 
+crate::base::free_lists! { pub(crate) static TOPIC_PRODUCE_DATA: Vec<TopicProduceData<'static>>; }
+
 impl<'a> Message<'a> for ProduceRequest<'a> {
     const NAME: &'static str = "ProduceRequest";
     const API_KEY: Option<i16> = Some(0);
@@ -25,7 +27,12 @@ impl<'a> Message<'a> for ProduceRequest<'a> {
             transactional_id: r.nullable_string(flexible)?,
             acks: r.i16()?,
             timeout_ms: r.i32()?,
-            topic_data: r.array(flexible, 3, |r| TopicProduceData::read(r, version))?,
+            topic_data: r.array_in(
+                |len| TOPIC_PRODUCE_DATA.take(len),
+                flexible,
+                3,
+                |r| TopicProduceData::read(r, version),
+            )?,
         };
         r.end_struct(flexible)?;
         Ok(it)
@@ -52,6 +59,8 @@ pub struct TopicProduceData<'a> {
     pub partition_data: Vec<PartitionProduceData<'a>>,
 }
 
+crate::base::free_lists! { pub(crate) static PARTITION_PRODUCE_DATA: Vec<PartitionProduceData<'static>>; }
+
 impl<'a> TopicProduceData<'a> {
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 9;
@@ -66,7 +75,12 @@ impl<'a> TopicProduceData<'a> {
             } else {
                 TopicId::ZERO
             },
-            partition_data: r.array(flexible, 6, |r| PartitionProduceData::read(r, version))?,
+            partition_data: r.array_in(
+                |len| PARTITION_PRODUCE_DATA.take(len),
+                flexible,
+                6,
+                |r| PartitionProduceData::read(r, version),
+            )?,
         };
         r.end_struct(flexible)?;
         Ok(it)

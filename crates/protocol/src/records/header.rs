@@ -14,7 +14,8 @@ pub const LOG_OVERHEAD: usize = 12;
 pub const MAGIC: i8 = 2;
 
 /// The first byte that the checksum covers: the attributes and everything after them.
-pub(super) const CRC_COVERS_FROM: usize = 21;
+#[doc(hidden)]
+pub const CRC_COVERS_FROM: usize = 21;
 
 /// The value for "no timestamp".
 pub const NO_TIMESTAMP: TimestampMs = TimestampMs(-1);

@@ -27,6 +27,8 @@ pub use compression::inflate_as_java;
 pub use compression::{Codec, deflate, inflate};
 pub use control::EndTxnMarker;
 pub use fault::{BatchFault, BuildError, InflateError, RecordFault};
+#[doc(hidden)]
+pub use header::CRC_COVERS_FROM;
 pub use header::{
     Attributes, BatchHeader, HEADER_BYTES, LOG_OVERHEAD, MAGIC, NO_SEQUENCE, NO_TIMESTAMP,
     TimestampType, decrement_sequence, increment_sequence,
@@ -34,12 +36,12 @@ pub use header::{
 pub use record::{Header, Headers, Record, RecordIter};
 #[doc(hidden)]
 pub use stored::allow_stored_bytes;
-#[doc(hidden)]
-pub use validate::validate_inflated;
 pub use validate::{
     BatchError, Origin, RecordError, Restamp, TopicCompression, ValidBatch, ValidateOptions,
     validate,
 };
+#[doc(hidden)]
+pub use validate::{validate_except_checksum, validate_inflated};
 pub use view::{BatchView, Batches};
 
 /// For fuzz entries: the same batches with correct checksums, which a fuzzer would not guess.

@@ -222,7 +222,25 @@ pub fn validate_inflated(
         reached_log: false,
         ..error
     })?;
-    check_bytes(&batch, options)?;
+    check_framing(&batch, options)?;
+    check_checksum(&batch, options)?;
+    check_contents(&batch, inflated, options)
+}
+
+/// Like [`validate()`], for a caller that verifies the checksum while it copies the batch. `None` if the batch is invalid. Only
+/// `validate` knows the error then, because a wrong checksum takes precedence over most others.
+#[doc(hidden)]
+pub fn validate_except_checksum(bytes: &[u8], options: &ValidateOptions<'_>) -> Option<ValidBatch> {
+    let batch = the_only_batch(bytes, options).ok()?;
+    check_framing(&batch, options).ok()?;
+    check_contents(&batch, None, options).ok()
+}
+
+fn check_contents(
+    batch: &BatchView<'_>,
+    inflated: Option<&[u8]>,
+    options: &ValidateOptions<'_>,
+) -> Result<ValidBatch, BatchError> {
     check_header(batch.header(), options)?;
     let codec = known_codec(batch.header())?;
     let recompress_to = target_codec(batch.header(), codec, options);
@@ -233,7 +251,7 @@ pub fn validate_inflated(
         || options.validate_compressed
         || !batch.header().is_plausible();
     let max_timestamp = if must_open {
-        walk::check_records(&batch, codec, inflated, options)?
+        walk::check_records(batch, codec, inflated, options)?
     } else {
         walk::check_header_timestamps(batch.header(), options)?;
         batch.header().max_timestamp
@@ -312,8 +330,8 @@ fn framed_size(bytes: &[u8]) -> Result<Option<usize>, BatchError> {
     Ok((bytes.len() >= size).then_some(size))
 }
 
-/// The checks of `analyzeAndValidateRecords`: base offset, size, checksum.
-fn check_bytes(batch: &BatchView<'_>, options: &ValidateOptions<'_>) -> Result<(), BatchError> {
+/// The first checks of `analyzeAndValidateRecords`: base offset and size.
+fn check_framing(batch: &BatchView<'_>, options: &ValidateOptions<'_>) -> Result<(), BatchError> {
     let header = batch.header();
     let name = Name(options);
     if is_client(options) && header.base_offset != Offset::ZERO {
@@ -332,10 +350,15 @@ fn check_bytes(batch: &BatchView<'_>, options: &ValidateOptions<'_>) -> Result<(
         );
         return Err(BatchError::new(ErrorCode::MessageTooLarge, message));
     }
+    Ok(())
+}
+
+fn check_checksum(batch: &BatchView<'_>, options: &ValidateOptions<'_>) -> Result<(), BatchError> {
     if batch.verify_checksum().is_err() {
         let message = format!(
-            "Record is corrupt (stored crc = {}) in topic partition {name}.",
-            header.crc
+            "Record is corrupt (stored crc = {}) in topic partition {}.",
+            batch.header().crc,
+            Name(options)
         );
         return Err(BatchError::new(ErrorCode::CorruptMessage, message));
     }

@@ -5,8 +5,8 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use crate::rust::{
-    borrows, condition, default, differs, field_type, has_equality, label, lacking, method,
-    rust_default, struct_of, type_name,
+    borrows, condition, constant_name, default, differs, field_type, has_equality, label, lacking,
+    method, rust_default, struct_of, type_name,
 };
 use crate::schema::{Field, File, Kind, Message, Struct, Type, Versions};
 
@@ -108,6 +108,7 @@ impl Emitter<'_> {
         }
         seen.push(it);
         self.declaration(it, out);
+        self.free_lists(it, out);
         let (read, write) = (self.read_body(it), self.write_body(it));
         let is_message = self.is_message(it);
         let lifetime = if is_message || borrows(it) {
@@ -349,10 +350,39 @@ impl Emitter<'_> {
                     Type::Struct(it) => format!("|r| {}::read(r, version)", it.name),
                     scalar => format!("Reader::{}", method(scalar)),
                 };
-                format!("r.{nullable}array({flexible}, {least}, {read})?")
+                match self.free_list(element) {
+                    Some(list) => format!(
+                        "r.{nullable}array_in(|len| {list}.take(len), {flexible}, {least}, {read})?"
+                    ),
+                    None => format!("r.{nullable}array({flexible}, {least}, {read})?"),
+                }
             }
             scalar => format!("r.{}()?", method(scalar)),
         }
+    }
+
+    fn free_lists(&self, it: &Struct, out: &mut String) {
+        for field in &it.fields {
+            if let Type::Array(element) = &field.kind
+                && let Some(list) = self.free_list(element)
+            {
+                let array = field_type(field).replace("'a", "'static");
+                let _ = writeln!(
+                    out,
+                    "crate::base::free_lists! {{ pub(crate) static {list}: {array}; }}\n"
+                );
+            }
+        }
+    }
+
+    /// The name of the free list for an array, if it belongs to a Produce or Fetch request.
+    fn free_list(&self, element: &Type) -> Option<String> {
+        let is_recycled =
+            self.message.kind == Kind::Request && matches!(self.message.key, Some(PRODUCE | FETCH));
+        is_recycled.then(|| match element {
+            Type::Struct(it) => constant_name(&it.name),
+            scalar => constant_name(method(scalar)),
+        })
     }
 
     /// The smallest encoded size of an element in any version. It limits the length of arrays.

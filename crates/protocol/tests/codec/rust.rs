@@ -176,3 +176,15 @@ pub(crate) fn differs(field: &Field) -> String {
         value => format!("self.{name} != {value}"),
     }
 }
+
+/// `FetchTopic` becomes `FETCH_TOPIC`.
+pub(crate) fn constant_name(type_name: &str) -> String {
+    let mut name = String::new();
+    for letter in type_name.chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_uppercase());
+    }
+    name
+}
