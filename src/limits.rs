@@ -281,5 +281,8 @@ pub(crate) const FOLLOWER_REPORTS_PER_LAG: u64 = 10;
 /// Batches of messages from other cores that a shard handles before its own work gets a turn.
 pub const MESH_TURNS: u32 = 4;
 
+/// The tasks that a shard keeps for later calls of other shards. Each needs a few hundred bytes.
+pub(crate) const IDLE_SERVERS_MAX: usize = 1024;
+
 /// The requests that wait for one coordinator while its replicas commit nothing. Clients then give up, and add their retries.
 pub const COORDINATOR_WAITING_MAX: usize = 50_000;

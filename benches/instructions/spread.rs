@@ -9,6 +9,7 @@ use ringlog::log::journal::{self, Block, Entry, Lap, NameHash, Target};
 use ringlog::log::write_plan::Journaled;
 use ringlog::log::{BatchInfo, LogConfig, ReadStep};
 use ringlog::partition::{Acks, Effect, Effects, Isolation, Partition};
+use ringlog::protocol::crc::crc32c_append;
 use ringlog::protocol::records::{BatchBuilder, BatchView};
 use ringlog::replication::{FollowerFetch, Replica, Replicas};
 
@@ -80,7 +81,7 @@ fn journal_and_read(mut partitions: Vec<Partition>) -> Vec<Partition> {
                 vec![&RECORDS[..]],
             );
         }
-        black_box(block.finish(Lap(1), 0).count());
+        black_box(block.unsealed(0).fold(0, crc32c_append));
         block.clear();
         for number in numbers {
             let partition = &mut partitions[number % count];

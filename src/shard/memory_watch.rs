@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::base::MonoMs;
+use crate::base::recycle;
 use crate::io::memory;
 use crate::limits::{MEMORY_LIMIT_INTERVAL_MS, REMOTE_SEGMENT_BYTES};
 use crate::node::metrics::{Cell, MemoryCells};
@@ -23,6 +24,7 @@ impl MemoryWatch {
     /// Call this once a second, with the memory that the state of clients uses on all shards.
     pub(super) fn tick(&mut self, shard: &Shard, state_bytes: usize) {
         shard.partitions.storage.unread_tails.expire();
+        recycle::trim();
         // A simulation must not depend on its host.
         if cfg!(feature = "sim") {
             return;

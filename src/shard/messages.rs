@@ -1,11 +1,10 @@
 //! The messages that a shard receives from other threads, and the connections that it passes on or takes.
 
 use std::rc::Rc;
-use std::sync::Arc;
 
 use crate::fetch_session::news::Waiter;
 use crate::io::listener::RawConnection;
-use crate::mesh::{Address, SharedWake, Wake};
+use crate::mesh::Address;
 use crate::node::calls::Message;
 use crate::quota::Counted;
 use crate::shard::Shard;
@@ -23,19 +22,18 @@ impl Shard {
             } => self.adopt(connection, counted, Port::Shared),
             Message::Stream(streaming) => self.adopt_stream(streaming),
             Message::Connection(state) => connection::migration::arrive(self, state),
-            Message::Call { from, token, call } => self.serve_remote(from, token, call, None),
+            Message::Call { from, token, call } => {
+                self.serve_remote(from, token, self.serve(call), None)
+            }
             Message::Part {
                 from,
                 token,
                 call,
                 caller,
                 ..
-            } => self.serve_remote(from, token, call, Some(caller)),
+            } => self.serve_remote(from, token, self.serve(call), Some(caller)),
             Message::Reply { token, reply } => self.calls.answer(token, reply),
-            Message::Cancel { from, token } => {
-                // Dropping the task cancels the work.
-                drop(self.calls.served(from, token));
-            }
+            Message::Cancel { from, token } => self.servers.cancel(from, token),
             Message::Wake { token } => self.partitions.storage.watchers.wake(token),
             Message::FromControl { token, reply } => self.calls.answer_control(token, reply),
             Message::Image(update) => {
@@ -50,47 +48,6 @@ impl Shard {
                 debug_assert!(false, "a message of the control thread's came to a shard");
             }
         }
-    }
-
-    fn serve_remote(
-        self: &Rc<Self>,
-        from: crate::base::ShardId,
-        token: u64,
-        call: super::Call,
-        shared: Option<Arc<SharedWake>>,
-    ) {
-        let mut work = self.serve(call);
-        let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
-        if let std::task::Poll::Ready(reply) = work.as_mut().poll(&mut cx) {
-            self.reply(from, token, reply, shared);
-            return;
-        }
-        let shard = self.clone();
-        self.calls.serve(from, token, async move {
-            let reply = work.await;
-            // This may be the running task, which must not be dropped. So detach it.
-            if let Some(task) = shard.calls.served(from, token) {
-                task.detach();
-            }
-            shard.reply(from, token, reply, shared);
-        });
-    }
-
-    fn reply(
-        &self,
-        to: crate::base::ShardId,
-        token: u64,
-        reply: super::Reply,
-        shared: Option<Arc<SharedWake>>,
-    ) {
-        self.metrics.mesh_messages.increment();
-        let wake = if shared.is_some() {
-            Wake::Never
-        } else {
-            Wake::Now
-        };
-        (self.mesh).reply_with(Address::Shard(to), Message::Reply { token, reply }, wake);
-        drop(shared);
     }
 
     /// Wakes the fetches whose sessions have news of this shard's partitions. As a task of its own, it runs after all

@@ -79,6 +79,7 @@ use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
 use crate::base::ShardId;
+use crate::base::recycle::BoxedFuture;
 use crate::io::condition::Condition;
 use crate::io::timer::TaskBell;
 use crate::mesh::Sender;
@@ -133,6 +134,7 @@ impl Shard {
                 metrics: partitions.metrics.clone(),
                 partitions,
                 calls: Default::default(),
+                servers: Default::default(),
                 links: Links::new("txn"),
                 mesh,
                 owner: shard.clone(),
@@ -167,17 +169,18 @@ impl Shard {
 }
 
 impl Owner for Shard {
-    fn serve(&self, call: Call) -> Pin<Box<dyn Future<Output = Reply>>> {
+    fn serve(&self, call: Call) -> BoxedFuture<Reply> {
         if self.transit.expects_parcel() {
             return self.transit.hold_call(call);
         }
         let partitions = &self.partitions;
-        match call {
+        let work: Pin<Box<dyn Future<Output = Reply>>> = match call {
+            Call::Appends(appends) => return append::appends(partitions, appends),
+            Call::Reads(reads) => return read::reads(partitions, reads),
+            Call::Watch(job) => return read::watch(partitions, &job),
+            Call::SharedWatch(job) => return read::watch(partitions, &job.0),
             Call::Produce(job) => append::produce(partitions, job),
-            Call::ProduceFor(writer, job) => append::produce_for(partitions, writer, job),
-            Call::Fetch(job) => read::fetch(partitions, job, None),
-            Call::Subscribe(job) => read::fetch(partitions, job.0, Some(job.1)),
-            Call::Watch(job) => read::watch(partitions, job),
+            Call::Fetch(job) => read::fetch(partitions, job),
             Call::ShareAcquire(job) => shares::acquire::acquire(&self.shares, *job),
             Call::ShareSubscribe(job) => shares::acquire::subscribe(&self.shares, job.0, job.1),
             Call::ShareWatch(job) => shares::acquire::watch(&self.shares, &job),
@@ -207,6 +210,7 @@ impl Owner for Shard {
                 let answer = self.coordinators.ask(&self.hub, *job);
                 Box::pin(async move { Reply::Group(Box::new(answer.await)) })
             }
-        }
+        };
+        work.into()
     }
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use crate::base::recycle;
 use crate::io::event::EventWaiter;
 use crate::io::executor::{self, yield_to_io};
 use crate::io::listener::Listener;
@@ -24,6 +25,7 @@ use crate::shard::{
 
 /// Runs a shard on the current executor until it has drained.
 pub(crate) async fn run(start: ShardStart, registry: Option<RegistryLink>) -> io::Result<()> {
+    recycle::enable();
     executor::spawn(timer::start()).detach();
     let metrics = Metrics::new(start.metrics.clone(), start.id);
     let partitions = Partitions::new(&start, metrics);

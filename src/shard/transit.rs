@@ -1,10 +1,10 @@
 //! A shard's part in the [handover](super::handover) that is under way. The control thread allows only one at a time.
 
 use std::cell::{Cell, RefCell};
-use std::pin::Pin;
 use std::rc::Rc;
 
 use crate::base::MonoMs;
+use crate::base::recycle::BoxedFuture;
 use crate::io::clock;
 use crate::io::condition::Condition;
 use crate::metadata::ImageUpdate;
@@ -12,7 +12,7 @@ use crate::node::calls::shard::{Call, Reply};
 use crate::shard::calls::oneshot::{Sender, oneshot};
 use crate::shard::hosted::Hosted;
 
-type Work = Pin<Box<dyn Future<Output = Reply>>>;
+type Work = BoxedFuture<Reply>;
 
 #[derive(Default)]
 pub(super) struct Transit {
@@ -68,7 +68,7 @@ impl Transit {
     pub(super) fn hold_call(&self, call: Call) -> Work {
         let (sender, work) = oneshot();
         self.calls.borrow_mut().push((call, sender));
-        Box::pin(async move {
+        BoxedFuture::new(async move {
             match work.await {
                 Some(work) => work.await,
                 None => std::future::pending().await, // The shard has ended.

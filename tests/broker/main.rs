@@ -10,6 +10,7 @@ mod answers;
 mod balance;
 mod bench;
 mod check;
+mod checksums;
 mod clock_jumps;
 mod closed_connections;
 mod command_line;

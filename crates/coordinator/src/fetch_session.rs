@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use twox_hash::XxHash3_64;
 
-use crate::base::MonoMs;
+use crate::base::{MonoMs, are_distinct};
 use crate::limits::FETCH_SESSIONS_BYTES_MAX;
 use crate::protocol::ErrorCode;
 use crate::quota::budget::{Budget, Charge, Payer, allowance, with_reserve};
@@ -104,14 +104,15 @@ impl FetchSessions {
         id: i32,
         epoch: i32,
         uses_ids: bool,
-        asked: Vec<Wanted>,
+        mut asked: Vec<Wanted>,
         forgotten: &[PartitionKey],
     ) -> Result<(Context, Vec<Wanted>), ErrorCode> {
-        let (context, asked) = self.open(now, id, epoch, uses_ids, asked, forgotten)?;
+        let context = self.open(now, id, epoch, uses_ids, &mut asked, forgotten)?;
         Ok((context, self.partitions(context).map_or(asked, all_of)))
     }
 
-    /// The same, but the partitions of an incremental fetch stay with their [session](Self::partitions).
+    /// The same, but the partitions of an incremental fetch stay with their [session](Self::partitions). For other fetches, `asked`
+    /// becomes the list to read.
     #[doc(hidden)]
     pub fn open(
         &mut self,
@@ -119,9 +120,9 @@ impl FetchSessions {
         id: i32,
         epoch: i32,
         uses_ids: bool,
-        asked: Vec<Wanted>,
+        asked: &mut Vec<Wanted>,
         forgotten: &[PartitionKey],
-    ) -> Result<(Context, Vec<Wanted>), ErrorCode> {
+    ) -> Result<Context, ErrorCode> {
         if epoch == INITIAL_EPOCH || epoch == FINAL_EPOCH {
             self.close(id);
             let context = if epoch == FINAL_EPOCH {
@@ -129,7 +130,8 @@ impl FetchSessions {
             } else {
                 Context::Full
             };
-            return Ok((context, dedup(asked)));
+            dedup(asked);
+            return Ok(context);
         }
         let session = self
             .sessions
@@ -141,7 +143,7 @@ impl FetchSessions {
         if session.uses_ids != uses_ids {
             return Err(ErrorCode::FetchSessionTopicIdError);
         }
-        for wanted in &asked {
+        for wanted in asked.iter() {
             session.partitions.upsert(wanted);
         }
         for key in forgotten {
@@ -149,24 +151,24 @@ impl FetchSessions {
         }
         if session.partitions.is_empty() {
             self.close(id);
-            return Ok((Context::Sessionless, dedup(asked)));
+            dedup(asked);
+            return Ok(Context::Sessionless);
         }
         let held_bytes = session.partitions.held_bytes();
         let more = held_bytes.saturating_sub(session.memory.bytes());
         if more > 0 && !session.memory.budget().admits(session.memory.payer(), more) {
             // The session exceeds the memory limit. The response ends the client's session.
-            let all = all_of(&mut session.partitions);
+            *asked = all_of(&mut session.partitions);
             self.close(id);
-            return Ok((Context::Sessionless, all));
+            return Ok(Context::Sessionless);
         }
         session.memory.set(held_bytes);
         session.last_used = now;
         session.epoch = next_epoch(session.epoch);
-        let context = Context::Incremental {
+        Ok(Context::Incremental {
             id,
             epoch: session.epoch,
-        };
-        Ok((context, Vec::new()))
+        })
     }
 
     /// The partitions of an incremental fetch, unless its session has ended or has begun another request.
@@ -355,15 +357,21 @@ impl FetchSessions {
 
 fn all_of(partitions: &mut SessionPartitions) -> Vec<Wanted> {
     partitions.look(None);
-    let all = partitions.due().into_iter();
-    all.map(|(_, wanted)| wanted).collect()
+    partitions.due().map(|(_, wanted)| wanted).collect()
 }
 
 /// Removes duplicate partitions. The first one stays in its place, with the values of the last one.
-fn dedup(asked: Vec<Wanted>) -> Vec<Wanted> {
+fn dedup(asked: &mut Vec<Wanted>) {
+    let is_regular = are_distinct(asked, |it| match &it.key {
+        (TopicKey::Id(id), partition) => (Some(id), None, partition),
+        (TopicKey::Name(name), partition) => (None, Some(name), partition),
+    });
+    if is_regular {
+        return;
+    }
     let mut places: HashMap<PartitionKey, usize> = HashMap::with_capacity(asked.len());
     let mut unique: Vec<Wanted> = Vec::with_capacity(asked.len());
-    for wanted in asked {
+    for wanted in asked.drain(..) {
         match places.get(&wanted.key) {
             Some(&place) => unique[place].params = wanted.params,
             None => {
@@ -372,7 +380,7 @@ fn dedup(asked: Vec<Wanted>) -> Vec<Wanted> {
             }
         }
     }
-    unique
+    *asked = unique;
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::audit::Actor;
 use crate::audit::changes::{Changes, is_change};
 use crate::base::NodeId;
+use crate::base::recycle::BoxedFuture;
 use crate::io::send_queue::Piece;
 use crate::metadata::config::AuditKind;
 use crate::node::audit::Audit;
@@ -16,12 +17,12 @@ use crate::protocol::ApiKey;
 use crate::protocol::messages::{ExpireDelegationTokenRequest, RenewDelegationTokenRequest};
 use crate::quota::limit::Limit;
 use crate::shard::Shard;
+use crate::shard::api;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::api::{self, Answer};
 
 /// Calls the handler of a request.
-pub(super) fn answer(shard: Rc<Shard>, request: Request) -> Answer {
+pub(super) fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response> {
     let audit = request.peer.audit.as_ref();
     let audit = audit.filter(|it| is_change(request.header.api) && it.wants(AuditKind::Change));
     let audit = audit.filter(|_| !is_from_coordinator(&shard, &request));
@@ -38,7 +39,7 @@ pub(super) fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         body: Some(request.frame.slice(request.body_at..)),
     };
     let answer = api::answer(shard, request);
-    Box::pin(async move {
+    BoxedFuture::new(async move {
         let response = answer.await;
         if let Response::Send(frame) = &response
             && let [Piece::Vec(frame)] = &frame.pieces[..]

@@ -5,19 +5,25 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
+use crate::base::recycle::BoxedFuture;
 use crate::metrics::Cause;
 use crate::protocol::{ApiKey, LossyStrings, Reader, RequestHeader};
 use crate::shard::Shard;
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::Response;
-use crate::shard::api::{Answer, api_versions, sasl_authenticate, working_memory};
+use crate::shard::api::{api_versions, sasl_authenticate, working_memory};
 use crate::shard::peers::peer::Peer;
 use crate::shard::peers::pressure::Held;
 
 /// Decodes a frame and starts its request. The first poll of the answer calls the handler.
-pub(crate) fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held) -> Answer {
+pub(crate) fn start(
+    shard: &Rc<Shard>,
+    peer: &Rc<Peer>,
+    frame: Bytes,
+    held: Held,
+) -> BoxedFuture<Response> {
     if peer.session.expects_bare() {
-        return Box::pin(sasl_authenticate::handle_bare(
+        return BoxedFuture::new(sasl_authenticate::handle_bare(
             shard.clone(),
             peer.clone(),
             frame,
@@ -27,7 +33,7 @@ pub(crate) fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held
         Ok(request) => {
             if let Err(reason) = peer.session.admit(request.header.api, shard.mono()) {
                 peer.fault.set(Cause::Login);
-                return Box::pin(ready(Response::Close(reason)));
+                return BoxedFuture::new(ready(Response::Close(reason)));
             }
             let Header {
                 api, api_version, ..
@@ -39,7 +45,7 @@ pub(crate) fn start(shard: &Rc<Shard>, peer: &Rc<Peer>, frame: Bytes, held: Held
             }
             working_memory::answer(shard, request)
         }
-        Err(response) => Box::pin(ready(response)),
+        Err(response) => BoxedFuture::new(ready(response)),
     }
 }
 

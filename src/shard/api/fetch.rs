@@ -16,19 +16,27 @@ mod respond;
 
 use std::rc::Rc;
 
-use crate::base::{NodeId, TopicId};
+use crate::base::recycle::Lease;
+use crate::base::{NodeId, TopicId, free_lists};
 use crate::fetch_session::{Context, FetchParams, PartitionKey, TopicKey, Wanted};
+use crate::io::send_queue::PIECES;
 use crate::node::calls::shard::Follower;
 use crate::protocol::ErrorCode;
+use crate::protocol::lists::Recycle;
 use crate::protocol::messages::fetch::{FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use pending::PendingFetch;
+use pending::{PARTS, PendingFetch};
 use respond::session_error;
 
 /// The first version in which consumers can read from followers (KIP-392).
 const CLOSEST_SINCE: i16 = 11;
+
+free_lists! {
+    static WANTED: Vec<Wanted>;
+    static FORGOTTEN: Vec<PartitionKey>;
+}
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let header = request.header.clone();
@@ -49,7 +57,9 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
                 true => usize::MAX,
                 false => shard.fetch_bytes_max(&request.peer),
             };
-            begin(&shard, &request, &fetch, bytes_max)
+            let pending = begin(&shard, &request, &fetch, bytes_max);
+            fetch.recycle();
+            pending
         }
         Err(error) => return Response::malformed(error),
     };
@@ -97,16 +107,17 @@ fn begin(
     let version = request.header.api_version;
     let uses_ids = version >= 13;
     let now = shard.mono();
-    let (context, wanted) = shard.clients.sessions.borrow_mut().open(
+    let mut wanted = wanted(shard, uses_ids, &fetch.topics);
+    let context = shard.clients.sessions.borrow_mut().open(
         now,
         fetch.session_id,
         fetch.session_epoch,
         uses_ids,
-        wanted(uses_ids, &fetch.topics),
-        &forgotten(uses_ids, &fetch.forgotten_topics_data),
+        &mut wanted,
+        &forgotten(shard, uses_ids, &fetch.forgotten_topics_data),
     )?;
     let follower = follower(fetch);
-    let rack = (follower.is_none() && !fetch.rack_id.is_empty()).then(|| fetch.rack_id.into());
+    let has_rack = follower.is_none() && !fetch.rack_id.is_empty();
     let max_bytes = fetch.max_bytes.min(shard.config().fetch_max_bytes).max(0) as usize;
     let max_bytes = max_bytes.min(bytes_max);
     let mut pending = PendingFetch {
@@ -117,17 +128,19 @@ fn begin(
         follower,
         // Older clients know only leaders.
         may_follow: follower.is_none() && version >= CLOSEST_SINCE,
-        rack: rack.filter(|_| shard.config().reads_from_closest),
+        rack: (has_rack && shard.config().reads_from_closest)
+            .then(|| request.peer.rack(fetch.rack_id)),
         deadline: now.plus_ms(fetch.max_wait_ms.max(0).into()),
         pause_ms: 0,
         min_bytes: (fetch.min_bytes.max(0) as usize).min(max_bytes),
         max_bytes,
         available_bytes: 0,
         news: None,
-        parts: Vec::new(),
+        parts: PARTS.lease(0),
+        pieces: PIECES.lease(0),
         refused: Vec::new(),
     };
-    pending.find_partitions(shard, &request.access, wanted, now);
+    pending.find_partitions(shard, &request.access, &mut wanted, now);
     Ok(pending)
 }
 
@@ -147,18 +160,22 @@ fn throttled(shard: &Shard, context: Context, throttle_time_ms: i32) -> FetchRes
     }
 }
 
-fn topic_key(uses_ids: bool, name: &str, id: TopicId) -> TopicKey {
+fn topic_key(shard: &Shard, uses_ids: bool, name: &str, id: TopicId) -> TopicKey {
     if uses_ids {
-        TopicKey::Id(id)
-    } else {
-        TopicKey::Name(name.into())
+        return TopicKey::Id(id);
     }
+    let image = shard.partitions.borrow_image();
+    TopicKey::Name(
+        image
+            .topic(name)
+            .map_or_else(|| name.into(), |it| it.name.clone()),
+    )
 }
 
-fn wanted(uses_ids: bool, topics: &[FetchTopic<'_>]) -> Vec<Wanted> {
-    let mut wanted = Vec::new();
+fn wanted(shard: &Shard, uses_ids: bool, topics: &[FetchTopic<'_>]) -> Lease<Vec<Wanted>> {
+    let mut wanted = WANTED.lease(topics.iter().map(|it| it.partitions.len()).sum());
     for topic in topics {
-        let key = topic_key(uses_ids, topic.topic, topic.topic_id);
+        let key = topic_key(shard, uses_ids, topic.topic, topic.topic_id);
         wanted.extend(topic.partitions.iter().map(|partition| Wanted {
             key: (key.clone(), partition.partition),
             params: FetchParams {
@@ -174,17 +191,22 @@ fn wanted(uses_ids: bool, topics: &[FetchTopic<'_>]) -> Vec<Wanted> {
     wanted
 }
 
-fn forgotten(uses_ids: bool, topics: &[ForgottenTopic<'_>]) -> Vec<PartitionKey> {
-    topics
-        .iter()
-        .flat_map(|topic| {
-            let key = topic_key(uses_ids, topic.topic, topic.topic_id);
+fn forgotten(
+    shard: &Shard,
+    uses_ids: bool,
+    topics: &[ForgottenTopic<'_>],
+) -> Lease<Vec<PartitionKey>> {
+    let mut forgotten = FORGOTTEN.lease(topics.iter().map(|it| it.partitions.len()).sum());
+    for topic in topics {
+        let key = topic_key(shard, uses_ids, topic.topic, topic.topic_id);
+        forgotten.extend(
             topic
                 .partitions
                 .iter()
-                .map(move |partition| (key.clone(), *partition))
-        })
-        .collect()
+                .map(|partition| (key.clone(), *partition)),
+        );
+    }
+    forgotten
 }
 
 /// The broker that fetches, if it is a follower. From version 15 on, it sends the epoch of its registration (KIP-903).

@@ -95,17 +95,24 @@ use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
 
+use crate::base::free_lists;
+use crate::base::recycle::{BoxedFuture, FutureSlot};
 use crate::protocol::ApiKey;
 use crate::shard::Shard;
 use request::Request;
 use response::{Handled, Response};
 
+free_lists! {
+    static PRODUCES: FutureSlot<Response>;
+    static FETCHES: FutureSlot<Response>;
+}
+
 /// The future response to a request.
 pub type Answer = Pin<Box<dyn Future<Output = Response>>>;
 
 /// Calls the handler of the request's API.
-fn answer(shard: Rc<Shard>, request: Request) -> Answer {
-    match request.header.api {
+fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response> {
+    let answer: Answer = match request.header.api {
         // In a cluster, the controller decides these. A single node knows the answers.
         ApiKey::ElectLeaders
         | ApiKey::AlterPartitionReassignments
@@ -119,8 +126,8 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         {
             Box::pin(to_control::handle(shard, request))
         }
-        ApiKey::Produce => Box::pin(produce::handle(shard, request)),
-        ApiKey::Fetch => Box::pin(fetch::handle(shard, request)),
+        ApiKey::Produce => return PRODUCES.boxed(produce::handle(shard, request)),
+        ApiKey::Fetch => return FETCHES.boxed(fetch::handle(shard, request)),
         ApiKey::ShareFetch => Box::pin(share_fetch::handle(shard, request)),
         ApiKey::ShareAcknowledge => Box::pin(share_acknowledge::handle(shard, request)),
         ApiKey::ListOffsets => boxed(list_offsets::handle(shard, request)),
@@ -216,7 +223,8 @@ fn answer(shard: Rc<Shard>, request: Request) -> Answer {
         | ApiKey::UpdateFeatures
         | ApiKey::AlterClientQuotas
         | ApiKey::AlterUserScramCredentials => Box::pin(to_control::handle(shard, request)),
-    }
+    };
+    answer.into()
 }
 
 /// Boxes a handler that can leave with `?`.

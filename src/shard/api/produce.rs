@@ -15,21 +15,22 @@
 //! - Batches for partitions of other shards go there in one message, as slices of the frame.
 //! - If a broker of Kafka has a replica, an idempotent batch is answered before the connection starts its next request.
 
-use std::borrow::Cow;
-use std::collections::hash_map::Entry;
-use std::collections::{BTreeSet, HashMap};
+mod duplicates;
+
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use smallvec::{SmallVec, smallvec};
-
 use crate::access::Operation;
-use crate::base::{PartitionIndex, ShardId, TimestampMs, TopicId};
+use crate::base::recycle::{Lease, Recyclable};
+use crate::base::{PartitionIndex, ShardId, TimestampMs, TopicId, free_lists};
 use crate::log::Writer;
 use crate::mesh::Wake;
 use crate::metadata::{ClusterImage, Route, Topic};
+use crate::node::calls::shard::envelopes::Appends;
 use crate::node::calls::shard::{ProduceItem, ProduceJob, ProduceResult};
 use crate::protocol::ErrorCode;
+use crate::protocol::lists::{PARTITION_PRODUCE_RESPONSE, Recycle, TOPIC_PRODUCE_RESPONSE};
 use crate::protocol::messages::produce::{
     BatchIndexAndErrorMessage, PartitionProduceData, PartitionProduceResponse, ProduceRequest,
     ProduceResponse, TopicProduceData, TopicProduceResponse,
@@ -38,10 +39,12 @@ use crate::protocol::records::BatchHeader;
 use crate::shard::Shard;
 use crate::shard::api::opening::{has_to_be_opened, open_ahead};
 use crate::shard::api::request::{Header, Request};
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Response, estimate_bytes};
 use crate::shard::api::validating::validate;
 use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::owned;
+use crate::shard::hub::pending::Pending;
+use duplicates::named_once;
 
 /// The client id with which Kafka lets a client write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
@@ -50,16 +53,25 @@ const ABORTABLE_SINCE: i16 = 11;
 /// The first version that adds partitions to a transaction.
 const ADDS_PARTITIONS_SINCE: i16 = 12;
 
+free_lists! {
+    static PLANS: Box<Plan>;
+    static APPENDS: Box<Appends>;
+}
+
 /// Answers a Produce request. Appends keep the order of their connection. They are complete after the first poll, or
 /// the connection waits until its large batches are decompressed.
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     let mut plan = match request.decode::<ProduceRequest<'_>>() {
         Ok(produce) => {
             let topics = produce.topic_data.iter();
-            match request.check_named(topics.map(|it| (it.name, it.partition_data.len()))) {
-                Ok(()) => Plan::build(&shard, &request, &produce),
-                Err(close) => return close,
+            if let Err(close) =
+                request.check_named(topics.map(|it| (it.name, it.partition_data.len())))
+            {
+                return close;
             }
+            let plan = Plan::build(&shard, &request, &produce);
+            produce.recycle();
+            plan
         }
         Err(error) => return Response::malformed(error),
     };
@@ -87,13 +99,13 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
     }
     let mut _held = match plan.opens_batches {
         true => {
-            let items = plan.jobs.iter_mut().flat_map(|job| &mut job.job.items);
+            let items = plan.items();
             open_ahead(&shard, &peer, header.api_version, items, held).await
         }
         false => Some(held),
     };
     if plan.is_validated {
-        let items = plan.jobs.iter_mut().flat_map(|job| &mut job.job.items);
+        let items = plan.items();
         _held = Box::pin(validate(&shard, &peer, items, _held)).await;
     }
     if may_wait {
@@ -103,41 +115,32 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         principal if principal.is_anonymous() => Writer::default(),
         principal => Writer::named(&principal.name),
     };
-    let fan_out = shard.fan_out(plan.jobs.len(), wake);
-    let mut calls: SmallVec<[_; 1]> = std::mem::take(&mut plan.jobs)
-        .into_iter()
-        .map(|job| {
-            (
-                shard.ask_in(fan_out.as_ref(), job.owner, (writer, job.job)),
-                job.places,
-            )
-        })
-        .collect();
-    if let Some(fan_out) = fan_out {
-        fan_out.close(&mut calls);
-    }
+    plan.send(&shard, writer, wake);
     if plan.is_exclusive {
         peer.is_exclusive.set(true);
     }
-    for (call, places) in calls {
-        plan.take_in(call.await, places);
-    }
+    plan.gather().await;
     if plan.is_exclusive {
         peer.is_exclusive.set(false);
     }
     plan.respond(&header, throttle_time_ms)
 }
 
-/// The batches of a request, sorted by owner, and their results. Most requests have one topic and one owner.
+/// The batches of a request, sorted by owner, and their results.
+#[derive(Default)]
 struct Plan {
+    /// The size class: the request has at most this many partitions.
+    capacity: usize,
     acks: i16,
     timeout_ms: u64,
     /// The transactional id, if some of the batches belong to a transaction.
     transactional_id: Option<String>,
-    topics: SmallVec<[TopicAnswer; 1]>,
+    topics: Vec<TopicAnswer>,
     /// The partitions of all topics, in the order of the request.
     partitions: Vec<PartitionAnswer>,
-    jobs: SmallVec<[OwnerJob; 1]>,
+    jobs: Vec<(ShardId, Box<Appends>)>,
+    /// The jobs after they were sent.
+    calls: Vec<Pending<Box<Appends>>>,
     /// True if some batches have to be decompressed.
     opens_batches: bool,
     /// True if the registry must see some batches.
@@ -159,30 +162,37 @@ struct PartitionAnswer {
     result: Option<ProduceResult>,
 }
 
-/// Indexes of [`Plan::partitions`].
-type Places = SmallVec<[usize; 4]>;
+impl Recyclable for Plan {
+    fn with_capacity(capacity: usize) -> Plan {
+        Plan {
+            capacity,
+            ..Plan::default()
+        }
+    }
 
-struct OwnerJob {
-    owner: ShardId,
-    job: ProduceJob,
-    /// The place of each item's result.
-    places: Places,
+    fn capacity(&self) -> usize {
+        self.capacity
+    }
+
+    fn clear(&mut self) -> usize {
+        self.transactional_id = None;
+        (self.opens_batches, self.is_validated, self.is_exclusive) = (false, false, false);
+        let answers = Recyclable::clear(&mut self.topics) + Recyclable::clear(&mut self.partitions);
+        answers + Recyclable::clear(&mut self.jobs) + Recyclable::clear(&mut self.calls)
+    }
 }
 
 impl Plan {
-    fn build(shard: &Shard, request: &Request, produce: &ProduceRequest<'_>) -> Plan {
-        let batches = produce.topic_data.iter().map(|it| it.partition_data.len());
-        let mut plan = Plan {
-            acks: produce.acks,
-            timeout_ms: u64::try_from(produce.timeout_ms).unwrap_or(0),
-            transactional_id: None,
-            topics: SmallVec::with_capacity(produce.topic_data.len()),
-            partitions: Vec::with_capacity(batches.sum()),
-            jobs: SmallVec::new(),
-            opens_batches: false,
-            is_validated: false,
-            is_exclusive: false,
-        };
+    fn build(shard: &Shard, request: &Request, produce: &ProduceRequest<'_>) -> Lease<Box<Plan>> {
+        let batches = produce
+            .topic_data
+            .iter()
+            .map(|it| it.partition_data.len())
+            .sum();
+        let mut plan = PLANS.lease(batches);
+        plan.acks = produce.acks;
+        plan.timeout_ms = u64::try_from(produce.timeout_ms).unwrap_or(0);
+        plan.partitions.reserve(batches);
         let topics = named_once(&produce.topic_data);
         let image = shard.partitions.borrow_image();
         let (is_transactional, oldest) = summarize_batches(produce);
@@ -277,25 +287,26 @@ impl Plan {
 
     /// Adds the batch of the partition that comes next.
     fn add_item(&mut self, request: &Request, owner: ShardId, item: ProduceItem) {
-        let place = self.partitions.len();
-        if let Some(job) = self.jobs.iter_mut().find(|job| job.owner == owner) {
-            job.job.items.push(item);
-            job.places.push(place);
-            return;
-        }
-        // Reserve room for all batches for the first owner, which often gets them all, and less for each later owner.
-        let share = (self.partitions.capacity() - place).div_ceil(2 * self.jobs.len() + 1);
-        let (mut items, mut places) = (Vec::with_capacity(share), Places::with_capacity(share));
-        items.push(item);
-        places.push(place);
-        let job = ProduceJob {
-            version: request.header.api_version,
-            acks: self.acks,
-            timeout_ms: self.timeout_ms,
-            internal_allowed: request.header.client_id.as_deref() == Some(ADMIN_CLIENT_ID),
-            items,
-        };
-        self.jobs.push(OwnerJob { owner, job, places });
+        let known = self.jobs.iter().position(|(it, _)| *it == owner);
+        let at = known.unwrap_or_else(|| {
+            let mut appends = APPENDS.take(self.capacity);
+            appends.job = ProduceJob {
+                version: request.header.api_version,
+                acks: self.acks,
+                timeout_ms: self.timeout_ms,
+                internal_allowed: request.header.client_id.as_deref() == Some(ADMIN_CLIENT_ID),
+                items: std::mem::take(&mut appends.job.items),
+            };
+            self.jobs.push((owner, appends));
+            self.jobs.len() - 1
+        });
+        let (_, appends) = &mut self.jobs[at];
+        appends.job.items.push(item);
+        appends.places.push(self.partitions.len());
+    }
+
+    fn items(&mut self) -> impl Iterator<Item = &mut ProduceItem> {
+        self.jobs.iter_mut().flat_map(|(_, it)| &mut it.job.items)
     }
 
     /// Refuses the batches of partitions that do not belong to the transaction. Until that is known, the connection starts no
@@ -308,7 +319,7 @@ impl Plan {
     ) {
         let (mut places, mut asked, mut producers) = (Vec::new(), Vec::new(), BTreeSet::new());
         let image = shard.image();
-        for job in &self.jobs {
+        for (_, job) in &self.jobs {
             for (item, place) in job.job.items.iter().zip(&job.places) {
                 if let Some(header) = transactional_header(&item.records)
                     && let Some(topic) = image.topic_by_id(item.partition.topic)
@@ -340,43 +351,59 @@ impl Plan {
             }
         }
         let is_open = |place: &usize| self.partitions[*place].result.is_none();
-        for job in &mut self.jobs {
+        for (_, job) in &mut self.jobs {
             let mut places = job.places.iter();
             job.job.items.retain(|_| places.next().is_some_and(is_open));
             job.places.retain(|place| is_open(place));
         }
-        self.jobs.retain(|job| !job.places.is_empty());
+        self.jobs.retain(|(_, job)| !job.places.is_empty());
     }
 
     /// Gives the batches of partitions that have moved meanwhile to their new owners.
     fn follow_handovers(&mut self, shard: &Shard) {
         let mut moved = Vec::new();
-        for OwnerJob { owner, job, places } in &mut self.jobs {
+        for (owner, appends) in &mut self.jobs {
+            let Appends { job, places, .. } = &mut **appends;
             for at in (0..places.len()).rev() {
                 let new_owner = shard.partitions.owner(job.items[at].partition);
                 if let Some(owner) = new_owner.filter(|it| it != owner) {
                     let items = vec![job.items.remove(at)];
-                    moved.push(OwnerJob {
-                        owner,
-                        job: ProduceJob { items, ..*job },
-                        places: smallvec![places.remove(at)],
-                    });
+                    let mut appends = Box::new(Appends::from(ProduceJob { items, ..*job }));
+                    appends.places.push(places.remove(at));
+                    moved.push((owner, appends));
                 }
             }
         }
         self.jobs.extend(moved);
     }
 
-    fn take_in(&mut self, results: Option<Vec<ProduceResult>>, places: Places) {
-        // An owner that is shutting down returns no results. Missing results become errors below.
-        if let Some(results) = results {
-            for (place, result) in places.into_iter().zip(results) {
-                self.partitions[place].result = Some(result);
-            }
+    /// Passes the batches to their owners.
+    fn send(&mut self, shard: &Rc<Shard>, writer: Writer, wake: Wake) {
+        let fan_out = shard.fan_out(self.jobs.len(), wake);
+        for (owner, mut appends) in self.jobs.drain(..) {
+            appends.writer = writer;
+            self.calls
+                .push(shard.ask_in(fan_out.as_ref(), owner, appends));
+        }
+        if let Some(fan_out) = fan_out {
+            fan_out.close(&mut self.calls);
         }
     }
 
-    fn respond(self, header: &Header, throttle_time_ms: i32) -> Response {
+    async fn gather(&mut self) {
+        for call in &mut self.calls {
+            // An owner that is shutting down returns no results. Missing results become errors in the response.
+            let Some(mut appends) = call.await else {
+                continue;
+            };
+            for (place, result) in appends.places.iter().zip(appends.results.drain(..)) {
+                self.partitions[*place].result = Some(result);
+            }
+            APPENDS.keep(appends);
+        }
+    }
+
+    fn respond(&self, header: &Header, throttle_time_ms: i32) -> Response {
         let unknown = ProduceResult::failed(ErrorCode::NotLeaderOrFollower);
         let mut rest =
             (self.partitions.iter()).map(|it| (it.index, it.result.as_ref().unwrap_or(&unknown)));
@@ -388,77 +415,26 @@ impl Plan {
                 None => Response::none(),
             };
         }
-        let responses = self
-            .topics
-            .iter()
-            .map(|topic| TopicProduceResponse {
+        let mut responses = TOPIC_PRODUCE_RESPONSE.take(self.topics.len());
+        for topic in &self.topics {
+            let mut partition_responses = PARTITION_PRODUCE_RESPONSE.take(topic.partition_count);
+            let results = rest.by_ref().take(topic.partition_count);
+            partition_responses
+                .extend(results.map(|(index, result)| partition_response(index, result)));
+            responses.push(TopicProduceResponse {
                 name: &topic.name,
                 topic_id: topic.id,
-                partition_responses: (rest.by_ref().take(topic.partition_count))
-                    .map(|(index, result)| partition_response(index, result))
-                    .collect(),
-            })
-            .collect();
-        Response::encode(
-            header,
-            &ProduceResponse {
-                responses,
-                throttle_time_ms,
-                ..Default::default()
-            },
-        )
-    }
-}
-
-/// True if every topic has partitions, and no topic or partition appears twice.
-fn is_regular(asked: &[TopicProduceData<'_>]) -> bool {
-    let has_partitions_once = |topic: &TopicProduceData<'_>| {
-        let partitions = &topic.partition_data;
-        !partitions.is_empty() && are_distinct(partitions.iter().map(|it| it.index))
-    };
-    are_distinct(asked.iter().map(|it| (it.name, it.topic_id)))
-        && asked.iter().all(has_partitions_once)
-}
-
-/// Allocates only if the keys are not in order.
-fn are_distinct<K: Ord>(keys: impl Iterator<Item = K> + Clone) -> bool {
-    keys.clone().is_sorted_by(|a, b| a < b) || {
-        let mut keys: Vec<K> = keys.collect();
-        keys.sort_unstable();
-        keys.is_sorted_by(|a, b| a < b)
-    }
-}
-
-/// The topics and partitions of a request, without duplicates.
-fn named_once<'r, 'a>(asked: &'r [TopicProduceData<'a>]) -> Cow<'r, [TopicProduceData<'a>]> {
-    if is_regular(asked) {
-        return Cow::Borrowed(asked);
-    }
-    let mut once: Vec<TopicProduceData<'a>> = Vec::new();
-    let mut topics = HashMap::new();
-    let mut partitions = HashMap::new();
-    for topic in asked {
-        for partition in &topic.partition_data {
-            let key = (topic.name, topic.topic_id);
-            let at = *topics.entry(key).or_insert_with(|| {
-                once.push(TopicProduceData {
-                    name: topic.name,
-                    topic_id: topic.topic_id,
-                    ..Default::default()
-                });
-                once.len() - 1
+                partition_responses,
             });
-            let data = &mut once[at].partition_data;
-            match partitions.entry((key, partition.index)) {
-                Entry::Occupied(place) => data[*place.get()] = partition.clone(),
-                Entry::Vacant(place) => {
-                    place.insert(data.len());
-                    data.push(partition.clone());
-                }
-            }
         }
+        let response = ProduceResponse {
+            responses,
+            throttle_time_ms,
+            ..Default::default()
+        };
+        let bytes = estimate_bytes(self.topics.iter().map(|it| (&*it.name, it.partition_count)));
+        Response::encode_recycled(header, response, bytes, Vec::new())
     }
-    Cow::Owned(once)
 }
 
 /// The checks before the log, in Kafka's order.

@@ -2,9 +2,25 @@
 
 use std::fmt::Display;
 
-use crate::io::send_queue::Piece;
-use crate::protocol::{DecodeError, Encoded, ErrorCodes, Gap, Message, encode_response};
+use bytes::Bytes;
+
+use crate::io::send_queue::{PIECES, Piece, SENT_BYTES};
+use crate::io::shared_buffer::SharedBuffer;
+use crate::protocol::lists::{GAP, Recycle};
+use crate::protocol::{
+    DecodeError, Encoded, ErrorCodes, Gap, Message, Writer, encode_response, encode_response_with,
+};
 use crate::shard::api::request::Header;
+
+/// An upper estimate for the encoded size of a Produce or Fetch response without errors.
+pub(super) fn estimate_bytes<'a>(topics: impl Iterator<Item = (&'a str, usize)>) -> usize {
+    const FRAME_BYTES: usize = 32;
+    const TOPIC_BYTES: usize = 24;
+    const PARTITION_BYTES: usize = 44;
+    let topic_bytes =
+        |(name, partitions): (&str, usize)| name.len() + TOPIC_BYTES + partitions * PARTITION_BYTES;
+    FRAME_BYTES + topics.map(topic_bytes).sum::<usize>()
+}
 
 /// The outcome of a request.
 pub enum Response {
@@ -60,6 +76,23 @@ impl Response {
         }
     }
 
+    /// The same in recycled memory, for a message with about this many bytes besides its records.
+    pub(super) fn encode_recycled<'a>(
+        header: &Header,
+        message: impl Message<'a> + Recycle,
+        bytes: usize,
+        payload: Vec<Piece>,
+    ) -> Response {
+        let writer = Writer::reusing(SENT_BYTES.take(bytes), GAP.take(payload.len()));
+        let encoded =
+            encode_response_with(writer, header.correlation_id, header.api_version, &message);
+        message.recycle();
+        match encoded {
+            Ok(encoded) => Response::Send(Frame::new(encoded, payload)),
+            Err(error) => Response::broken(header, error),
+        }
+    }
+
     /// Closes the connection because a response cannot be encoded, which is a bug. Otherwise the client would wait for
     /// it.
     fn broken(header: &Header, error: impl Display) -> Response {
@@ -85,17 +118,29 @@ impl From<Encoded> for Frame {
 }
 
 impl Frame {
-    fn new(encoded: Encoded, payload: Vec<Piece>) -> Frame {
+    fn new(encoded: Encoded, mut payload: Vec<Piece>) -> Frame {
+        let Encoded {
+            buf,
+            gaps,
+            errors,
+            throttle_time_at,
+        } = encoded;
         if payload.is_empty() {
+            let mut pieces = PIECES.take(1);
+            pieces.push(Piece::Vec(buf));
             return Frame {
-                pieces: vec![Piece::Vec(encoded.buf)],
-                errors: encoded.errors,
-                throttle_time_at: encoded.throttle_time_at,
+                pieces,
+                errors,
+                throttle_time_at,
             };
         }
+        let pieces = interleave(&SharedBuffer::copy_of(&buf), &gaps, &mut payload);
+        SENT_BYTES.keep(buf);
+        GAP.keep(gaps);
+        PIECES.keep(payload);
         Frame {
-            pieces: interleave(encoded.buf, &encoded.gaps, payload),
-            errors: encoded.errors,
+            pieces,
+            errors,
             throttle_time_at: 0,
         }
     }
@@ -128,10 +173,9 @@ impl Frame {
 }
 
 /// Puts the payload's pieces into the gaps of the encoded bytes.
-fn interleave(buf: Vec<u8>, gaps: &[Gap], payload: Vec<Piece>) -> Vec<Piece> {
-    let head = bytes::Bytes::from(buf);
-    let mut pieces = Vec::with_capacity(gaps.len() + payload.len() + 1);
-    let mut payload = payload.into_iter();
+fn interleave(head: &Bytes, gaps: &[Gap], payload: &mut Vec<Piece>) -> Vec<Piece> {
+    let mut pieces = PIECES.take(gaps.len() + payload.len() + 1);
+    let mut payload = payload.drain(..);
     let mut sent = 0;
     for gap in gaps.iter().filter(|gap| gap.len > 0) {
         if gap.at > sent {

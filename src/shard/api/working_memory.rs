@@ -2,20 +2,21 @@
 
 use std::rc::Rc;
 
+use crate::base::recycle::BoxedFuture;
 use crate::io::timer::in_time;
 use crate::limits::{
     BULK_GATHER_TURN_MS, CROWDED_FREE_BYTES, GATHER_BREADTH_MAX, GATHER_TURN_MS, LIST_MEMORY_FACTOR,
 };
 use crate::protocol::{ApiKey, Reader};
 use crate::shard::Shard;
+use crate::shard::api::audited;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::api::{Answer, audited};
 use crate::shard::memory::Bulk;
 
 /// Calls the handler of a request within these limits.
 #[inline]
-pub(super) fn answer(shard: &Rc<Shard>, mut request: Request) -> Answer {
+pub(super) fn answer(shard: &Rc<Shard>, mut request: Request) -> BoxedFuture<Response> {
     let (api, len) = (request.header.api, request.frame.len());
     if len > CROWDED_FREE_BYTES && (gathers(api) || lists_partitions(api)) {
         request.held.change(len * LIST_MEMORY_FACTOR);
@@ -23,7 +24,7 @@ pub(super) fn answer(shard: &Rc<Shard>, mut request: Request) -> Answer {
     if !gathers(api) {
         return audited::answer(shard.clone(), request);
     }
-    Box::pin(in_turn(shard.clone(), request))
+    BoxedFuture::new(in_turn(shard.clone(), request))
 }
 
 async fn in_turn(shard: Rc<Shard>, request: Request) -> Response {
@@ -47,7 +48,7 @@ async fn in_turn(shard: Rc<Shard>, request: Request) -> Response {
     with_turn(turn, GATHER_TURN_MS, answer).await
 }
 
-async fn with_turn(turn: impl Sized, ms_max: u64, mut answer: Answer) -> Response {
+async fn with_turn(turn: impl Sized, ms_max: u64, mut answer: BoxedFuture<Response>) -> Response {
     if let Some(response) = in_time(ms_max, &mut answer).await {
         return response;
     }

@@ -7,22 +7,31 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
+use crate::base::recycle::Recyclable;
 use crate::limits::CALLS_PER_STEP;
 
 /// Creates a channel for one value.
 pub(crate) fn oneshot<T>() -> (Sender<T>, Receiver<T>) {
-    let slot = Rc::new(Slot {
-        value: RefCell::new(None),
-        waker: RefCell::new(None),
-        closed: Cell::new(false),
-    });
-    (Sender { slot: slot.clone() }, Receiver { slot })
+    let receiver = Receiver {
+        slot: Rc::default(),
+    };
+    (receiver.sender(), receiver)
 }
 
 struct Slot<T> {
     value: RefCell<Option<T>>,
     waker: RefCell<Option<Waker>>,
     closed: Cell<bool>,
+}
+
+impl<T> Default for Slot<T> {
+    fn default() -> Slot<T> {
+        Slot {
+            value: RefCell::new(None),
+            waker: RefCell::new(None),
+            closed: Cell::new(false),
+        }
+    }
 }
 
 /// The sending end. If it is dropped without a value, the receiver gets `None`.
@@ -50,7 +59,34 @@ pub struct Receiver<T> {
     slot: Rc<Slot<T>>,
 }
 
+impl<T: 'static> Recyclable for Receiver<T> {
+    fn with_capacity(_: usize) -> Receiver<T> {
+        Receiver {
+            slot: Rc::default(),
+        }
+    }
+
+    fn capacity(&self) -> usize {
+        self.slot.capacity()
+    }
+
+    fn clear(&mut self) -> usize {
+        self.slot.clear()
+    }
+
+    fn reclaim(&mut self) -> bool {
+        self.slot.reclaim()
+    }
+}
+
 impl<T> Receiver<T> {
+    /// The sending end for a receiver from a free list. Call this only once.
+    pub(crate) fn sender(&self) -> Sender<T> {
+        Sender {
+            slot: self.slot.clone(),
+        }
+    }
+
     pub(crate) fn peeker(&self) -> Peeker<T> {
         Peeker(self.slot.clone())
     }

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::base::recycle::BoxedFuture;
 use crate::certificates::Rules;
 use crate::io::clock::mono_us;
 use crate::io::executor::give_way;
@@ -167,7 +168,7 @@ struct InFlight {
 }
 
 enum State {
-    Working(Pin<Box<dyn Future<Output = Response>>>),
+    Working(BoxedFuture<Response>),
     Done(Response),
 }
 
@@ -181,7 +182,7 @@ impl State {
         cx: &mut Context<'_>,
     ) -> State {
         let mut future = dispatch::start(shard, peer, frame, held);
-        match future.as_mut().poll(cx) {
+        match Pin::new(&mut future).poll(cx) {
             Poll::Ready(response) => State::Done(response),
             Poll::Pending => State::Working(future),
         }
@@ -361,7 +362,7 @@ impl Connection {
         }
         if let Some(last) = self.in_flight.back_mut()
             && let State::Working(future) = &mut last.state
-            && let Poll::Ready(response) = future.as_mut().poll(cx)
+            && let Poll::Ready(response) = Pin::new(future).poll(cx)
         {
             last.state = State::Done(response);
         }

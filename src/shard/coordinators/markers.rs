@@ -136,6 +136,7 @@ fn append(
             &plan,
             &header,
             &bytes[HEADER_BYTES..],
+            None,
             now,
         );
     }

@@ -9,7 +9,7 @@ pub(super) mod moving;
 mod parcel;
 pub(super) mod remote;
 pub(super) mod subscribers;
-mod tails;
+pub(crate) mod tails;
 
 use std::cell::{Cell, Ref, RefCell};
 use std::cmp::Ordering;

@@ -1,16 +1,17 @@
 //! The newest records of a partition in memory. Appends copy to them, and writes and reads take from them.
 
-use std::cell::Ref;
+use std::cell::{Ref, RefMut};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::base::{MonoMs, Offset};
 use crate::io::chunk::{ChunkPool, ChunkSlice, WritePiece};
-use crate::io::tail_buffer::TailBuffer;
+use crate::io::tail_buffer::{Staged, TailBuffer};
 use crate::limits::{PAGE_BYTES, QUIET_MS, READER_UPKEEP_PASSES};
-use crate::log::Segment;
 use crate::log::write_plan::WriteOp;
+use crate::log::{AppendPlan, Segment};
 use crate::node::calls::handover::Unwritten;
+use crate::protocol::records::{CRC_COVERS_FROM, HEADER_BYTES};
 use crate::shard::hosted::Hosted;
 
 pub(super) struct Tail {
@@ -38,6 +39,19 @@ impl Tail {
     }
 }
 
+/// A batch at the end of the newest tail, before it has a place in the log. Dropping it removes the batch. Until then, nothing else may
+/// use the partition's tails.
+pub(crate) struct StagedBatch<'a> {
+    segment: Offset,
+    bytes: Staged<'a>,
+}
+
+impl StagedBatch<'_> {
+    pub(crate) fn checksum(&self) -> u32 {
+        self.bytes.checksum()
+    }
+}
+
 impl Hosted {
     /// All that the next writes need, from the segment that is being written to the active one.
     pub(super) fn unwritten(&self) -> Vec<Unwritten> {
@@ -59,6 +73,39 @@ impl Hosted {
         unwritten.collect()
     }
 
+    /// Copies a batch to where it will go unless it begins a new segment, and computes its checksum in the same pass.
+    pub(crate) fn stage(&self, batch: &[u8]) -> Option<StagedBatch<'_>> {
+        let tail = RefMut::filter_map(self.tails.borrow_mut(), VecDeque::back_mut).ok()?;
+        Some(StagedBatch {
+            segment: tail.segment,
+            bytes: Staged::new(
+                RefMut::map(tail, |it| &mut it.buffer),
+                batch,
+                CRC_COVERS_FROM,
+            ),
+        })
+    }
+
+    /// Puts an appended batch into its place in the tail. A staged one usually needs only its final header.
+    pub(crate) fn place_batch(
+        &self,
+        plan: &AppendPlan,
+        header: &[u8; HEADER_BYTES],
+        payload: &[u8],
+        staged: Option<StagedBatch<'_>>,
+    ) {
+        let Some(StagedBatch { bytes, .. }) = staged.filter(|it| it.segment == plan.segment) else {
+            return self.copy_in(plan.segment, plan.position, &[header, payload]);
+        };
+        assert_eq!(
+            bytes.position(),
+            u64::from(plan.position),
+            "the tail mirrors the segment"
+        );
+        bytes.commit(header);
+        self.count_batch(header.len() + payload.len());
+    }
+
     /// Copies an appended batch to its place in the tail.
     pub fn copy_in(&self, segment: Offset, position: u32, pieces: &[&[u8]]) {
         let mut tails = self.tails.borrow_mut();
@@ -73,7 +120,10 @@ impl Hosted {
         };
         let at = tail.buffer.append(pieces);
         assert_eq!(at, u64::from(position), "the tail mirrors the segment");
-        let bytes: usize = pieces.iter().map(|piece| piece.len()).sum();
+        self.count_batch(pieces.iter().map(|piece| piece.len()).sum());
+    }
+
+    fn count_batch(&self, bytes: usize) {
         self.new_bytes.update(|before| before + bytes);
         self.load.count_batch();
     }

@@ -7,13 +7,14 @@ pub(super) mod pressure;
 pub(super) mod produce;
 pub(super) mod refusals;
 pub(super) mod scatter;
+pub(super) mod serving;
 pub(super) mod suspects;
 
 use std::cell::{Cell, Ref};
-use std::pin::Pin;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
+use crate::base::recycle::BoxedFuture;
 use crate::base::{MonoMs, Now, ShardId};
 use crate::io::{clock, timer};
 use crate::limits::{CONTROLLER_WAIT_MS_MAX, WIDE_REQUEST_OWNERS_MIN};
@@ -35,19 +36,19 @@ use pending::{Calls, Pending};
 /// above it.
 pub(crate) trait Owner {
     /// Everything whose order matters is complete when this returns.
-    fn serve(&self, call: Call) -> Pin<Box<dyn Future<Output = Reply>>>;
+    fn serve(&self, call: Call) -> BoxedFuture<Reply>;
 }
 
 /// The calls of a request that needs the answers of many owners. [Close](Self::close) it before waiting for them.
 pub(crate) struct FanOut {
     owners: Wake,
-    caller: Arc<SharedWake>,
+    caller: SharedWake,
 }
 
 impl FanOut {
     /// Puts this shard's own call first. It progresses only while it is awaited, so it would otherwise begin after all others.
-    pub(crate) fn close<Q, T>(self, calls: &mut [(Pending<Q>, T)]) {
-        if let Some(own) = calls.iter().position(|(call, _)| call.is_local()) {
+    pub(crate) fn close<Q>(self, calls: &mut [Pending<Q>]) {
+        if let Some(own) = calls.iter().position(Pending::is_local) {
             calls.swap(0, own);
         }
     }
@@ -59,6 +60,7 @@ pub struct Hub {
     pub partitions: Rc<Partitions>,
     /// The calls between this shard and others.
     pub calls: Calls,
+    pub(super) servers: serving::Servers,
     /// Connections to other brokers.
     pub links: Links,
     pub(super) mesh: Sender<Message>,

@@ -11,13 +11,17 @@ use std::task::{Context, Poll};
 
 use rustc_hash::FxHashMap;
 
-use crate::base::ShardId;
-use crate::io::executor;
+use crate::base::recycle::{BoxedFuture, Lease};
+use crate::base::{ShardId, free_lists};
 use crate::node::calls::control::ControlReply;
 use crate::node::calls::shard::Reply;
 use crate::node::calls::{Message, Question};
 use crate::shard::calls::oneshot::{self, Receiver, Sender};
 use crate::shard::hub::Hub;
+
+free_lists! {
+    static REPLIES: Receiver<Reply>;
+}
 
 /// The calls of a shard that wait for their answers.
 #[derive(Default)]
@@ -25,19 +29,13 @@ pub struct Calls {
     next_token: Cell<u64>,
     to_shards: RefCell<FxHashMap<u64, Sender<Reply>>>,
     to_control: RefCell<FxHashMap<u64, Sender<ControlReply>>>,
-    /// Calls of other shards that are being served.
-    serving: RefCell<FxHashMap<(ShardId, u64), ServingTask>>,
 }
-
-/// `None` while the task is being spawned.
-type ServingTask = Option<executor::Task<()>>;
 
 impl Calls {
     /// Registers a call to another shard. Returns its token, and the receiver of the answer.
-    pub fn open(&self) -> (u64, Receiver<Reply>) {
-        let token = self.token();
-        let (sender, receiver) = oneshot::oneshot();
-        self.to_shards.borrow_mut().insert(token, sender);
+    pub fn open(&self) -> (u64, Lease<Receiver<Reply>>) {
+        let (token, receiver) = (self.token(), REPLIES.lease(1));
+        self.to_shards.borrow_mut().insert(token, receiver.sender());
         (token, receiver)
     }
 
@@ -65,21 +63,6 @@ impl Calls {
         }
     }
 
-    /// Runs the work for another shard's call as a task that can be cancelled. The work must call [`Self::served`] when it ends.
-    pub fn serve(&self, from: ShardId, token: u64, work: impl Future<Output = ()> + 'static) {
-        // glommio polls a new task at once, so the call may be served before `spawn` returns.
-        self.serving.borrow_mut().insert((from, token), None);
-        let task = executor::spawn(work);
-        if let Some(slot) = self.serving.borrow_mut().get_mut(&(from, token)) {
-            *slot = Some(task);
-        }
-    }
-
-    /// A call was served. Returns its task. If that is the running task, it must not be dropped.
-    pub fn served(&self, from: ShardId, token: u64) -> Option<executor::Task<()>> {
-        self.serving.borrow_mut().remove(&(from, token)).flatten()
-    }
-
     fn forget(&self, token: u64) -> bool {
         self.to_shards.borrow_mut().remove(&token).is_some()
     }
@@ -99,7 +82,7 @@ pub struct Pending<Q> {
 
 enum Work {
     /// This shard does the work itself.
-    Local(Pin<Box<dyn Future<Output = Reply>>>),
+    Local(BoxedFuture<Reply>),
     /// Another shard does the work.
     Remote(Remote),
 }
@@ -109,7 +92,7 @@ struct Remote {
     hub: Rc<Hub>,
     owner: ShardId,
     token: u64,
-    receiver: Receiver<Reply>,
+    receiver: Lease<Receiver<Reply>>,
 }
 
 impl<Q> Pending<Q> {
@@ -119,7 +102,7 @@ impl<Q> Pending<Q> {
 }
 
 impl<Q: Question<Reply = Reply>> Pending<Q> {
-    pub fn local(work: Pin<Box<dyn Future<Output = Reply>>>) -> Pending<Q> {
+    pub fn local(work: BoxedFuture<Reply>) -> Pending<Q> {
         Pending {
             work: Work::Local(work),
             question: PhantomData,
@@ -130,7 +113,7 @@ impl<Q: Question<Reply = Reply>> Pending<Q> {
         hub: Rc<Hub>,
         owner: ShardId,
         token: u64,
-        receiver: Receiver<Reply>,
+        receiver: Lease<Receiver<Reply>>,
     ) -> Pending<Q> {
         Pending {
             work: Work::Remote(Remote {
@@ -150,8 +133,8 @@ impl<Q: Question<Reply = Reply>> Future for Pending<Q> {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Q::Answer>> {
         let reply = match &mut self.work {
-            Work::Local(work) => work.as_mut().poll(cx).map(Some),
-            Work::Remote(remote) => Pin::new(&mut remote.receiver).poll(cx),
+            Work::Local(work) => Pin::new(work).poll(cx).map(Some),
+            Work::Remote(remote) => Pin::new(&mut *remote.receiver).poll(cx),
         };
         reply.map(|reply| Q::answer(reply?))
     }
@@ -166,33 +149,5 @@ impl Drop for Remote {
             };
             self.hub.send(self.owner, cancel);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::io::executor::testing::run_on_shard;
-    use crate::io::executor::yield_to_io;
-
-    #[test]
-    fn a_served_call_leaves_no_entry_however_soon_it_ends() {
-        run_on_shard(|| async {
-            let (calls, from) = (Rc::new(Calls::default()), ShardId(1));
-            for yields in 0..3 {
-                let (server, (done, ended)) = (calls.clone(), oneshot::oneshot());
-                calls.serve(from, yields, async move {
-                    for _ in 0..yields {
-                        yield_to_io().await;
-                    }
-                    if let Some(task) = server.served(from, yields) {
-                        task.detach();
-                    }
-                    done.send(());
-                });
-                assert_eq!(ended.await, Some(()));
-                assert!(calls.serving.borrow().is_empty(), "after {yields} yields");
-            }
-        });
     }
 }

@@ -1,97 +1,100 @@
 //! Produce on the shard that owns the partition. It checks the batch, assigns its offsets and copies it into the tail
 //! in memory. Depending on `acks`, it then waits for the disk.
 
-use std::cell::{Cell, RefCell};
 use std::future::Future;
 use std::pin::Pin;
 use std::rc::Rc;
 
 use bytes::Bytes;
 
-use crate::base::{Now, PartitionIndex, TimestampMs};
+use crate::base::recycle::{BoxedFuture, FutureSlot};
+use crate::base::{Now, PartitionIndex, TimestampMs, free_lists};
 use crate::io::clock;
-use crate::io::timer::{TaskBell, in_time};
+use crate::io::timer::in_time;
 use crate::limits::{INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX};
 use crate::log::{AppendPlan, BatchInfo, Writer};
 use crate::metadata::Topic;
+use crate::node::calls::shard::envelopes::Appends;
 use crate::node::calls::shard::{Checked, ProduceItem, ProduceJob, ProduceResult, Reply};
 use crate::partition::{Acks, Appended, Effects};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
     BatchError, BatchHeader, BatchView, HEADER_BYTES, Origin, ValidBatch, ValidateOptions,
-    recompress, validate, validate_inflated,
+    recompress, validate, validate_except_checksum, validate_inflated,
 };
 use crate::shard::calls::oneshot::{Receiver, oneshot};
 use crate::shard::hosted::Hosted;
+use crate::shard::hosted::tails::StagedBatch;
 use crate::shard::partitions::Partitions;
 use crate::shard::storage::acks::{AckSink, Gather};
 
-/// Appends a job's batches in order, without waiting in between. The reply comes when all batches have reached the
-/// requested acknowledgement.
+free_lists! {
+    static GATHERS: Rc<Gather>;
+    static WAITS: FutureSlot<Reply>;
+}
+
+/// Appends the batches of a client.
+pub(crate) fn appends(partitions: &Rc<Partitions>, appends: Box<Appends>) -> BoxedFuture<Reply> {
+    let acknowledged = append_all(partitions, appends);
+    WAITS.boxed(async move { Reply::Appends(acknowledged.await) })
+}
+
+/// Appends batches of the broker itself.
 pub(crate) fn produce(
     partitions: &Rc<Partitions>,
     job: ProduceJob,
 ) -> Pin<Box<dyn Future<Output = Reply>>> {
-    produce_for(partitions, Writer::default(), job)
+    let acknowledged = append_all(partitions, Box::new(job.into()));
+    Box::pin(async move { Reply::Produce(acknowledged.await.results) })
 }
 
-/// The same for a known principal.
-pub(crate) fn produce_for(
+/// Appends a job's batches in order, without waiting in between. The future is ready when all batches have reached the
+/// requested acknowledgement.
+fn append_all(
     partitions: &Rc<Partitions>,
-    writer: Writer,
-    mut job: ProduceJob,
-) -> Pin<Box<dyn Future<Output = Reply>>> {
-    let gather = Rc::new(Gather {
-        results: RefCell::new(Vec::with_capacity(job.items.len())),
-        // Start with one more than the items, so that the job cannot end before all batches are appended.
-        open: Cell::new(job.items.len() + 1),
-        done: TaskBell::default(),
-    });
+    mut appends: Box<Appends>,
+) -> impl Future<Output = Box<Appends>> + use<> {
+    let (acks, gather) = (&partitions.storage.acks, GATHERS.lease(1));
+    let mut items = std::mem::take(&mut appends.job.items);
+    gather.results.replace(std::mem::take(&mut appends.results));
+    // Start with one more than the items, so that the job cannot end before all batches are appended.
+    gather.open.set(items.len() + 1);
     let mut errors_left = RECORD_ERRORS_PER_REQUEST_MAX;
-    let now = clock::now();
-    let first_token = partitions.storage.acks.next_token();
-    for (place, item) in std::mem::take(&mut job.items).into_iter().enumerate() {
-        let token = partitions
-            .storage
-            .acks
-            .open(AckSink::Produce(gather.clone(), place));
+    let (now, first_token) = (clock::now(), acks.next_token());
+    for (place, item) in items.drain(..).enumerate() {
+        let token = acks.open(AckSink::Produce(gather.clone(), place));
         // The acknowledgement may come during the append. If it is an error, that stays.
         (gather.results.borrow_mut()).push(ProduceResult::failed(ErrorCode::None));
-        let mut result =
-            append_item(partitions, writer, &job, item, token, now).unwrap_or_else(|refused| {
-                partitions.storage.acks.forget(token);
-                gather.close_one();
-                refused
-            });
+        let appended = append_item(partitions, appends.writer, &appends.job, item, token, now);
+        let mut result = appended.unwrap_or_else(|refused| {
+            acks.forget(token);
+            gather.close_one();
+            refused
+        });
         keep_errors(&mut result.record_errors, &mut errors_left);
         let known = &mut gather.results.borrow_mut()[place];
         if known.error == ErrorCode::None {
             *known = result;
         }
     }
+    appends.job.items = items;
     gather.close_one();
     // A single node waits only for its disk.
-    if job.acks != -1 || partitions.image.borrow().is_alone() {
-        return Box::pin(async move { Reply::Produce(gather.finished().await) });
-    }
-    let tokens = first_token..partitions.storage.acks.next_token();
-    let partitions = partitions.clone();
-    Box::pin(async move {
-        let results = match in_time(job.timeout_ms, gather.finished()).await {
-            Some(results) => results,
-            None => {
-                // Their records stay in the log.
-                for token in tokens {
-                    partitions
-                        .storage
-                        .acks
-                        .answer(token, Err(ErrorCode::RequestTimedOut));
-                }
-                gather.finished().await
+    let has_timeout = appends.job.acks == -1 && !partitions.image.borrow().is_alone();
+    let timeout = has_timeout.then(|| (partitions.clone(), first_token..acks.next_token()));
+    async move {
+        if let Some((partitions, tokens)) = timeout {
+            if let Some(results) = in_time(appends.job.timeout_ms, gather.finished()).await {
+                appends.results = results;
+                return appends;
             }
-        };
-        Reply::Produce(results)
-    })
+            // Their records stay in the log.
+            let acks = &partitions.storage.acks;
+            tokens.for_each(|token| acks.answer(token, Err(ErrorCode::RequestTimedOut)));
+        }
+        appends.results = gather.finished().await;
+        appends
+    }
 }
 
 /// Limits the list of a batch's refused records to the number that is `left` for its request.
@@ -126,12 +129,20 @@ fn append_item(
         });
     }
     let partition = item.partition.partition;
-    let checked = item.checked.map_or_else(
-        || check(&topic, partition, now.wall, job.version, &item.records),
-        |checked| *checked,
-    );
+    let staged = match item.checked {
+        Some(_) => None,
+        None => check_and_stage(&hosted, &topic, now.wall, job.version, &item.records),
+    };
+    let (mut batch, bytes, staged) = match staged {
+        Some((batch, staged)) => (batch, item.records, Some(staged)),
+        None => {
+            let check = || check(&topic, partition, now.wall, job.version, &item.records);
+            let checked = item.checked.map_or_else(check, |checked| *checked);
+            let (batch, bytes) = checked.map_err(|error| refused(&hosted, error))?;
+            (batch, bytes, None)
+        }
+    };
     drop(topic);
-    let (mut batch, bytes) = checked.map_err(|error| refused(&hosted, error))?;
     batch.appended_at(now.wall);
     // With acks=0, the client gets no response. But its request stays in flight until the batch is written, which
     // limits the memory that a client can use.
@@ -140,7 +151,13 @@ fn append_item(
     } else {
         Acks::Leader
     };
-    let stored = store(partitions, &hosted, &batch, &bytes, acks, token, now)?;
+    let bytes = &bytes[..batch.size_bytes()];
+    let accepted = Accepted {
+        batch,
+        bytes,
+        staged,
+    };
+    let stored = store(partitions, &hosted, accepted, acks, token, now)?;
     if writer != Writer::default() {
         (hosted.state.borrow_mut()).count_producer_for(batch.header.producer_id, writer);
     }
@@ -169,6 +186,27 @@ fn options(
         inflated_bytes_max: INFLATED_BATCH_BYTES_MAX,
         inflated_record_bytes_max: config.max_decompressed_message_bytes,
     }
+}
+
+/// The usual way of a batch: its checksum is verified while it is copied to the tail. `None` for a batch that is invalid or has to be
+/// recompressed, which then takes the way of [`check`].
+fn check_and_stage<'a>(
+    hosted: &'a Hosted,
+    topic: &Topic,
+    now: TimestampMs,
+    produce_version: i16,
+    records: &[u8],
+) -> Option<(ValidBatch, StagedBatch<'a>)> {
+    let options = options(
+        topic,
+        hosted.id.partition,
+        now,
+        Origin::Client { produce_version },
+    );
+    let batch =
+        validate_except_checksum(records, &options).filter(|it| it.recompress_to.is_none())?;
+    let staged = hosted.stage(&records[..batch.size_bytes()])?;
+    (staged.checksum() == batch.header.crc).then_some((batch, staged))
 }
 
 /// Checks a client's batch by the rules of its topic. Returns the received bytes, or the same records compressed with
@@ -231,18 +269,28 @@ fn refused(hosted: &Hosted, error: BatchError) -> ProduceResult {
     }
 }
 
-/// Appends a valid batch to the log, and copies it to its place.
+/// A batch that has passed its checks.
+struct Accepted<'a> {
+    batch: ValidBatch,
+    bytes: &'a [u8],
+    staged: Option<StagedBatch<'a>>,
+}
+
+/// Appends a batch to the log, and puts it into its place.
 fn store(
     partitions: &Rc<Partitions>,
     hosted: &Rc<Hosted>,
-    batch: &ValidBatch,
-    bytes: &[u8],
+    Accepted {
+        batch,
+        bytes,
+        staged,
+    }: Accepted<'_>,
     acks: Acks,
     token: u64,
     now: Now,
 ) -> Result<ProduceResult, ProduceResult> {
     let mut effects = Effects::new();
-    let info = BatchInfo::from(batch);
+    let info = BatchInfo::from(&batch);
     let appended = hosted
         .state
         .borrow_mut()
@@ -262,7 +310,7 @@ fn store(
         Appended::Stored { plan, .. } => {
             let payload = &bytes[HEADER_BYTES..];
             let header = batch.stamped_header(payload, plan.base_offset, plan.leader_epoch);
-            put(partitions, hosted, &plan, &header, payload, now);
+            put(partitions, hosted, &plan, &header, payload, staged, now);
             stored(
                 hosted,
                 plan.base_offset.get(),
@@ -270,6 +318,7 @@ fn store(
             )
         }
         Appended::Duplicate(duplicate) => {
+            drop(staged);
             partitions.metrics.duplicate_batches.increment();
             // Kafka returns the timestamp of a duplicate, even if the producer's clock has set it.
             stored(hosted, duplicate.base_offset.get(), duplicate.timestamp.0)
@@ -279,17 +328,18 @@ fn store(
     Ok(result)
 }
 
-/// Copies an appended batch to its place in memory, from where it is written.
+/// Puts an appended batch into its place in memory, from where it is written.
 pub(crate) fn put(
     partitions: &Partitions,
     hosted: &Rc<Hosted>,
     plan: &AppendPlan,
     header: &BatchHeader,
     payload: &[u8],
+    staged: Option<StagedBatch<'_>>,
     now: Now,
 ) {
     hosted.batch_began.set(header.base_timestamp);
-    hosted.copy_in(plan.segment, plan.position, &[&header.encode(), payload]);
+    hosted.place_batch(plan, &header.encode(), payload, staged);
     let bytes = HEADER_BYTES + payload.len();
     partitions.metrics.appended(bytes, header.record_count);
     if hosted.state.borrow().leads() {
@@ -324,7 +374,12 @@ impl Hosted {
         let batch = validate(bytes, &options).map_err(|error| error.code)?;
         let (sender, receiver) = oneshot();
         let token = partitions.storage.acks.open(AckSink::Own(sender));
-        match store(partitions, self, &batch, bytes, Acks::All, token, now) {
+        let accepted = Accepted {
+            batch,
+            bytes,
+            staged: None,
+        };
+        match store(partitions, self, accepted, Acks::All, token, now) {
             Ok(_) => Ok(receiver),
             Err(refused) => {
                 partitions.storage.acks.forget(token);

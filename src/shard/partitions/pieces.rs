@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Offset};
 use crate::io::segment_file::SegmentFile;
-use crate::io::send_queue::Piece;
+use crate::io::send_queue::{PIECES, Piece};
 use crate::io::{blocking, residency};
 use crate::log::evicted_aborts::AbortLookup;
 use crate::log::files::FileKind;
@@ -293,7 +293,10 @@ async fn planned(
     let from_file = is_written && prefers_file;
     let from_tail = || {
         let tail = hosted.tail_of(plan.segment)?;
-        Some(tail.iter_slices(from, to)?.map(Piece::Chunk).collect())
+        let slices = tail.iter_slices(from, to)?;
+        let mut pieces = PIECES.take(slices.len());
+        pieces.extend(slices.map(Piece::Chunk));
+        Some(pieces)
     };
     if !from_file && let Some(pieces) = from_tail() {
         return Ok(pieces);
@@ -428,11 +431,13 @@ async fn from_disk(
         blocking::read(move || residency::warm(&warmed, position, len)).await?;
         partitions.metrics.disk_read_bytes.add(len);
     }
-    Ok(vec![Piece::File {
+    let mut pieces = PIECES.take(1);
+    pieces.push(Piece::File {
         file,
         offset: position,
         len,
-    }])
+    });
+    Ok(pieces)
 }
 
 async fn read_range(file: Arc<SegmentFile>, position: u64, len: u64) -> io::Result<Vec<u8>> {

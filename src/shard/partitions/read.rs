@@ -4,14 +4,14 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::base::{LeaderEpoch, Offset};
+use crate::base::recycle::{BoxedFuture, FutureSlot};
+use crate::base::{LeaderEpoch, Offset, free_lists};
 use crate::fetch_session::news::{News, Slot};
 use crate::io::clock;
 use crate::io::executor::yield_to_io;
-use crate::io::send_queue::Piece;
-use crate::node::calls::shard::{
-    FetchItem, FetchJob, FetchPart, FetchResult, Follower, Reply, Subscription, WatchJob,
-};
+use crate::io::send_queue::{PIECES, Piece};
+use crate::node::calls::shard::envelopes::{ReadResult, Reads};
+use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Follower, Reply, WatchJob};
 use crate::partition::{EpochCheck, Isolation};
 use crate::protocol::ErrorCode;
 use crate::quota::Copies;
@@ -26,78 +26,88 @@ use crate::shard::partitions::watch::{Watch, await_records, until_readable};
 /// The number of partitions to read before other tasks of the core get their turn.
 const READS_PER_TURN: usize = 256;
 
-/// Reads the partitions of a job. The first poll reads the data in memory. The future continues if data must come from
-/// files or more data is needed. A session waits for more itself.
+free_lists! {
+    static READS: FutureSlot<Reply>;
+    static WATCHES: FutureSlot<Reply>;
+}
+
+/// Reads the partitions of a client's fetch.
+pub(crate) fn reads(partitions: &Rc<Partitions>, mut reads: Box<Reads>) -> BoxedFuture<Reply> {
+    let partitions = partitions.clone();
+    READS.boxed(async move {
+        read_job(&partitions, &mut reads).await;
+        Reply::Reads(reads)
+    })
+}
+
+/// Reads partitions for the broker itself.
 pub(crate) fn fetch(
     partitions: &Rc<Partitions>,
     job: FetchJob,
-    session: Option<Subscription>,
 ) -> Pin<Box<dyn Future<Output = Reply>>> {
-    let partitions = partitions.clone();
+    let (partitions, mut reads) = (partitions.clone(), Reads::from(job));
     Box::pin(async move {
-        if session.is_some() {
-            return Reply::Fetch(read_all(&partitions, &job, session.as_ref()).await);
-        }
-        if job.is_impatient {
-            until_readable(&partitions, job.items.iter().map(|item| item.partition)).await;
-            // Beside other partitions, it would hold those up.
-            if let [item] = &job.items[..]
-                && let Some(hosted) = partitions
-                    .remote
-                    .get()
-                    .and_then(|_| partitions.get(item.partition))
-            {
-                Box::pin(partitions.await_remote(&hosted, item.offset)).await;
-            }
-        }
-        Reply::Fetch(read_or_wait(&partitions, &job).await)
+        read_job(&partitions, &mut reads).await;
+        Reply::Fetch(reads.into_result())
     })
 }
 
 /// Waits until one of the partitions has new records, or until the deadline.
-pub(crate) fn watch(
-    partitions: &Rc<Partitions>,
-    job: WatchJob,
-) -> Pin<Box<dyn Future<Output = Reply>>> {
+pub(crate) fn watch(partitions: &Rc<Partitions>, job: &WatchJob) -> BoxedFuture<Reply> {
     let watch = Watch::of_fetch(partitions, job.seen.iter().copied(), job.follower);
-    let is_over = partitions.waits_are_over();
-    Box::pin(async move {
+    let (is_over, deadline) = (partitions.waits_are_over(), job.deadline);
+    WATCHES.boxed(async move {
         if !is_over {
-            watch.fired(job.deadline).await;
+            watch.fired(deadline).await;
         }
         Reply::Watch(())
     })
 }
 
-async fn read_or_wait(partitions: &Rc<Partitions>, job: &FetchJob) -> FetchResult {
+/// The first poll reads the data in memory. The future continues if data must come from files or more data is needed. A session
+/// waits for more itself.
+async fn read_job(partitions: &Rc<Partitions>, reads: &mut Reads) {
+    let is_session = reads.news.is_some();
+    if reads.job.is_impatient && !is_session {
+        await_acknowledged(partitions, &reads.job).await;
+    }
     loop {
-        let result = read_all(partitions, job, None).await;
-        let satisfied = result.is_urgent()
-            || result.available_bytes >= job.min_bytes
+        read_all(partitions, reads).await;
+        let (job, results) = (&reads.job, &reads.results);
+        let is_urgent = |it: &ReadResult| !it.part.error.is_none() || it.part.redirects();
+        let satisfied = is_session
+            || results.iter().any(is_urgent)
+            || reads.available_bytes >= job.min_bytes
             || partitions.waits_are_over();
         let deadline = match job.deadline {
             Some(deadline) if !satisfied && clock::mono() < deadline => deadline,
-            _ => return result,
+            _ => return,
         };
         let asked = job.items.iter().map(|item| item.partition);
-        let seen = asked.zip(result.ends.iter().copied());
+        let seen = asked.zip(results.iter().map(|result| result.end));
         let watch = Watch::of_fetch(partitions, seen, job.follower);
-        drop(result);
+        reads.clear_results();
         watch.fired(deadline).await;
     }
 }
 
+/// Waits until the records that were acknowledged before the request can be read.
+async fn await_acknowledged(partitions: &Rc<Partitions>, job: &FetchJob) {
+    until_readable(partitions, job.items.iter().map(|item| item.partition)).await;
+    // Beside other partitions, it would hold those up.
+    if let [item] = &job.items[..]
+        && let Some(hosted) = partitions
+            .remote
+            .get()
+            .and_then(|_| partitions.get(item.partition))
+    {
+        Box::pin(partitions.await_remote(&hosted, item.offset)).await;
+    }
+}
+
 /// Reads every partition once, in order, within the job's limit.
-async fn read_all(
-    partitions: &Rc<Partitions>,
-    job: &FetchJob,
-    session: Option<&Subscription>,
-) -> FetchResult {
-    let mut result = FetchResult {
-        parts: Vec::with_capacity(job.items.len()),
-        ends: Vec::with_capacity(job.items.len()),
-        available_bytes: 0,
-    };
+async fn read_all(partitions: &Rc<Partitions>, reads: &mut Reads) {
+    let job = &reads.job;
     let mut left = job.max_bytes;
     let (mut any, mut files, mut copied) = (false, 0, 0);
     for (index, item) in job.items.iter().enumerate() {
@@ -105,9 +115,9 @@ async fn read_all(
             yield_to_io().await;
         }
         let bound = item.max_bytes.min(left);
-        let subscriber = session.map(|it| (&it.news, it.slots[index]));
+        let subscriber = reads.news.as_ref().map(|news| (news, reads.slots[index]));
         let read = read_one(partitions, job, item, subscriber, bound, !any, copied).await;
-        let read =
+        let mut read =
             read.unwrap_or_else(|error| Read::without_records(FetchPart::failed(error), item));
         any |= read.part.record_bytes > 0;
         left = left.saturating_sub(read.part.record_bytes);
@@ -118,17 +128,22 @@ async fn read_all(
             files += 1;
             // The response is full, as at its limit of bytes. Sessions and clients then put the other partitions first.
             if !partitions.storage.files.may_hold_more(files) {
-                (left, result.available_bytes) = (0, usize::MAX);
+                (left, reads.available_bytes) = (0, usize::MAX);
             }
         }
-        result.parts.push(read.part);
-        result.ends.push(read.end);
-        result.available_bytes = result.available_bytes.saturating_add(read.available_bytes);
+        let mut pieces = std::mem::take(&mut read.part.pieces);
+        reads.results.push(ReadResult {
+            part: read.part,
+            piece_count: pieces.len(),
+            end: read.end,
+        });
+        reads.pieces.append(&mut pieces);
+        PIECES.keep(pieces);
+        reads.available_bytes = reads.available_bytes.saturating_add(read.available_bytes);
     }
-    result
 }
 
-/// The share of one partition in a [`FetchResult`].
+/// The share of one partition in [`Reads`].
 struct Read {
     part: FetchPart,
     end: Offset,
@@ -167,7 +182,7 @@ async fn read_one(
     let is_held_up =
         |follower: Follower| partitions.is_held_up(&hosted, Copies::ToFollowers, follower.node);
     if part.redirects() || job.follower.is_some_and(is_held_up) {
-        let end = subscriber.map_or(item.offset, |_| Subscription::UNWATCHED);
+        let end = subscriber.map_or(item.offset, |_| ReadResult::UNWATCHED);
         let read = Read::without_records(part, item);
         return Ok(Read { end, ..read });
     }
@@ -228,7 +243,7 @@ async fn read_one(
         (None, None) if is_loading => found.end,
         (None, None) => found.offsets.high_watermark,
         // New records need no sync for a consumer that is behind, so they may bring no news.
-        (None, Some(_)) if is_behind => Subscription::UNWATCHED,
+        (None, Some(_)) if is_behind => ReadResult::UNWATCHED,
         (None, Some(_)) => {
             await_records(partitions, &hosted);
             if job.read_committed {

@@ -3,7 +3,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::base::{MonoMs, Offset, ShardId, TopicPartition};
+use crate::base::recycle::Lease;
+use crate::base::{MonoMs, Offset, ShardId, TopicPartition, free_lists};
 use crate::fetch_session::news::{News, Waiter};
 use crate::io::clock;
 use crate::io::timer::TaskBell;
@@ -13,12 +14,16 @@ use crate::quota::Copies;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 
+free_lists! {
+    static WATCHED: Vec<TopicPartition>;
+}
+
 /// Watches partitions until it is dropped.
 pub(crate) struct Watch {
     partitions: Rc<Partitions>,
     token: u64,
-    bell: Rc<TaskBell>,
-    watched: Vec<TopicPartition>,
+    bell: Lease<Rc<TaskBell>>,
+    watched: Lease<Vec<TopicPartition>>,
     /// The broker that watches as a follower. For it, records count that are not committed yet.
     follower: Option<Follower>,
     /// Lower if a partition will give no signal, for example because it has too many watchers.
@@ -47,7 +52,7 @@ impl Watch {
             partitions: partitions.clone(),
             token,
             bell,
-            watched: Vec::new(),
+            watched: WATCHED.lease(seen.size_hint().0),
             follower,
             wait_ms_max: u64::MAX,
         };
@@ -165,7 +170,7 @@ pub(crate) async fn until_readable(
 impl Drop for Watch {
     fn drop(&mut self) {
         self.partitions.storage.watchers.forget(self.token);
-        for id in &self.watched {
+        for id in self.watched.iter() {
             if let Some(hosted) = self.partitions.get(*id) {
                 hosted.state.borrow_mut().unwatch(self.token);
             }

@@ -64,6 +64,7 @@ pub struct Peer {
     pub(crate) is_own: Cell<bool>,
     /// The client id of the last request, which the next one nearly always repeats.
     last_client_id: Cell<Option<Rc<str>>>,
+    last_rack: Cell<Option<Arc<str>>>,
 }
 
 /// The description that a client gives of itself. The texts are short, and may be empty.
@@ -105,6 +106,7 @@ impl Peer {
             undoubted_until: Cell::new(MonoMs(0)),
             is_own: Cell::new(false),
             last_client_id: Cell::new(None),
+            last_rack: Cell::new(None),
         }
     }
 
@@ -116,6 +118,16 @@ impl Peer {
             self.last_client_id.set(Some(id.clone()));
         }
         id
+    }
+
+    /// The same for the rack of a consumer.
+    pub(crate) fn rack(&self, name: &str) -> Arc<str> {
+        let last = self.last_rack.take().filter(|it| **it == *name);
+        let rack = last.unwrap_or_else(|| name.into());
+        if rack.len() <= KEPT_CLIENT_ID_BYTES_MAX {
+            self.last_rack.set(Some(rack.clone()));
+        }
+        rack
     }
 
     pub(crate) fn make_own(&self) {

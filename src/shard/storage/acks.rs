@@ -19,6 +19,7 @@ pub enum AckSink {
 }
 
 /// Collects the results of one job.
+#[derive(Default)]
 pub struct Gather {
     pub results: RefCell<Vec<ProduceResult>>,
     pub open: Cell<usize>,

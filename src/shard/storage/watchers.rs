@@ -5,8 +5,14 @@ use std::rc::Rc;
 
 use rustc_hash::FxHashMap;
 
+use crate::base::free_lists;
+use crate::base::recycle::Lease;
 use crate::fetch_session::news::Waiter;
 use crate::io::timer::TaskBell;
+
+free_lists! {
+    static BELLS: Rc<TaskBell>;
+}
 
 /// The waiting fetches of a shard.
 #[derive(Default)]
@@ -22,8 +28,8 @@ pub struct Watchers {
 
 impl Watchers {
     /// Registers a fetch. Returns its token, and the bell that rings for it.
-    pub fn open(&self) -> (u64, Rc<TaskBell>) {
-        let (token, bell) = (self.next.get(), Rc::<TaskBell>::default());
+    pub fn open(&self) -> (u64, Lease<Rc<TaskBell>>) {
+        let (token, bell) = (self.next.get(), BELLS.lease(1));
         self.next.set(token + 1);
         self.waiting.borrow_mut().insert(token, bell.clone());
         (token, bell)

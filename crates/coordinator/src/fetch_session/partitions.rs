@@ -177,7 +177,7 @@ impl SessionPartitions {
     }
 
     /// The partitions that are due, in the order of the session.
-    pub fn due(&mut self) -> Vec<(Slot, Wanted)> {
+    pub fn due(&mut self) -> impl ExactSizeIterator<Item = (Slot, Wanted)> {
         self.take_news();
         let entries = &mut self.entries;
         self.listed.retain(|slot| {
@@ -189,7 +189,7 @@ impl SessionPartitions {
     }
 
     /// Only those with news since the last call of this or of [`due`](Self::due).
-    pub fn changed(&mut self) -> Vec<(Slot, Wanted)> {
+    pub fn changed(&mut self) -> impl ExactSizeIterator<Item = (Slot, Wanted)> {
         self.take_news();
         self.changed.sort_unstable();
         self.changed.dedup();
@@ -278,12 +278,19 @@ impl SessionPartitions {
 }
 
 /// Sorts slots into the order of their session, and returns the partitions that it still has.
-fn in_turn(entries: &[Entry], slots: &mut [Slot]) -> Vec<(Slot, Wanted)> {
+fn in_turn(entries: &[Entry], slots: &mut [Slot]) -> impl ExactSizeIterator<Item = (Slot, Wanted)> {
     let cached = |slot: &Slot| entries[*slot as usize].cached.as_ref();
     slots.sort_unstable_by_key(|slot| cached(slot).map(|it| it.turn));
-    let mut all = Vec::with_capacity(slots.len());
-    all.extend((slots.iter()).filter_map(|slot| Some((*slot, cached(slot)?.wanted.clone()))));
-    all
+    let forgotten = slots.partition_point(|slot| cached(slot).is_none());
+    let wanted = move |slot: &Slot| {
+        cached(slot)
+            .expect("forgotten slots come first")
+            .wanted
+            .clone()
+    };
+    slots[forgotten..]
+        .iter()
+        .map(move |slot| (*slot, wanted(slot)))
 }
 
 /// The memory of a session for a partition. This counts the topic's name for each partition, although they may share

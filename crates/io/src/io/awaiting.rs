@@ -9,6 +9,11 @@ use super::event::EventWaiter;
 use super::recv_buffer::RecvBuffer;
 use super::send_queue::SendQueue;
 use super::socket::Socket;
+use crate::base::free_lists;
+
+free_lists! {
+    static COMPLETIONS: Vec<Completion>;
+}
 
 impl Socket {
     /// Receives once; see [`Self::poll_recv`].
@@ -31,9 +36,9 @@ impl DiskRing {
     /// Waits for the only operation in flight.
     #[doc(hidden)]
     pub async fn completion(&self) -> io::Result<()> {
-        let mut ended = Vec::new();
+        let mut ended = COMPLETIONS.lease(1);
         self.completions(&mut ended).await;
-        ended.into_iter().try_for_each(|it| it.result.map(drop))
+        ended.drain(..).try_for_each(|it| it.result.map(drop))
     }
 }
 

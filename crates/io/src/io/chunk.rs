@@ -5,284 +5,39 @@
 //! pool, which saves the kernel from zeroing new pages.
 
 mod memory;
+mod pool;
 
 use std::fmt;
+use std::mem::MaybeUninit;
 use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use crossbeam_queue::ArrayQueue;
-
-use super::memory::{count_appends, has_huge_pages, use_huge_pages};
+use super::checked_copy;
+use crate::base::free_lists;
 use crate::limits::PAGE_BYTES;
-use memory::{HUGE_PAGE, Memory};
+use memory::Memory;
+pub(crate) use pool::ChunkClass;
+pub use pool::ChunkPool;
 
 pub(crate) const PAGE: usize = PAGE_BYTES as usize;
 
-/// The sizes that chunks come in, smallest first, and how many idle ones of each a pool keeps at most.
-const CLASSES: [(usize, usize); 4] = [
-    (PAGE, 64),
-    (16 * 1024, 32),
-    (128 * 1024, 256),
-    (1024 * 1024, 8),
-];
-
-/// A pool keeps idle chunks of each size for this many seconds of its throughput.
-const IDLE_SECONDS: usize = 2;
-
-/// Smaller chunks always come from the allocator. Thousands of partitions may keep one for long, and each would need its own mapping.
-const MAPPED_CHUNK_BYTES_MIN: usize = 128 * 1024;
-
-/// A shard that appends this much within a second gets huge pages.
-const HIGH_THROUGHPUT_BYTES: usize = 4 << 20;
-
-/// A shard adds its appended bytes to the total of the process in steps of this size, so that it rarely touches the shared counter.
-const REPORTED_STEP_BYTES: usize = 64 << 10;
+free_lists! {
+    pub(crate) static WRITE_PIECES: Vec<WritePiece>;
+    /// Chunks without memory.
+    static EMPTY_CHUNKS: Arc<Chunk>;
+}
 
 /// Rounds up to a whole number of pages.
 pub(crate) const fn page_up(bytes: usize) -> usize {
     bytes.next_multiple_of(PAGE)
 }
 
-/// A size class of chunks; larger compares greater.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct ChunkClass(u8);
-
-impl ChunkClass {
-    pub(crate) const SMALLEST: ChunkClass = ChunkClass(0);
-    const LARGEST: ChunkClass = ChunkClass(CLASSES.len() as u8 - 1);
-    /// The class that a tail of small batches grows to.
-    const FULLY_GROWN: ChunkClass = ChunkClass(ChunkClass::LARGEST.0 - 1);
-
-    /// The smallest class that holds `bytes`, or else the largest class.
-    pub(crate) fn holding(bytes: usize) -> ChunkClass {
-        let fitting = CLASSES.iter().position(|(size, _)| *size >= bytes);
-        fitting.map_or(ChunkClass::LARGEST, |class| ChunkClass(class as u8))
-    }
-
-    /// The largest class that `bytes` fill, or else the smallest class.
-    pub(crate) fn filled_by(bytes: usize) -> ChunkClass {
-        let larger = CLASSES.iter().filter(|(size, _)| *size <= bytes).count();
-        ChunkClass(larger.saturating_sub(1) as u8)
-    }
-
-    /// The class of a tail's next chunk. Only a batch that needs it gets the largest class, because a chunk cannot be freed
-    /// before it is full.
-    pub(crate) fn grown(self) -> ChunkClass {
-        ChunkClass(self.0 + 1).min(ChunkClass::FULLY_GROWN)
-    }
-
-    pub(crate) fn bytes(self) -> usize {
-        CLASSES[self.0 as usize].0
-    }
-}
-
-/// The memory of one shard's chunks: counts what is held and keeps a bounded number for reuse.
-pub struct ChunkPool {
-    idle: [ArrayQueue<Memory>; CLASSES.len()],
-    held_bytes: AtomicUsize,
-    held_bytes_max: usize,
-    /// The highest value of `held_bytes` in the current second.
-    peak_bytes: AtomicUsize,
-    /// The size of all chunks that are not full yet, without the smallest ones.
-    open_bytes: AtomicUsize,
-    /// The size of the chunks that tails have released, but that readers still hold.
-    pinned_bytes: AtomicUsize,
-    /// The bytes that tails have appended in the current second.
-    appended_bytes: AtomicUsize,
-    last_second_bytes: AtomicUsize,
-}
-
-impl ChunkPool {
-    /// A pool whose chunks should not hold more than `held_bytes_max`; see [`Self::is_over`].
-    pub fn new(held_bytes_max: usize) -> Arc<ChunkPool> {
-        let idle = CLASSES.map(|(size, keep)| {
-            let bytes_max = match size == ChunkClass::FULLY_GROWN.bytes() {
-                true => held_bytes_max.max(HUGE_PAGE),
-                false => usual_idle_bytes(held_bytes_max),
-            };
-            ArrayQueue::new(keep.min(bytes_max / size))
-        });
-        Arc::new(ChunkPool {
-            idle,
-            held_bytes: AtomicUsize::new(0),
-            held_bytes_max,
-            peak_bytes: AtomicUsize::new(0),
-            open_bytes: AtomicUsize::new(0),
-            pinned_bytes: AtomicUsize::new(0),
-            appended_bytes: AtomicUsize::new(0),
-            last_second_bytes: AtomicUsize::new(0),
-        })
-    }
-
-    /// Bytes of chunks in use, by tail buffers and by readers that still send from them.
-    pub fn held_bytes(&self) -> usize {
-        self.held_bytes.load(Ordering::Relaxed)
-    }
-
-    /// True if the pool exceeds its target, so that written chunks may be freed.
-    pub fn is_over(&self) -> bool {
-        self.held_bytes() > self.held_bytes_max
-    }
-
-    /// The memory that written chunks may fill.
-    #[doc(hidden)]
-    #[inline]
-    pub fn target_bytes(&self) -> usize {
-        self.held_bytes_max
-    }
-
-    /// True if readers alone keep more than the target in use.
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_pinned(&self) -> bool {
-        self.pinned_bytes.load(Ordering::Relaxed) > self.held_bytes_max
-    }
-
-    /// The class of the next chunk of a tail that will grow by `coming` bytes. Normally this is the size class that the
-    /// tail has reached. If partly filled chunks use half of the memory limit, it is only as large as the new bytes
-    /// need.
-    pub(crate) fn class_for(&self, grown: ChunkClass, coming: usize) -> ChunkClass {
-        let wanted = grown.max(ChunkClass::holding(coming));
-        let open = self.open_bytes.load(Ordering::Relaxed);
-        match wanted.bytes() <= (self.held_bytes_max / 2).saturating_sub(open) {
-            true => wanted,
-            false => ChunkClass::filled_by(coming),
-        }
-    }
-
-    #[cfg(test)]
-    pub(crate) fn open(&self) -> usize {
-        self.open_bytes.load(Ordering::Relaxed)
-    }
-
-    /// Updates the count of open bytes: the size of a tail's last chunk has changed.
-    pub(crate) fn reopen(&self, before: usize, after: usize) {
-        let counted = |bytes| if bytes > PAGE { bytes } else { 0 };
-        self.open_bytes.fetch_add(counted(after), Ordering::Relaxed);
-        self.open_bytes
-            .fetch_sub(counted(before), Ordering::Relaxed);
-    }
-
-    /// Allows huge pages as soon as the throughput is high. By the end of the second, the pool would be full of small pages.
-    pub(crate) fn count_append(&self, bytes: usize) {
-        // Only the shard's thread appends, so this needs no atomic addition.
-        let before = self.appended_bytes.load(Ordering::Relaxed);
-        self.appended_bytes.store(before + bytes, Ordering::Relaxed);
-        if before < HIGH_THROUGHPUT_BYTES && before + bytes >= HIGH_THROUGHPUT_BYTES {
-            use_huge_pages();
-        }
-        let steps = (before + bytes) / REPORTED_STEP_BYTES - before / REPORTED_STEP_BYTES;
-        if steps > 0 {
-            count_appends(steps * REPORTED_STEP_BYTES);
-        }
-    }
-
-    /// Restarts the measurement of the throughput, and frees the idle chunks that it would not fill soon.
-    #[doc(hidden)]
-    pub fn begin_second(&self) {
-        let appended = self.appended_bytes.swap(0, Ordering::Relaxed);
-        self.last_second_bytes.store(appended, Ordering::Relaxed);
-        // Partitions that share a journal write their segments, and so free their chunks, at about the same time. They need that
-        // memory again before the next such write.
-        let held = self.held_bytes();
-        let peak = self.peak_bytes.swap(held, Ordering::Relaxed);
-        let needed = usual_idle_bytes(self.held_bytes_max).max(peak.saturating_sub(held));
-        let kept = needed.min(IDLE_SECONDS * appended);
-        for (idle, (size, _)) in self.idle.iter().zip(CLASSES) {
-            while idle.len() * size > kept && idle.pop().is_some() {}
-        }
-    }
-
-    pub(crate) fn take(self: &Arc<Self>, class: ChunkClass) -> ChunkWriter {
-        let memory = self.idle[class.0 as usize]
-            .pop()
-            .unwrap_or_else(|| self.new_memory(class));
-        let held = self.held_bytes.fetch_add(class.bytes(), Ordering::Relaxed) + class.bytes();
-        if held > self.peak_bytes.load(Ordering::Relaxed) {
-            self.peak_bytes.store(held, Ordering::Relaxed);
-        }
-        let chunk = Chunk {
-            memory: Some(memory),
-            home: self.clone(),
-            is_pinned: AtomicBool::new(false),
-        };
-        ChunkWriter {
-            chunk: Arc::new(chunk),
-            end: 0,
-        }
-    }
-
-    fn wants_huge_pages(&self, class: ChunkClass) -> bool {
-        class.bytes() >= MAPPED_CHUNK_BYTES_MIN && self.can_fill_huge_page() && has_huge_pages()
-    }
-
-    /// A quieter pool would free the spare parts before it needs them, and so zero a whole huge page for each chunk.
-    fn can_fill_huge_page(&self) -> bool {
-        let seconds = [&self.appended_bytes, &self.last_second_bytes];
-        (seconds.iter()).any(|it| IDLE_SECONDS * it.load(Ordering::Relaxed) >= HUGE_PAGE)
-    }
-
-    fn new_memory(&self, class: ChunkClass) -> Memory {
-        if self.wants_huge_pages(class) {
-            let mut parts = Memory::map_huge_page(class).into_iter();
-            if let Some(first) = parts.next() {
-                parts.for_each(|part| self.keep_idle(part));
-                return first;
-            }
-        }
-        Memory::allocate(class)
-    }
-
-    /// Copies `len` bytes to whole pages for a write, and pads the last one with zeros.
-    ///
-    /// # Panics
-    /// If they are more than the largest chunk holds, which is a megabyte.
-    #[doc(hidden)]
-    pub fn pages_of<'a>(
-        self: &Arc<Self>,
-        len: usize,
-        parts: impl IntoIterator<Item = &'a [u8]>,
-    ) -> Vec<WritePiece> {
-        let mut chunk = self.take(ChunkClass::holding(len));
-        let copied: usize = parts.into_iter().map(|part| chunk.append(part)).sum();
-        assert_eq!(copied, len);
-        chunk.append(&[0; PAGE][..page_up(len) - len]);
-        vec![WritePiece(chunk.slice(0, page_up(len)))]
-    }
-
-    fn give_back(&self, memory: Memory) {
-        let class = memory.class();
-        self.held_bytes.fetch_sub(class.bytes(), Ordering::Relaxed);
-        if memory.is_mapped() || !self.wants_huge_pages(class) {
-            self.keep_idle(memory);
-        }
-    }
-
-    fn keep_idle(&self, memory: Memory) {
-        // If the queue is full, it returns the memory, which is then freed.
-        drop(self.idle[memory.class().0 as usize].push(memory));
-    }
-}
-
-/// The idle memory of one class that a busy pool keeps even if its use is constant.
-fn usual_idle_bytes(target_bytes: usize) -> usize {
-    (target_bytes / 4).max(HUGE_PAGE)
-}
-
-impl fmt::Debug for ChunkPool {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ChunkPool")
-            .field("held_bytes", &self.held_bytes())
-            .field("held_bytes_max", &self.held_bytes_max)
-            .finish()
-    }
-}
-
 /// Memory shared by its writer and its readers; returns to its pool when the last one drops it.
+#[derive(Default)]
 struct Chunk {
-    memory: Option<Memory>,
-    home: Arc<ChunkPool>,
+    /// `None` only for a chunk that waits to be recycled.
+    memory: Option<(Memory, Arc<ChunkPool>)>,
     is_pinned: AtomicBool,
 }
 
@@ -291,23 +46,36 @@ struct Chunk {
 unsafe impl Sync for Chunk {}
 
 impl Chunk {
+    fn parts(&self) -> &(Memory, Arc<ChunkPool>) {
+        self.memory.as_ref().expect("a chunk in use has memory")
+    }
+
     fn start(&self) -> *mut u8 {
-        let memory = self
-            .memory
-            .as_ref()
-            .expect("a chunk has its memory until dropped");
-        memory.start()
+        self.parts().0.start()
+    }
+
+    fn home(&self) -> &Arc<ChunkPool> {
+        &self.parts().1
+    }
+
+    /// Recycles a chunk if this reference, which is about to be dropped, is the last one. Readers do not call this, because they may
+    /// be on other threads.
+    fn recycle_if_last(self: &mut Arc<Self>) {
+        if let Some(chunk) = Arc::get_mut(self) {
+            *chunk = Chunk::default();
+            EMPTY_CHUNKS.keep(self.clone());
+        }
     }
 }
 
 impl Drop for Chunk {
     fn drop(&mut self) {
-        if let Some(memory) = self.memory.take() {
+        if let Some((memory, home)) = self.memory.take() {
             if *self.is_pinned.get_mut() {
-                let pinned = &self.home.pinned_bytes;
+                let pinned = &home.pinned_bytes;
                 pinned.fetch_sub(memory.class().bytes(), Ordering::Relaxed);
             }
-            self.home.give_back(memory);
+            home.give_back(memory);
         }
     }
 }
@@ -321,7 +89,7 @@ pub(crate) struct ChunkWriter {
 
 impl ChunkWriter {
     pub(crate) fn capacity(&self) -> usize {
-        self.chunk.memory.as_ref().map_or(0, |m| m.class().bytes())
+        self.chunk.parts().0.class().bytes()
     }
 
     pub(crate) fn class(&self) -> ChunkClass {
@@ -336,23 +104,63 @@ impl ChunkWriter {
     pub(crate) fn leave_to_readers(&self) {
         if Arc::strong_count(&self.chunk) > 1 {
             self.chunk.is_pinned.store(true, Ordering::Relaxed);
-            let pinned = &self.chunk.home.pinned_bytes;
+            let pinned = &self.chunk.home().pinned_bytes;
             pinned.fetch_add(self.capacity(), Ordering::Relaxed);
         }
     }
 
     /// Appends as many of `bytes` as fit, and returns their number.
     pub(crate) fn append(&mut self, bytes: &[u8]) -> usize {
-        let len = bytes.len().min(self.capacity() - self.end);
-        let end = self.end + len;
-        // SAFETY: `end..end + len` lies inside the allocation, `bytes` cannot overlap it (no
-        // reference to memory behind `end` is ever handed out), and no reader sees it yet.
-        unsafe {
-            let to = self.chunk.start().add(self.end);
-            std::ptr::copy_nonoverlapping(bytes.as_ptr(), to, len);
-        }
+        let room = self.room(bytes.len());
+        let len = room.write_copy_of_slice(&bytes[..room.len()]).len();
+        self.end += len;
+        len
+    }
+
+    /// The same, and extends a CRC-32C by these bytes.
+    pub(crate) fn append_checked(&mut self, bytes: &[u8], checksum: &mut u32) -> usize {
+        let room = self.room(bytes.len());
+        let len = room.len();
+        *checksum = checked_copy::copy(*checksum, &bytes[..len], room);
+        self.end += len;
+        len
+    }
+
+    /// The memory after the appended bytes, at most `len_max` of it.
+    fn room(&mut self, len_max: usize) -> &mut [MaybeUninit<u8>] {
+        let len = len_max.min(self.capacity() - self.end);
+        // SAFETY: the range is inside the allocation, and no slice reaches beyond `end`.
+        unsafe { std::slice::from_raw_parts_mut(self.chunk.start().add(self.end).cast(), len) }
+    }
+
+    /// Replaces the appended bytes from `at` on by as many of `bytes` as fit, and returns their number.
+    ///
+    /// # Safety
+    /// No slice may reach beyond `at`.
+    pub(crate) unsafe fn overwrite(&mut self, at: usize, bytes: &[u8]) -> usize {
+        let end = self.end;
+        // SAFETY: the caller guarantees the same.
+        unsafe { self.truncate(at) };
+        let len = self.append(&bytes[..bytes.len().min(end - at)]);
         self.end = end;
         len
+    }
+
+    /// Takes back the appended bytes from `end` on.
+    ///
+    /// # Safety
+    /// No slice may reach beyond `end`.
+    pub(crate) unsafe fn truncate(&mut self, end: usize) {
+        assert!(end <= self.end);
+        self.end = end;
+    }
+
+    /// Pads the last page with zeros, and returns all pages.
+    fn into_pages(mut self) -> Vec<WritePiece> {
+        self.append(&[0; PAGE][..page_up(self.end) - self.end]);
+        let mut pieces = WRITE_PIECES.take(1);
+        pieces.push(WritePiece(self.slice(0, self.end)));
+        pieces
     }
 
     /// The appended bytes `from..to`.
@@ -373,12 +181,18 @@ impl ChunkWriter {
         let full = to.min(self.end - self.end % PAGE).max(from);
         let shared = (from < full).then(|| self.slice(from, full));
         let copied = (full < to).then(|| {
-            let mut page = self.chunk.home.take(ChunkClass::SMALLEST);
+            let mut page = self.chunk.home().take(ChunkClass::SMALLEST);
             page.append(&self.slice(full, self.end));
             page.append(&[0; PAGE]);
             page.slice(0, PAGE)
         });
         shared.into_iter().chain(copied).map(WritePiece)
+    }
+}
+
+impl Drop for ChunkWriter {
+    fn drop(&mut self) {
+        self.chunk.recycle_if_last();
     }
 }
 
@@ -448,73 +262,14 @@ impl WritePiece {
     }
 }
 
-impl fmt::Debug for WritePiece {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "WritePiece({} bytes)", self.len_bytes())
+impl Drop for WritePiece {
+    fn drop(&mut self) {
+        self.0.chunk.recycle_if_last();
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_busy_pool_maps_huge_pages() {
-        let pool = ChunkPool::new(1 << 30);
-        pool.count_append(HUGE_PAGE / 4);
-        assert!(!pool.can_fill_huge_page());
-        pool.count_append(HUGE_PAGE / 4);
-        for is_expected in [true, true, false] {
-            assert_eq!(pool.can_fill_huge_page(), is_expected);
-            pool.begin_second();
-        }
-    }
-
-    /// Holds this much memory of a class at once, and frees it again.
-    fn use_briefly(pool: &Arc<ChunkPool>, class: ChunkClass, bytes: usize) {
-        let chunks = (0..bytes / class.bytes()).map(|_| pool.take(class));
-        drop(Vec::from_iter(chunks));
-    }
-
-    /// Ends a second with a throughput that justifies all idle chunks. Returns their size.
-    fn idle_bytes_after_busy_second(pool: &ChunkPool) -> usize {
-        pool.appended_bytes.store(1 << 30, Ordering::Relaxed);
-        pool.begin_second();
-        let classes = pool.idle.iter().zip(CLASSES);
-        classes.map(|(idle, (size, _))| idle.len() * size).sum()
-    }
-
-    #[test]
-    fn idle_chunks_use_at_most_half_of_the_target_while_the_use_is_constant() {
-        for target in [16 << 20, 32 << 20] {
-            let pool = ChunkPool::new(target);
-            use_briefly(&pool, ChunkClass::FULLY_GROWN, 2 * target);
-            use_briefly(&pool, ChunkClass::LARGEST, 2 * target);
-            assert!(idle_bytes_after_busy_second(&pool) <= target + target / 4);
-            assert!(idle_bytes_after_busy_second(&pool) <= target / 2);
-        }
-    }
-
-    #[test]
-    fn chunks_that_are_freed_together_stay_while_each_second_needs_them() {
-        const SWING: usize = 24 << 20;
-        let pool = ChunkPool::new(32 << 20);
-        for _ in 0..3 {
-            use_briefly(&pool, ChunkClass::FULLY_GROWN, SWING);
-            let idle = idle_bytes_after_busy_second(&pool);
-            assert!((SWING..SWING + HUGE_PAGE).contains(&idle), "{idle}");
-        }
-        assert_eq!(idle_bytes_after_busy_second(&pool), 8 << 20);
-    }
-
-    #[test]
-    fn idle_chunks_follow_the_throughput() {
-        let pool = ChunkPool::new(1 << 30);
-        drop([0, 1, 2, 3, 3].map(|class| pool.take(ChunkClass(class))));
-        for (appended, kept) in [(1 << 20, [1, 1, 1, 2]), (20_000, [1, 1, 0, 0]), (0, [0; 4])] {
-            pool.count_append(appended);
-            pool.begin_second();
-            assert_eq!(pool.idle.each_ref().map(ArrayQueue::len), kept);
-        }
+impl fmt::Debug for WritePiece {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "WritePiece({} bytes)", self.len_bytes())
     }
 }

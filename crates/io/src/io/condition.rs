@@ -33,8 +33,10 @@ impl Condition {
     /// Wakes all waiting tasks, in the order of their arrival.
     #[inline]
     pub fn notify(&self) {
+        // This keeps the root of the tree for the next wait.
+        let next = || self.wakers.borrow_mut().pop_first();
         if !self.wakers.borrow().is_empty() {
-            self.wakers.take().into_values().for_each(Waker::wake);
+            std::iter::from_fn(next).for_each(|(_, waker)| waker.wake());
         }
     }
 }

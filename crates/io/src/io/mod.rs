@@ -9,12 +9,12 @@
 //! | draw random numbers | [`random`] |
 //! | read how much processor time a process has used | [`cpu_clock`] |
 //! | wait for another task, or another thread | [`condition`], [`event`] |
-//! | open, accept and use connections | [`connect`], [`dial`], [`listener`], [`socket`], [`recv_buffer`], [`send_queue`] |
+//! | open, accept and use connections | [`connect`], [`dial`], [`listener`], [`socket`], [`recv_buffer`], [`send_queue`], [`shared_buffer`] |
 //! | encrypt a connection | [`tls`], [`kernel_tls`] |
 //! | verify and get tickets of Kerberos | [`gssapi`] |
 //! | name the process that has a port | [`port_holder`] |
 //! | ask a child process to end | [`interrupt`] |
-//! | hold the tail of a segment in memory | [`chunk`], [`tail_buffer`] |
+//! | hold the tail of a segment in memory | [`chunk`], [`tail_buffer`], [`checked_copy`] |
 //! | write and sync a segment | [`disk`] |
 //! | measure a file system | [`volume`] |
 //! | write on a full file system | [`spare_space`] |
@@ -37,6 +37,7 @@ pub mod backend;
 #[doc(hidden)]
 pub mod backoff;
 mod cgroup;
+mod checked_copy;
 #[doc(hidden)]
 pub mod checks;
 pub mod chunk;
@@ -58,6 +59,8 @@ pub mod priority;
 pub mod recv_buffer;
 pub mod segment_file;
 pub mod send_queue;
+#[doc(hidden)]
+pub mod shared_buffer;
 #[doc(hidden)]
 pub mod spare_space;
 pub mod supervisor;

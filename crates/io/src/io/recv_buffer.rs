@@ -3,12 +3,14 @@
 //! Memory grows with the bytes that have arrived, never with the length that a frame claims. After a complete large
 //! frame, the connection gets room for another of that size at once.
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
+
+use super::shared_buffer::SharedBuffer;
 
 /// The received bytes of one connection. Holds no memory while it is empty.
 #[derive(Debug, Default)]
 pub struct RecvBuffer {
-    bytes: BytesMut,
+    bytes: SharedBuffer,
     /// The length of the current frame, once its first bytes have arrived.
     expected: Option<usize>,
     last_frame: usize,
@@ -48,10 +50,9 @@ impl RecvBuffer {
         self.expected = None;
         self.last_frame = len;
         // Otherwise the rest would keep the memory of the whole frame in use.
-        if self.bytes.is_empty() {
-            self.bytes = BytesMut::new();
-        } else if len >= LARGE_FRAME {
-            self.bytes = BytesMut::from(&self.bytes[..]);
+        if self.bytes.is_empty() || len >= LARGE_FRAME {
+            let rest = std::mem::take(&mut self.bytes);
+            self.extend(&rest);
         }
         Ok(Some(frame))
     }
@@ -94,6 +95,10 @@ impl RecvBuffer {
 
     /// Adds received bytes.
     pub fn extend(&mut self, bytes: &[u8]) {
+        match self.step_bytes {
+            None => self.bytes.reserve(bytes.len()),
+            Some(_) => self.bytes.reserve_unrecycled(bytes.len()),
+        }
         self.bytes.extend_from_slice(bytes);
     }
 

@@ -7,6 +7,16 @@ use bytes::Bytes;
 
 use super::chunk::ChunkSlice;
 use super::segment_file::SegmentFile;
+use crate::base::free_lists;
+
+free_lists! {
+    /// [`SendQueue::push_all`] returns its list here.
+    #[doc(hidden)]
+    pub static PIECES: Vec<Piece>;
+    /// A [`Piece::Vec`] returns here when it is sent.
+    #[doc(hidden)]
+    pub static SENT_BYTES: Vec<u8>;
+}
 
 /// An empty queue keeps room for at most this many pieces. One response can have tens of thousands.
 const IDLE_PIECES_MAX: usize = 128;
@@ -84,10 +94,18 @@ impl SendQueue {
     }
 
     /// Adds several pieces. Returns the number of their bytes.
-    pub fn push_all(&mut self, pieces: Vec<Piece>) -> u64 {
+    pub fn push_all(&mut self, mut pieces: Vec<Piece>) -> u64 {
         let before = self.len_bytes();
+        if self.pieces.is_empty() {
+            // The list itself becomes the queue, which then need not grow.
+            pieces.retain(|piece| piece.len_bytes() > 0);
+            self.left = pieces.iter().map(Piece::len_bytes).sum();
+            PIECES.keep(std::mem::replace(&mut self.pieces, pieces.into()).into());
+            return self.left;
+        }
         self.pieces.reserve(pieces.len());
-        pieces.into_iter().for_each(|piece| self.push(piece));
+        pieces.drain(..).for_each(|piece| self.push(piece));
+        PIECES.keep(pieces);
         self.len_bytes() - before
     }
 
@@ -160,12 +178,14 @@ impl SendQueue {
             bytes -= taken;
             self.sent += taken;
             if self.sent == piece.len_bytes() {
-                self.pieces.pop_front();
+                if let Some(Piece::Vec(bytes)) = self.pieces.pop_front() {
+                    SENT_BYTES.keep(bytes);
+                }
                 self.sent = 0;
             }
         }
         if self.left == 0 && self.pieces.capacity() > IDLE_PIECES_MAX {
-            self.pieces = VecDeque::new();
+            PIECES.keep(std::mem::take(&mut self.pieces).into());
         }
         of_chunks
     }

@@ -3,11 +3,17 @@
 //! A [`TailBuffer`] mirrors the end of the file. Each append copies its bytes once into the chunks. The disk ring
 //! writes whole pages from them. Readers take slices and may keep them. Written chunks may be dropped, oldest first.
 
+mod staged;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::chunk::{ChunkClass, ChunkPool, ChunkSlice, ChunkWriter, PAGE, WritePiece};
+use super::chunk::{
+    ChunkClass, ChunkPool, ChunkSlice, ChunkWriter, PAGE, WRITE_PIECES, WritePiece,
+};
 use crate::limits::PAGE_BYTES;
+#[doc(hidden)]
+pub use staged::Staged;
 
 /// The end of one segment in memory. Positions are those of the segment's file.
 #[derive(Debug)]
@@ -84,18 +90,23 @@ impl TailBuffer {
         let mut left: usize = pieces.iter().map(|piece| piece.len()).sum();
         self.pool.count_append(left);
         for piece in pieces {
-            self.append_sized(piece, left);
+            self.append_sized(piece, left, ChunkWriter::append);
             left -= piece.len();
         }
         position
     }
 
     fn append_one(&mut self, bytes: &[u8]) {
-        self.append_sized(bytes, bytes.len());
+        self.append_sized(bytes, bytes.len(), ChunkWriter::append);
     }
 
     /// Appends `bytes`, the first of `coming` bytes. A new chunk gets the size for all of them.
-    fn append_sized(&mut self, mut bytes: &[u8], mut coming: usize) {
+    fn append_sized(
+        &mut self,
+        mut bytes: &[u8],
+        mut coming: usize,
+        mut append: impl FnMut(&mut ChunkWriter, &[u8]) -> usize,
+    ) {
         while !bytes.is_empty() {
             let full = |held: &Held| held.writer.end() == held.writer.capacity();
             if self.chunks.back().is_none_or(full) {
@@ -104,7 +115,7 @@ impl TailBuffer {
             let Some(last) = self.chunks.back_mut() else {
                 unreachable!("a chunk was just added");
             };
-            let taken = last.writer.append(bytes);
+            let taken = append(&mut last.writer, bytes);
             bytes = &bytes[taken..];
             coming -= taken;
             self.end += taken as u64;
@@ -144,7 +155,7 @@ impl TailBuffer {
             return None;
         }
         // The last, partial page is a piece of its own.
-        let mut pieces = Vec::with_capacity(self.overlapping(from, to).count() + 1);
+        let mut pieces = WRITE_PIECES.take(self.overlapping(from, to).len() + 1);
         for chunk in self.overlapping(from, to) {
             pieces.extend(chunk.writer.pages(chunk.place(from), chunk.place(to)));
         }
@@ -158,7 +169,11 @@ impl TailBuffer {
 
     /// The same without a list.
     #[doc(hidden)]
-    pub fn iter_slices(&self, from: u64, to: u64) -> Option<impl Iterator<Item = ChunkSlice>> {
+    pub fn iter_slices(
+        &self,
+        from: u64,
+        to: u64,
+    ) -> Option<impl ExactSizeIterator<Item = ChunkSlice>> {
         if from < self.start() || to > self.end || from > to {
             return None;
         }
@@ -168,14 +183,18 @@ impl TailBuffer {
         }))
     }
 
-    fn overlapping(&self, from: u64, to: u64) -> impl Iterator<Item = &Held> {
+    fn overlapping(&self, from: u64, to: u64) -> impl ExactSizeIterator<Item = &Held> {
         let first = match self.chunks.back() {
             // The usual case needs no search.
             Some(last) if (last.base..last.end()).contains(&from) => self.chunks.len() - 1,
             _ => self.chunks.partition_point(|chunk| chunk.end() <= from),
         };
-        let rest = self.chunks.range(first..);
-        rest.take_while(move |chunk| chunk.base < to)
+        let count = self
+            .chunks
+            .range(first..)
+            .take_while(|chunk| chunk.base < to)
+            .count();
+        self.chunks.range(first..first + count)
     }
 
     /// Frees chunks that lie wholly below `written`, oldest first, while the pool exceeds its target. Slices that

@@ -3,12 +3,15 @@
 //! All deadlines of a shard share one [`alarm`](crate::io::alarm), set for the earliest.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
+
+use rustc_hash::FxHashMap;
 
 use crate::base::MonoMs;
 use crate::io::alarm::Alarm;
@@ -20,16 +23,59 @@ thread_local! {
     static TIMERS: Own<Rc<Timers>> = const { Own::new() };
 }
 
+/// The number of cancelled deadlines that may always remain in the queue.
+const CANCELLED_MIN: usize = 64;
+
 struct Timers {
     alarm: Alarm,
-    waiting: RefCell<BTreeMap<(MonoMs, u64), Waker>>,
+    waiting: RefCell<Waiting>,
     next_id: Cell<u64>,
+}
+
+/// Unlike a B-tree, a heap does not allocate while its size is constant. Cancelled deadlines leave it later.
+#[derive(Default)]
+struct Waiting {
+    deadlines: BinaryHeap<Reverse<(MonoMs, u64)>>,
+    wakers: FxHashMap<u64, Waker>,
+}
+
+impl Waiting {
+    fn first(&mut self) -> Option<(MonoMs, u64)> {
+        loop {
+            let Reverse(key) = *self.deadlines.peek()?;
+            if self.wakers.contains_key(&key.1) {
+                return Some(key);
+            }
+            self.deadlines.pop();
+        }
+    }
+
+    fn insert(&mut self, key: (MonoMs, u64), waker: Waker) {
+        let Waiting { deadlines, wakers } = self;
+        if wakers.insert(key.1, waker).is_none() {
+            if deadlines.len() > 2 * wakers.len() + CANCELLED_MIN {
+                deadlines.retain(|Reverse((_, id))| wakers.contains_key(id));
+            }
+            deadlines.push(Reverse(key));
+        }
+    }
+
+    fn remove(&mut self, id: u64) -> Option<Waker> {
+        // Gives up the memory of a burst.
+        if self.deadlines.capacity() > 16 * (self.wakers.len() + CANCELLED_MIN) {
+            let Waiting { deadlines, wakers } = self;
+            deadlines.retain(|Reverse((_, id))| wakers.contains_key(id));
+            deadlines.shrink_to_fit();
+            wakers.shrink_to_fit();
+        }
+        self.wakers.remove(&id)
+    }
 }
 
 impl Timers {
     fn wait(&self, key: (MonoMs, u64), waker: Waker) {
         let mut waiting = self.waiting.borrow_mut();
-        let is_first = waiting.keys().next().is_none_or(|first| key < *first);
+        let is_first = waiting.first().is_none_or(|first| key < first);
         waiting.insert(key, waker);
         if is_first {
             self.set_for(key.0);
@@ -45,10 +91,10 @@ impl Timers {
     fn ring(&self) {
         let now = clock::mono();
         loop {
-            let first = self.waiting.borrow().keys().next().copied();
+            let first = self.waiting.borrow_mut().first();
             match first {
                 Some(key) if key.0 <= now => {
-                    let waker = self.waiting.borrow_mut().remove(&key);
+                    let waker = self.waiting.borrow_mut().remove(key.1);
                     waker.into_iter().for_each(Waker::wake);
                 }
                 Some((deadline, _)) => return self.set_for(deadline),
@@ -116,7 +162,7 @@ impl Future for Sleep {
 
 impl Drop for Sleep {
     fn drop(&mut self) {
-        self.timers.waiting.borrow_mut().remove(&self.key);
+        self.timers.waiting.borrow_mut().remove(self.key.1);
     }
 }
 
@@ -167,4 +213,24 @@ impl TaskBell {
         }
         Poll::Pending
     }
+}
+
+#[test]
+fn cancelled_deadlines_are_skipped_and_do_not_pile_up() {
+    let mut waiting = Waiting::default();
+    waiting.insert((MonoMs(5), 0), Waker::noop().clone());
+    for id in 1..=100_000 {
+        waiting.insert((MonoMs(1000 + id), id), Waker::noop().clone());
+    }
+    (2..=100_000).for_each(|id| drop(waiting.remove(id)));
+    for id in 200_000..210_000 {
+        waiting.insert((MonoMs(10), id), Waker::noop().clone());
+        waiting.remove(id);
+    }
+    assert!(waiting.deadlines.capacity() <= 4 * 16 * CANCELLED_MIN);
+    for expected in [(MonoMs(5), 0), (MonoMs(1001), 1)] {
+        assert_eq!(waiting.first(), Some(expected));
+        waiting.remove(expected.1);
+    }
+    assert_eq!(waiting.first(), None);
 }

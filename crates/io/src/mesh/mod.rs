@@ -10,6 +10,7 @@
 mod bell;
 mod receiver;
 mod sender;
+mod shared_wake;
 #[cfg(all(test, not(feature = "sim")))]
 mod tests;
 
@@ -24,7 +25,7 @@ use bell::Bell;
 pub use receiver::Receiver;
 pub use sender::{Full, Sender};
 #[doc(hidden)]
-pub use sender::{SharedWake, Wake};
+pub use {sender::Wake, shared_wake::SharedWake};
 
 /// An end of the mesh.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -11,6 +11,7 @@ use rtrb::{Producer, PushError};
 
 use super::Address;
 use super::bell::Bell;
+use super::shared_wake::{SharedWake, SharedWakes};
 
 /// Returns a message that was not sent: the ring is full, and the limit of parked messages is reached.
 #[derive(PartialEq, Eq, Debug)]
@@ -27,19 +28,6 @@ pub enum Wake {
     Never,
 }
 
-/// Wakes an end when it is dropped. The owners that serve one request share it, so that only the last reply wakes the caller.
-#[doc(hidden)]
-pub struct SharedWake {
-    bells: Arc<[Bell]>,
-    place: usize,
-}
-
-impl Drop for SharedWake {
-    fn drop(&mut self) {
-        self.bells[self.place].ring_if_asleep();
-    }
-}
-
 /// Sends to every other end. Cheap to clone, and stays on its thread.
 pub struct Sender<M> {
     shared: Rc<Shared<M>>,
@@ -52,6 +40,7 @@ struct Shared<M> {
     parked_max: usize,
     /// False if no lane has parked messages.
     may_have_parked: Cell<bool>,
+    wakes: SharedWakes,
 }
 
 struct Lane<M> {
@@ -95,6 +84,7 @@ impl<M: Send> Sender<M> {
                 lanes: RefCell::new(rings.into_iter().map(lane).collect()),
                 parked_max,
                 may_have_parked: Cell::new(false),
+                wakes: SharedWakes::default(),
             }),
         }
     }
@@ -138,11 +128,9 @@ impl<M: Send> Sender<M> {
 
     /// A wake-up for this end.
     #[doc(hidden)]
-    pub fn shared_wake(&self) -> Arc<SharedWake> {
-        Arc::new(SharedWake {
-            bells: self.shared.bells.clone(),
-            place: self.shared.place,
-        })
+    pub fn shared_wake(&self) -> SharedWake {
+        let shared = &self.shared;
+        shared.wakes.take(&shared.bells, shared.place)
     }
 
     /// Sends a request as soon as its lane has room for it.

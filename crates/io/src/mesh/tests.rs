@@ -241,6 +241,8 @@ async fn assert_sleeps(task: &mut crate::io::executor::Task<Vec<u32>>) {
 #[test]
 fn only_the_last_holder_of_a_shared_wake_up_wakes_the_receiver() {
     between_two(async |sender, own, receiver| {
+        // Counters are reused, but never while another request holds them.
+        let _earlier = Vec::from_iter((0..600).map(|_| own.shared_wake()).step_by(2));
         let mut task = asleep(receiver, false).await;
         for (number, wake) in (0..).zip(vec![own.shared_wake(); 3]) {
             assert_sleeps(&mut task).await;

@@ -190,7 +190,7 @@ fn journals() -> Vec<Vec<u8>> {
         let mut block = Block::default();
         block.push(&target, vec![&b"records"[..]]);
         block.push(&target, Vec::new());
-        Vec::from_iter(block.finish(LAP, pages * PAGE).flatten().copied())
+        block.to_bytes(LAP, pages * PAGE)
     };
     vec![
         joined(&[block(1), block(2)]),

@@ -21,14 +21,14 @@ use thiserror::Error;
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::limits::PAGE_BYTES;
-use crate::protocol::crc::{crc32c, crc32c_append};
+use crate::protocol::crc::crc32c;
 
 const MAGIC: [u8; 8] = *b"RLJOURNL";
 const VERSION: u32 = 1;
 const PAGE: usize = PAGE_BYTES as usize;
 const BLOCK_HEADER_BYTES: usize = 20;
 /// The checksum of a block covers what follows its first two fields.
-const CHECKED_FROM: usize = 12;
+pub const CHECKED_FROM: usize = 12;
 
 /// The bytes of an entry before its records.
 pub const ENTRY_HEADER_BYTES: usize = 48;
@@ -112,12 +112,10 @@ pub fn file_of(entries: &[Entry<'_>]) -> Vec<u8> {
     // The block is durable once the file has its name. An empty one after it says so.
     let (lap, end) = (Lap(1), PAGE + block.len_bytes().next_multiple_of(PAGE));
     let mut file = head(lap, (end + PAGE) as u32);
-    block
-        .finish(lap, PAGE as u32)
-        .for_each(|it| file.extend(it));
+    file.extend(block.to_bytes(lap, PAGE as u32));
     file.resize(end, 0);
     block.clear();
-    block.finish(lap, end as u32).for_each(|it| file.extend(it));
+    file.extend(block.to_bytes(lap, end as u32));
     file.resize(end + PAGE, 0);
     file
 }
@@ -182,18 +180,35 @@ impl<P: Deref<Target = [u8]>> Block<P> {
         self.entries_bytes += ENTRY_HEADER_BYTES + len;
     }
 
-    /// Completes the block, and returns its bytes without padding. The file is durable up to `durable_end` before it is written.
-    pub fn finish(&mut self, lap: Lap, durable_end: u32) -> impl Iterator<Item = &[u8]> {
+    /// Completes the block except for its [`seal`], and returns its bytes without padding. The file is durable up to `durable_end`
+    /// before the block is written.
+    pub fn unsealed(&mut self, durable_end: u32) -> impl Iterator<Item = &[u8]> {
         let len = self.entries_bytes as u32;
-        let checked: [u8; 8] = joined(&[&durable_end.to_be_bytes(), &len.to_be_bytes()]);
+        self.header = joined(&[
+            &[0; CHECKED_FROM],
+            &durable_end.to_be_bytes(),
+            &len.to_be_bytes(),
+        ]);
         let parts = self.parts.iter().map(|part| match part {
             Part::Header(header) => header.as_slice(),
             Part::Records(records) => records,
         });
-        let checksum = parts.clone().fold(crc32c(&checked), crc32c_append);
-        self.header = joined(&[&lap.0.to_be_bytes(), &checksum.to_be_bytes(), &checked]);
         std::iter::once(self.header.as_slice()).chain(parts)
     }
+
+    /// A copy of the complete block, without padding.
+    pub fn to_bytes(&mut self, lap: Lap, durable_end: u32) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(self.len_bytes());
+        self.unsealed(durable_end).for_each(|it| bytes.extend(it));
+        let (first, checked) = bytes.split_at_mut(CHECKED_FROM);
+        first.copy_from_slice(&seal(lap, crc32c(checked)));
+        bytes
+    }
+}
+
+/// The first bytes of a block. `checksum` covers all its other bytes.
+pub fn seal(lap: Lap, checksum: u32) -> [u8; CHECKED_FROM] {
+    joined(&[&lap.0.to_be_bytes(), &checksum.to_be_bytes()])
 }
 
 fn joined<const N: usize>(fields: &[&[u8]]) -> [u8; N] {

@@ -90,7 +90,7 @@ pub enum Message {
         token: u64,
         call: Call,
         wake: ringlog_io::mesh::Wake,
-        caller: std::sync::Arc<ringlog_io::mesh::SharedWake>,
+        caller: ringlog_io::mesh::SharedWake,
     },
     /// The answer to a [`Message::Call`].
     Reply {

@@ -3,6 +3,9 @@
 //! Record bytes are never copied between cores. A produce carries slices of the received frame. A fetch response
 //! carries slices of tail buffers and ranges of open files.
 
+#[doc(hidden)]
+pub mod envelopes;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -15,28 +18,32 @@ use crate::calls::share::{Acknowledge, AcquireJob, Leave, ShareResult, ShareWatc
 use crate::fetch_session::news::{News, Slot};
 use crate::group;
 use crate::io::send_queue::Piece;
-use crate::log::{JoiningProducer, Ticket, Writer};
+use crate::log::{JoiningProducer, Ticket};
 use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
 use crate::protocol::records::{BatchError, EndTxnMarker, ValidBatch};
 use crate::share_state::StateError;
 use crate::{share_state, transaction};
+use envelopes::{Appends, Reads, SharedWatch};
 
 /// A call to the owner of partitions.
 pub enum Call {
     /// Append batches.
     Produce(ProduceJob),
-    /// The same for a client, whose producers count for its principal.
+    /// The same for a client.
     #[doc(hidden)]
-    ProduceFor(Writer, ProduceJob),
+    Appends(Box<Appends>),
     /// Read batches, and wait for them if requested.
     Fetch(FetchJob),
-    /// Read batches for a session, which then hears of the next change of each partition.
+    /// The same for a client.
     #[doc(hidden)]
-    Subscribe(Box<(FetchJob, Subscription)>),
+    Reads(Box<Reads>),
     /// Wait until one of the partitions has new records.
     Watch(WatchJob),
+    /// The same for a client.
+    #[doc(hidden)]
+    SharedWatch(SharedWatch),
     /// Acquire records for a member of a share group.
     ShareAcquire(Box<AcquireJob>),
     /// The same for a session, which then hears of the next change of each share-partition.
@@ -79,8 +86,14 @@ pub enum Call {
 pub enum Reply {
     /// For [`Call::Produce`].
     Produce(Vec<ProduceResult>),
+    /// For [`Call::Appends`].
+    #[doc(hidden)]
+    Appends(Box<Appends>),
     /// For [`Call::Fetch`].
     Fetch(FetchResult),
+    /// For [`Call::Reads`].
+    #[doc(hidden)]
+    Reads(Box<Reads>),
     /// For [`Call::Watch`]: new records may have arrived.
     Watch(()),
     /// For [`Call::ShareAcquire`].
@@ -121,6 +134,8 @@ pub enum Reply {
 questions! { Call => Reply;
     ProduceJob: Produce -> Vec<ProduceResult>;
     FetchJob: Fetch -> FetchResult;
+    Box<Appends>: Appends -> Box<Appends>;
+    Box<Reads>: Reads -> Box<Reads>;
     WatchJob: Watch -> ();
     Box<AcquireJob>: ShareAcquire -> Vec<ShareResult>;
     Box<(AcquireJob, Subscription)>: ShareSubscribe -> Vec<(ShareResult, MonoMs)>;
@@ -140,17 +155,17 @@ questions! { Call => Reply;
     Box<ShareStateJob>: ShareState -> Box<Result<share_state::Response, ErrorCode>>;
 }
 
-impl super::Question for (Writer, ProduceJob) {
+impl super::Question for SharedWatch {
     type Call = Call;
     type Reply = Reply;
-    type Answer = Vec<ProduceResult>;
+    type Answer = ();
 
     fn into_call(self) -> Call {
-        Call::ProduceFor(self.0, self.1)
+        Call::SharedWatch(self)
     }
 
-    fn answer(reply: Reply) -> Option<Vec<ProduceResult>> {
-        <ProduceJob as super::Question>::answer(reply)
+    fn answer(reply: Reply) -> Option<()> {
+        <WatchJob as super::Question>::answer(reply)
     }
 }
 
@@ -168,36 +183,12 @@ impl super::Question for (Term, TransactionJob) {
     }
 }
 
-impl super::Question for (FetchJob, Option<Subscription>) {
-    type Call = Call;
-    type Reply = Reply;
-    type Answer = FetchResult;
-
-    #[inline]
-    fn into_call(self) -> Call {
-        match self {
-            (job, None) => Call::Fetch(job),
-            (job, Some(subscription)) => Call::Subscribe(Box::new((job, subscription))),
-        }
-    }
-
-    #[inline]
-    fn answer(reply: Reply) -> Option<FetchResult> {
-        <FetchJob as super::Question>::answer(reply)
-    }
-}
-
-/// The session that a [`FetchJob`] or an [`AcquireJob`] reads for.
+/// The session that an [`AcquireJob`] reads for.
 #[doc(hidden)]
 pub struct Subscription {
     pub news: Arc<News>,
     /// The session's number for each item.
     pub slots: Vec<Slot>,
-}
-
-impl Subscription {
-    /// The end of a partition that the session must read again without news.
-    pub const UNWATCHED: Offset = Offset(i64::MAX);
 }
 
 /// The life of a coordinator, from its load until it is unloaded. It can span several shards, whose messages order the accesses.
@@ -375,13 +366,6 @@ pub struct FetchItem {
 pub struct FetchResult {
     /// A part for each item.
     pub parts: Vec<FetchPart>,
-    /// For each item, the offset from which on records are new to the read: the high watermark, or for a follower the log's end.
-    /// For a [`Subscription`], it is the end of what the client may read.
-    #[doc(hidden)]
-    pub ends: Vec<Offset>,
-    /// The bytes that count towards `min_bytes`. They include those that a limit has kept out of the parts.
-    #[doc(hidden)]
-    pub available_bytes: usize,
 }
 
 impl FetchResult {

@@ -2,25 +2,25 @@
 
 use std::collections::HashMap;
 use std::future::{Future, poll_fn};
+use std::ops::Range;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::Poll;
 
-use smallvec::{SmallVec, smallvec};
-
 use crate::access::Access;
-use crate::base::{MonoMs, Offset, ShardId};
+use crate::base::recycle::Lease;
+use crate::base::{MonoMs, Offset, ShardId, free_lists};
 use crate::fetch_session::news::{News, Slot};
 use crate::fetch_session::partitions::View;
 use crate::fetch_session::{Context, FetchOutcome, Wanted};
 use crate::io::executor::yield_to_io;
+use crate::io::send_queue::{PIECES, Piece};
 use crate::limits::{CROWDED_WATCH_MS, FOLLOWER_REPORTS_PER_LAG};
 use crate::mesh::Wake;
 use crate::metadata::Route;
-use crate::node::calls::shard::{
-    FetchItem, FetchJob, FetchPart, FetchResult, Follower, Subscription, WatchJob,
-};
+use crate::node::calls::shard::envelopes::{ReadResult, Reads, SharedWatch};
+use crate::node::calls::shard::{FetchItem, FetchJob, FetchPart, Follower};
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 use crate::shard::api::readable::Readable;
@@ -36,8 +36,15 @@ const ORDINARY_PARTITIONS_MAX: usize = 1000;
 /// The memory of a fetch for one partition, here and at the partition's owner.
 const PARTITION_BYTES: usize = 2 * size_of::<Part>();
 
-/// The indexes of the parts that one shard owns.
-type Places = SmallVec<[usize; 16]>;
+free_lists! {
+    pub(super) static PARTS: Vec<Part>;
+    static READS: Box<Reads>;
+    static READS_BY_OWNER: Vec<(ShardId, Box<Reads>)>;
+    static READ_CALLS: Vec<Pending<Box<Reads>>>;
+    static WATCHES: SharedWatch;
+    static WATCH_CALLS: Vec<Pending<SharedWatch>>;
+    static SEEN: Vec<(Route, Offset)>;
+}
 
 pub(super) struct PendingFetch {
     pub context: Context,
@@ -59,7 +66,9 @@ pub(super) struct PendingFetch {
     /// The session's list of changed partitions, if the fetch reads only those.
     pub news: Option<Arc<News>>,
     /// The partitions of the last read, in the order in which they are served.
-    pub parts: Vec<Part>,
+    pub parts: Lease<Vec<Part>>,
+    /// The records of the last read.
+    pub pieces: Lease<Vec<Piece>>,
     /// The partitions that were refused when the request arrived. They end the response.
     pub refused: Vec<Part>,
 }
@@ -70,6 +79,8 @@ pub(super) struct Part {
     pub wanted: Wanted,
     pub place: Result<Route, ErrorCode>,
     pub answer: Option<FetchPart>,
+    /// Its records in [`PendingFetch::pieces`].
+    pub pieces: Range<usize>,
     /// Records from here on are new to the answer.
     end: Offset,
 }
@@ -80,17 +91,16 @@ impl PendingFetch {
         &mut self,
         shard: &Shard,
         access: &Access,
-        named: Vec<Wanted>,
+        named: &mut Vec<Wanted>,
         now: MonoMs,
     ) {
-        let wanted = match shard.clients.sessions.borrow_mut().partitions(self.context) {
+        match shard.clients.sessions.borrow_mut().partitions(self.context) {
             Some(session) => {
                 self.news = session.look(self.view(shard, now));
-                session.due()
+                self.locate(shard, access, session.due());
             }
-            None => (0..).zip(named).collect(),
-        };
-        self.locate(shard, access, wanted);
+            None => self.locate(shard, access, (0..).zip(named.drain(..))),
+        }
         self.refused = self.parts.extract_if(.., |it| it.place.is_err()).collect();
         if self.refused.iter().any(Part::is_misdirected) {
             self.deadline = now;
@@ -111,20 +121,27 @@ impl PendingFetch {
         })
     }
 
-    fn locate(&mut self, shard: &Shard, access: &Access, wanted: Vec<(Slot, Wanted)>) {
-        let image = shard.image();
+    fn locate(
+        &mut self,
+        shard: &Shard,
+        access: &Access,
+        wanted: impl Iterator<Item = (Slot, Wanted)>,
+    ) {
+        let image = shard.partitions.borrow_image();
+        self.parts = PARTS.lease(wanted.size_hint().1.unwrap_or(0));
         let mut readable = Readable::new(access, self.follower.is_some());
-        let parts = wanted.into_iter().map(|(slot, mut wanted)| {
+        let parts = wanted.map(|(slot, mut wanted)| {
             let place = readable.locate(&image, &mut wanted, self.may_follow);
             Part {
                 slot,
                 wanted,
                 place,
                 answer: place.err().map(FetchPart::failed),
-                end: Subscription::UNWATCHED,
+                pieces: 0..0,
+                end: ReadResult::UNWATCHED,
             }
         });
-        self.parts = parts.collect();
+        self.parts.extend(parts);
     }
 
     /// Reads the partitions. Other tasks of the core get their turn before and after many of them.
@@ -181,23 +198,18 @@ impl PendingFetch {
 
     /// Reads all partitions until the response has enough data or must be sent. A single owner waits for that itself.
     async fn read_everything(&mut self, shard: &Rc<Shard>) {
-        let mut owners = self.by_owner();
         loop {
-            let deadline = (owners.len() <= 1).then_some(self.deadline);
+            let reads = self.reads_by_owner();
+            let deadline = (reads.len() <= 1).then_some(self.deadline);
             let since = shard.partitions.handover_count();
-            self.read(shard, &owners, deadline).await;
+            self.read(shard, reads, deadline).await;
             if self.follow_handovers(shard, since) {
-                owners = self.by_owner();
                 continue;
             }
             if deadline.is_some() || self.must_answer(shard) {
                 return;
             }
-            let watches = owners
-                .iter()
-                .map(|(owner, places)| shard.ask(*owner, self.watch(places)))
-                .collect();
-            first_of(watches).await;
+            self.watch_all(shard).await;
         }
     }
 
@@ -210,7 +222,8 @@ impl PendingFetch {
         loop {
             let is_whole = gathered.is_empty();
             let since = shard.partitions.handover_count();
-            self.read(shard, &self.by_owner(), None).await;
+            let reads = self.reads_by_owner();
+            self.read(shard, reads, None).await;
             if self.follow_handovers(shard, since) {
                 continue;
             }
@@ -231,13 +244,14 @@ impl PendingFetch {
                 let watch = Watch::of_session(&shard.partitions, shard.id, news);
                 watch.fired(self.deadline).await;
             }
-            let mut wanted = match sessions.borrow_mut().partitions(self.context) {
-                Some(session) if gathered.is_empty() => session.due(),
-                Some(session) => session.changed(),
+            let is_open = |(slot, _): &(Slot, Wanted)| refused.binary_search(slot).is_err();
+            match sessions.borrow_mut().partitions(self.context) {
+                Some(it) if gathered.is_empty() => {
+                    self.locate(shard, access, it.due().filter(is_open))
+                }
+                Some(it) => self.locate(shard, access, it.changed().filter(is_open)),
                 None => return,
-            };
-            wanted.retain(|(slot, _)| refused.binary_search(slot).is_err());
-            self.locate(shard, access, wanted);
+            }
         }
     }
 
@@ -248,7 +262,8 @@ impl PendingFetch {
             return;
         };
         let mut counted_limits = self.available_bytes;
-        for part in std::mem::take(&mut self.parts) {
+        self.pieces = PIECES.lease(0);
+        for part in std::mem::replace(&mut self.parts, PARTS.lease(0)).iter() {
             let outcome = part.outcome();
             counted_limits = counted_limits.saturating_sub(outcome.record_bytes);
             session.pass_over(part.slot, &part.wanted, &outcome, part.watched_end());
@@ -265,33 +280,31 @@ impl PendingFetch {
     async fn read(
         &mut self,
         shard: &Rc<Shard>,
-        owners: &[(ShardId, Places)],
+        mut by_owner: Lease<Vec<(ShardId, Box<Reads>)>>,
         deadline: Option<MonoMs>,
     ) {
-        let fan_out = shard.fan_out(owners.len(), Wake::Now);
-        let ask = |(owner, places): &(ShardId, Places)| {
-            let subscription = self.news.clone().map(|news| Subscription {
-                news,
-                slots: places.iter().map(|&at| self.parts[at].slot).collect(),
-            });
-            let job = self.job(places, deadline);
-            shard.ask_in(fan_out.as_ref(), *owner, (job, subscription))
-        };
-        let mut calls: SmallVec<[_; 1]> = owners.iter().map(|it| (ask(it), &it.1)).collect();
+        let fan_out = shard.fan_out(by_owner.len(), Wake::Now);
+        let mut calls = READ_CALLS.lease(by_owner.len());
+        for (owner, mut reads) in by_owner.drain(..) {
+            reads.job.deadline = deadline;
+            calls.push(shard.ask_in(fan_out.as_ref(), owner, reads));
+        }
         if let Some(fan_out) = fan_out {
             fan_out.close(&mut calls);
         }
         self.available_bytes = 0;
-        for (call, places) in calls {
-            let reply = call.await;
-            self.take_in(reply, places);
+        self.pieces.clear();
+        for call in calls.iter_mut() {
+            if let Some(reads) = call.await {
+                self.take_in(reads);
+            }
         }
     }
 
     /// Finds the new owners of partitions that have moved during the read. True if there are any.
     fn follow_handovers(&mut self, shard: &Shard, since: u64) -> bool {
         let mut has_moved = false;
-        for Part { place, answer, .. } in &mut self.parts {
+        for Part { place, answer, .. } in self.parts.iter_mut() {
             if let (Ok(place), Some(answer)) = (place, answer)
                 && answer.error == ErrorCode::NotLeaderOrFollower
                 && let Some(owner) =
@@ -307,72 +320,84 @@ impl PendingFetch {
         self.is_satisfied() || shard.partitions.waits_are_over() || shard.mono() >= self.deadline
     }
 
-    fn by_owner(&self) -> SmallVec<[(ShardId, Places); 1]> {
-        let mut owners: SmallVec<[(ShardId, Places); 1]> = SmallVec::new();
-        for (index, part) in self.parts.iter().enumerate() {
-            let Ok(place) = part.place else { continue };
-            match owners.iter_mut().find(|(owner, _)| *owner == place.owner) {
-                Some((_, places)) => places.push(index),
-                None => owners.push((place.owner, smallvec![index])),
-            }
+    fn reads_by_owner(&mut self) -> Lease<Vec<(ShardId, Box<Reads>)>> {
+        let mut by_owner = READS_BY_OWNER.lease(0);
+        for index in 0..self.parts.len() {
+            let Ok(place) = self.parts[index].place else {
+                continue;
+            };
+            let known = by_owner.iter().position(|(it, _)| *it == place.owner);
+            let at = known.unwrap_or_else(|| {
+                by_owner.push((place.owner, self.empty_reads()));
+                by_owner.len() - 1
+            });
+            let (reads, part) = (&mut by_owner[at].1, &mut self.parts[index]);
+            let params = &part.wanted.params;
+            reads.job.items.push(FetchItem {
+                partition: place.partition,
+                offset: Offset(params.fetch_offset),
+                max_bytes: params.max_bytes.max(0) as usize,
+                current_leader_epoch: params.current_leader_epoch,
+                last_fetched_epoch: params.last_fetched_epoch,
+                log_start: Offset(params.log_start_offset),
+            });
+            reads.slots.push(part.slot);
+            reads.places.push(index);
+            // This remains if the owner is shutting down.
+            part.answer = Some(FetchPart::failed(ErrorCode::NotLeaderOrFollower));
+            part.pieces = 0..0;
         }
-        owners
+        by_owner
     }
 
-    fn job(&self, places: &[usize], deadline: Option<MonoMs>) -> FetchJob {
-        let mut items = Vec::with_capacity(places.len());
-        items.extend(places.iter().filter_map(|&index| {
-            let part = &self.parts[index];
-            let place = part.place.ok()?;
-            Some(FetchItem {
-                partition: place.partition,
-                offset: Offset(part.wanted.params.fetch_offset),
-                max_bytes: part.wanted.params.max_bytes.max(0) as usize,
-                current_leader_epoch: part.wanted.params.current_leader_epoch,
-                last_fetched_epoch: part.wanted.params.last_fetched_epoch,
-                log_start: Offset(part.wanted.params.log_start_offset),
-            })
-        }));
-        FetchJob {
-            items,
+    fn empty_reads(&self) -> Box<Reads> {
+        let mut reads = READS.take(self.parts.len());
+        reads.news.clone_from(&self.news);
+        reads.job = FetchJob {
+            items: std::mem::take(&mut reads.job.items),
             max_bytes: self.max_bytes,
             min_bytes: self.min_bytes,
-            deadline,
+            deadline: None,
             read_committed: self.read_committed,
             is_impatient: self.is_impatient,
             follower: self.follower,
             rack: self.rack.clone(),
-        }
-    }
-
-    fn watch(&self, places: &[usize]) -> WatchJob {
-        let seen = places
-            .iter()
-            .filter_map(|&index| {
-                let part = &self.parts[index];
-                Some((part.place.ok()?.partition, part.end))
-            })
-            .collect();
-        WatchJob {
-            seen,
-            follower: self.follower,
-            deadline: self.deadline,
-        }
-    }
-
-    fn take_in(&mut self, result: Option<FetchResult>, places: &[usize]) {
-        let Some(result) = result else {
-            // The owner is shutting down.
-            for &index in places {
-                self.parts[index].answer = Some(FetchPart::failed(ErrorCode::NotLeaderOrFollower));
-            }
-            return;
         };
-        self.available_bytes = self.available_bytes.saturating_add(result.available_bytes);
-        for ((&index, answer), end) in places.iter().zip(result.parts).zip(result.ends) {
-            let part = &mut self.parts[index];
-            (part.answer, part.end) = (Some(answer), end);
+        reads
+    }
+
+    fn take_in(&mut self, mut reads: Box<Reads>) {
+        self.available_bytes = self.available_bytes.saturating_add(reads.available_bytes);
+        let mut first = self.pieces.len();
+        self.pieces.append(&mut reads.pieces);
+        for (index, result) in reads.places.iter().zip(reads.results.drain(..)) {
+            let part = &mut self.parts[*index];
+            (part.answer, part.end) = (Some(result.part), result.end);
+            part.pieces = first..first + result.piece_count;
+            first = part.pieces.end;
         }
+        READS.keep(reads);
+    }
+
+    /// Waits until one owner has new records, and cancels the watches of the others.
+    async fn watch_all(&self, shard: &Rc<Shard>) {
+        let (mut seen, mut calls) = (SEEN.lease(self.parts.len()), WATCH_CALLS.lease(0));
+        seen.extend(
+            self.parts
+                .iter()
+                .filter_map(|it| Some((it.place.ok()?, it.end))),
+        );
+        seen.sort_unstable_by_key(|(route, _)| route.owner);
+        for owned in seen.chunk_by(|(a, _), (b, _)| a.owner == b.owner) {
+            let mut watch = WATCHES.lease(owned.len());
+            let job = Arc::get_mut(&mut watch.0).expect("a recycled watch is not shared");
+            job.seen
+                .extend(owned.iter().map(|(route, end)| (route.partition, *end)));
+            (job.follower, job.deadline) = (self.follower, self.deadline);
+            calls.push(shard.ask(owned[0].0.owner, watch.clone()));
+        }
+        drop(seen);
+        first_of(&mut calls).await;
     }
 
     fn is_satisfied(&self) -> bool {
@@ -384,19 +409,18 @@ impl PendingFetch {
     /// Removes records above the request's limit. This is necessary because owners read independently.
     fn trim(&mut self) {
         let mut sent = 0;
-        for part in &mut self.parts {
+        for part in self.parts.iter_mut() {
             let partition_max_bytes = part.wanted.params.max_bytes.max(0) as usize;
-            let Some(part) = part.answer.as_mut() else {
+            let Some(answer) = part.answer.as_mut() else {
                 continue;
             };
             // Each owner sends its first batch completely, but only the first batch of the response may exceed the
             // limit.
             let bound = partition_max_bytes.min(self.max_bytes.saturating_sub(sent));
-            if sent > 0 && part.record_bytes > bound {
-                part.pieces.clear();
-                part.record_bytes = 0;
+            if sent > 0 && answer.record_bytes > bound {
+                (part.pieces, answer.record_bytes) = (0..0, 0);
             }
-            sent += part.record_bytes;
+            sent += answer.record_bytes;
         }
     }
 }
@@ -412,7 +436,7 @@ impl Part {
 
     /// The end of what the client may read, if the partition was subscribed to.
     pub(super) fn watched_end(&self) -> Option<i64> {
-        (self.end != Subscription::UNWATCHED).then_some(self.end.get())
+        (self.end != ReadResult::UNWATCHED).then_some(self.end.get())
     }
 
     pub(super) fn outcome(&self) -> FetchOutcome {
@@ -456,8 +480,7 @@ impl Gathered {
     }
 }
 
-/// Waits for the first of the calls, and cancels the others.
-async fn first_of(mut calls: Vec<Pending<WatchJob>>) {
+async fn first_of(calls: &mut [Pending<SharedWatch>]) {
     poll_fn(|cx| {
         match calls
             .iter_mut()

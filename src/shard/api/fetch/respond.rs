@@ -3,13 +3,15 @@
 use super::pending::{Part, PendingFetch};
 use crate::base::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
 use crate::fetch_session::{Context, PartitionKey, TopicKey};
+use crate::io::send_queue::{PIECES, Piece};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
+use crate::protocol::lists::{FETCHABLE_TOPIC_RESPONSE, PARTITION_DATA};
 use crate::protocol::messages::fetch::{FetchResponse, FetchableTopicResponse};
 use crate::shard::Shard;
 use crate::shard::api::fetch_part::partition_data;
 use crate::shard::api::request::Header;
-use crate::shard::api::response::Response;
+use crate::shard::api::response::{Response, estimate_bytes};
 use crate::shard::peers::peer::Peer;
 
 impl PendingFetch {
@@ -21,7 +23,7 @@ impl PendingFetch {
             }
         }
         self.parts.append(&mut self.refused);
-        for part in &mut self.parts {
+        for part in self.parts.iter_mut() {
             if let Some(answer) = &mut part.answer
                 && answer.error == ErrorCode::NotLeaderOrFollower
             {
@@ -70,44 +72,42 @@ impl PendingFetch {
     }
 
     fn encode(mut self, header: &Header, session_id: i32) -> Response {
-        let answers = self.parts.iter().filter_map(|it| it.answer.as_ref());
-        let mut payload = Vec::with_capacity(answers.map(|it| it.pieces.len()).sum());
-        for part in &mut self.parts {
-            if let Some(answer) = &mut part.answer {
-                payload.append(&mut answer.pieces);
-            }
+        let mut payload = PIECES.take(self.pieces.len());
+        for part in self.parts.iter() {
+            let pieces = self.pieces[part.pieces.clone()].iter_mut();
+            payload.extend(pieces.map(|it| std::mem::replace(it, Piece::Vec(Vec::new()))));
         }
-        let mut responses: Vec<FetchableTopicResponse<'_>> = Vec::new();
-        for part in &self.parts {
-            let Some(answer) = &part.answer else { continue };
-            let (key, partition) = &part.wanted.key;
-            let (topic, id) = match key {
+        let topics = || self.parts.chunk_by(|a, b| a.wanted.key.0 == b.wanted.key.0);
+        let mut responses = FETCHABLE_TOPIC_RESPONSE.take(topics().count());
+        for parts in topics() {
+            let (topic, topic_id) = match &parts[0].wanted.key.0 {
                 TopicKey::Id(id) => ("", *id),
                 TopicKey::Name(name) => (&**name, TopicId::ZERO),
             };
-            let data = partition_data(header.api_version, *partition, answer, self.read_committed);
-            match responses.last_mut() {
-                Some(last) if last.topic == topic && last.topic_id == id => {
-                    last.partitions.push(data);
-                }
-                last => {
-                    // Most responses have a single topic.
-                    let mut partitions = Vec::with_capacity(last.map_or(self.parts.len(), |_| 1));
-                    partitions.push(data);
-                    responses.push(FetchableTopicResponse {
-                        topic,
-                        topic_id: id,
-                        partitions,
-                    });
-                }
-            }
+            let data = |part: &Part| {
+                let (index, answer) = (part.wanted.key.1, part.answer.as_ref()?);
+                Some(partition_data(
+                    header.api_version,
+                    index,
+                    answer,
+                    self.read_committed,
+                ))
+            };
+            let mut partitions = PARTITION_DATA.take(parts.len());
+            partitions.extend(parts.iter().filter_map(data));
+            responses.push(FetchableTopicResponse {
+                topic,
+                topic_id,
+                partitions,
+            });
         }
+        let bytes = estimate_bytes(responses.iter().map(|it| (it.topic, it.partitions.len())));
         let response = FetchResponse {
             session_id,
             responses,
             ..Default::default()
         };
-        Response::encode_with(header, &response, payload)
+        Response::encode_recycled(header, response, bytes, payload)
     }
 }
 

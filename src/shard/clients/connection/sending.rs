@@ -1,6 +1,7 @@
 //! Queues the responses of a connection, sends them, and accounts for those that have to wait.
 
 use std::io::ErrorKind::{BrokenPipe, ConnectionReset};
+use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use super::{Connection, End, State};
@@ -46,7 +47,7 @@ impl Connection {
             let mut response = match &mut front.state {
                 // It has just been polled.
                 State::Working(_) if is_exclusive => break,
-                State::Working(future) => match future.as_mut().poll(cx) {
+                State::Working(future) => match Pin::new(future).poll(cx) {
                     Poll::Pending => break,
                     Poll::Ready(response) => response,
                 },

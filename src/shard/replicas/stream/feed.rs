@@ -11,6 +11,7 @@ use std::time::Duration;
 use rustc_hash::FxHashMap;
 
 use super::wire::{Frames, Held, Joining, Number, Offsets, Report, reports};
+use crate::base::recycle::Lease;
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset, ShardId};
 use crate::fetch_session::news::{News, Waiter};
 use crate::io::chunk::ChunkSlice;
@@ -42,7 +43,7 @@ pub(crate) struct Feed {
     /// The seats in the news that is being read.
     changed: Vec<Number>,
     token: u64,
-    bell: Rc<TaskBell>,
+    bell: Lease<Rc<TaskBell>>,
     /// The seats with records to push, in turn.
     due: VecDeque<Number>,
     /// The seats with only new offsets. These travel with the next records, or when their time is up.

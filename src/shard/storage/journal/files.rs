@@ -229,7 +229,7 @@ async fn fill(path: &Path, pool: &Arc<ChunkPool>) -> io::Result<Lap> {
     });
     let (file, disk) = (file.await?, DiskRing::new(1));
     let step = JOURNAL_BLOCK_BYTES_MAX.min(JOURNAL_FILE_BYTES) as usize;
-    let zeros = pool.pages_of(step, [&*vec![0; step]]);
+    let zeros = pool.pages_of(&vec![0; step]);
     for position in (0..JOURNAL_FILE_BYTES.into()).step_by(step) {
         disk.submit_write(&file, zeros.clone(), position);
         disk.completion().await?;
@@ -247,7 +247,7 @@ pub(super) async fn renew(
 ) -> io::Result<Lap> {
     let lap = Lap(u64::from_be_bytes(random::bytes()));
     let head = head(lap, JOURNAL_FILE_BYTES);
-    disk.submit_durable_write(file, pool.pages_of(head.len(), [&*head]), 0);
+    disk.submit_durable_write(file, pool.pages_of(&head), 0);
     disk.completion().await.map(|()| lap)
 }
 

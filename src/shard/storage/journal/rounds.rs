@@ -24,7 +24,7 @@ use crate::limits::{
     COALESCED_DELAY_US_MAX, JOURNAL_BLOCK_BYTES_MAX, JOURNAL_DEMAND_MIN, JOURNAL_ENTRY_BYTES_MAX,
     JOURNAL_FILE_BYTES, JOURNAL_UNSYNCED_BYTES_MAX, JOURNAL_WAIT_MS_MAX, PAGE_BYTES,
 };
-use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target};
+use crate::log::journal::{Block, ENTRY_HEADER_BYTES, Target, seal};
 use crate::log::write_plan::{FilesNote, JournalOp, Journaled};
 use crate::partition::Effects;
 use crate::shard::hosted::Hosted;
@@ -276,10 +276,8 @@ impl Writer {
         let (file, lap, at, durable_end) = self.journal.with_open(open);
         if self.block.has_entries() {
             let len = self.block.len_bytes();
-            let pages = self
-                .storage
-                .pool
-                .pages_of(len, self.block.finish(lap, durable_end));
+            let (pool, parts) = (&self.storage.pool, self.block.unsealed(durable_end));
+            let pages = pool.sealed_pages_of(len, parts, |checksum| seal(lap, checksum));
             self.block.clear();
             let len = len.next_multiple_of(PAGE_BYTES as usize) as u32;
             let follows_durable = durable_end == at || has(Defect::JournalSyncsLastBlockOnly);

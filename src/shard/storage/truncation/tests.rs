@@ -532,7 +532,7 @@ fn followers_get_what_is_not_written_from_memory() {
                 broker_epoch: 5,
             }),
         };
-        let Reply::Fetch(result) = fetch(&bench.partitions, job, None).await else {
+        let Reply::Fetch(result) = fetch(&bench.partitions, job).await else {
             panic!("another reply")
         };
         assert_eq!(result.parts[0].error, ErrorCode::None);

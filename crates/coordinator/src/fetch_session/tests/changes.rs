@@ -45,15 +45,15 @@ impl Client {
         self.sessions.partitions(self.context).unwrap()
     }
 
-    fn fetch(&mut self, asked: Vec<Wanted>, forgotten: &[PartitionKey]) -> Vec<(Slot, Wanted)> {
+    fn fetch(&mut self, mut asked: Vec<Wanted>, forgotten: &[PartitionKey]) -> Vec<(Slot, Wanted)> {
         self.epoch += 1;
         let opened = self
             .sessions
-            .open(NOW, self.id, self.epoch, false, asked, forgotten);
-        self.context = opened.unwrap().0;
+            .open(NOW, self.id, self.epoch, false, &mut asked, forgotten);
+        self.context = opened.unwrap();
         let view = self.view.clone();
         self.news = self.session().look(Some(view)).unwrap();
-        self.session().due()
+        self.session().due().collect()
     }
 
     /// The partitions that a fetch would read.
@@ -143,8 +143,8 @@ fn a_read_before_a_wait_keeps_what_the_client_must_hear() {
     for ((slot, wanted), outcome) in due.iter().zip([outcome(0, 0), moved, failed]) {
         client.session().pass_over(*slot, wanted, &outcome, Some(0));
     }
-    assert_eq!(client.session().changed(), []);
-    assert_eq!(client.session().due(), due[1..]);
+    assert_eq!(client.session().changed().len(), 0);
+    assert_eq!(Vec::from_iter(client.session().due()), due[1..]);
 }
 
 #[test]

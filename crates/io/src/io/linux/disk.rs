@@ -16,9 +16,15 @@ use std::task::{Context, Poll, Waker};
 use super::operation::{FileCall, FileCallKind, Sink, Wait};
 use super::reactor::{self, Reactor};
 use super::threads::PROCESS_LIMIT;
-use crate::io::chunk::{PAGE, WritePiece};
+use crate::base::free_lists;
+use crate::base::recycle::Lease;
+use crate::io::chunk::{PAGE, WRITE_PIECES, WritePiece};
 pub use crate::io::disk_op::{Completion, OpId};
 use crate::io::segment_file::SegmentFile;
+
+free_lists! {
+    static VECTORS: Vec<libc::iovec>;
+}
 
 /// Short writes without progress after which a write fails. A full disk returns its error on the second attempt.
 const STALLS_MAX: u32 = 3;
@@ -121,13 +127,13 @@ impl DiskRing {
         self.enqueue(
             file,
             Work::Write(Write {
-                pieces,
+                vectors: VECTORS.lease(pieces.len()),
+                pieces: Lease::new(&WRITE_PIECES, pieces),
                 position,
                 mode,
                 total,
                 written: 0,
                 stalled: 0,
-                vectors: Vec::new(),
             }),
         )
     }
@@ -198,7 +204,7 @@ enum Mode {
 }
 
 struct Write {
-    pieces: Vec<WritePiece>,
+    pieces: Lease<Vec<WritePiece>>,
     position: u64,
     mode: Mode,
     total: usize,
@@ -206,7 +212,7 @@ struct Write {
     /// The number of consecutive short writes that did not complete a page.
     stalled: u32,
     /// The kernel reads this when the call starts, which may be much later.
-    vectors: Vec<libc::iovec>,
+    vectors: Lease<Vec<libc::iovec>>,
 }
 
 impl Op {
@@ -241,9 +247,8 @@ impl Write {
     /// Writes the remaining pieces.
     fn rest(&mut self) -> FileCallKind<'_> {
         self.vectors.clear();
-        self.vectors.reserve(self.pieces.len());
         let mut skip = self.written;
-        for piece in &self.pieces {
+        for piece in self.pieces.iter() {
             let len = piece.len_bytes();
             if skip >= len {
                 skip -= len;

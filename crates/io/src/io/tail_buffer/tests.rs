@@ -238,3 +238,48 @@ fn released_chunks_are_pinned_until_their_readers_leave() {
     drop(read);
     assert!(!pool.is_pinned());
 }
+
+proptest! {
+    /// The lengths put the ends of headers and records before, at and after the ends of chunks.
+    #[test]
+    fn only_committed_bytes_remain_of_staged_appends(
+        appends in prop::collection::vec(
+            (prop_oneof![61..200usize, 4030..4100usize, 16_300..16_400usize, 61..300_000usize], any::<bool>()),
+            1..12,
+        ),
+    ) {
+        let pool = ChunkPool::new(1 << 30);
+        let tail = std::cell::RefCell::new(TailBuffer::empty(&pool));
+        let mut expected = Vec::new();
+        for (len, commits) in appends {
+            let (end, held) = (expected.len() as u64, (pool.held_bytes(), pool.open()));
+            let earlier = tail.borrow().slices(0, end).unwrap();
+            let batch = bytes_at(end + u64::from(commits), len);
+            let staged = Staged::new(tail.borrow_mut(), &batch, 21);
+            prop_assert_eq!(staged.position(), end);
+            prop_assert_eq!(staged.checksum(), ringlog_protocol::crc::crc32c(&batch[21..]));
+            if commits {
+                staged.commit(&[0xff; 61]);
+                expected.extend([0xff; 61].iter().chain(&batch[61..]));
+            } else {
+                drop(staged);
+                prop_assert_eq!((pool.held_bytes(), pool.open()), held);
+            }
+            prop_assert!(earlier.iter().flat_map(|it| it.iter()).eq(&expected[..end as usize]));
+            prop_assert_eq!(tail.borrow().end(), expected.len() as u64);
+        }
+        let padded = expected.len().next_multiple_of(PAGE);
+        expected.resize(padded, 0);
+        prop_assert!(written(&tail.borrow(), 0, padded as u64).unwrap() == expected);
+    }
+}
+
+#[test]
+fn sealed_pages_begin_with_the_checksum_of_their_other_bytes() {
+    let (pool, bytes) = (ChunkPool::new(0), bytes_at(0, 5000));
+    for part_len in [1, 3, 4, 20, 700, 5000] {
+        let pages = pool.sealed_pages_of(5000, bytes.chunks(part_len), u32::to_be_bytes);
+        let checksum = ringlog_protocol::crc::crc32c(&bytes[4..]).to_be_bytes();
+        assert!(bytes_of(&pages) == [&checksum, &bytes[4..], &[0; 3192]].concat());
+    }
+}

@@ -27,7 +27,7 @@ fn write(file: &mut Vec<u8>, lap: Lap, records: &[Vec<u8>], are_synced: bool) ->
         let (first, second) = records.split_at(records.len() / 2);
         block.push(&target(number), vec![first, second]);
         let durable_end = if are_synced { bytes.len() } else { PAGE };
-        bytes.extend(block.finish(lap, durable_end as u32).flatten());
+        bytes.extend(block.to_bytes(lap, durable_end as u32));
         bytes.resize(bytes.len().next_multiple_of(PAGE), 0);
     }
     positions.push(bytes.len());
