@@ -130,7 +130,7 @@ pub(crate) async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) ->
         .map(|future| Started::Waiting(Box::pin(future)))
         .collect();
     poll_fn(|cx| {
-        let shared = Waker::from(Arc::new(SharedWaker(cx.waker().clone())));
+        let shared = shared_waker(cx.waker());
         let cx = &mut Context::from_waker(&shared);
         started.iter_mut().for_each(|future| future.poll(cx));
         Poll::Ready(())
@@ -157,7 +157,11 @@ pub(crate) async fn join_in_steps<F: Future>(
     outputs
 }
 
-/// Lets any number of futures hold one waker of their task. glommio aborts when a task has 32,767 wakers.
+/// A waker that any number of futures may hold. glommio aborts when a task has 32,767 wakers of its own.
+pub(crate) fn shared_waker(of_task: &Waker) -> Waker {
+    Waker::from(Arc::new(SharedWaker(of_task.clone())))
+}
+
 struct SharedWaker(Waker);
 
 impl Wake for SharedWaker {

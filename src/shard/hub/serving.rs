@@ -14,6 +14,7 @@ use crate::limits::IDLE_SERVERS_MAX;
 use crate::mesh::{Address, SharedWake, Wake};
 use crate::node::calls::Message;
 use crate::node::calls::shard::Reply;
+use crate::shard::calls::oneshot::shared_waker;
 use crate::shard::hub::Hub;
 
 #[derive(Default)]
@@ -27,7 +28,7 @@ pub(in crate::shard) struct Servers {
 #[derive(Default)]
 struct Server {
     call: RefCell<Option<OpenCall>>,
-    /// Set when the task first runs.
+    /// Set when the task first runs. Earlier calls may have left any number of its clones behind.
     waker: OnceCell<Waker>,
     is_dismissed: Cell<bool>,
 }
@@ -67,7 +68,7 @@ impl Server {
     }
 
     fn poll(&self, hub: &Weak<Hub>, cx: &mut Context<'_>) -> Poll<()> {
-        self.waker.get_or_init(|| cx.waker().clone());
+        self.waker.get_or_init(|| shared_waker(cx.waker()));
         let Some(hub) = hub.upgrade() else {
             return Poll::Ready(());
         };

@@ -3,6 +3,7 @@ use crate::base::Offset;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::node::calls::shard::WatchJob;
+use crate::shard::calls::oneshot::oneshot;
 use crate::shard::handover::tests::{PARTITIONS, on_two_shards};
 
 #[test]
@@ -38,5 +39,22 @@ fn tasks_are_reused_after_replies_and_cancellations_and_a_burst_leaves_few() {
             let alive = tasks.iter().filter(|it| it.strong_count() > 0);
             assert!(alive.count() <= IDLE_SERVERS_MAX);
         }
+    });
+}
+
+/// A coordinator keeps the sender, and with it the waker, until it answers.
+#[test]
+fn cancelled_calls_may_leave_any_number_of_wakers_behind() {
+    on_two_shards(async |node| {
+        let (caller, owner) = (node.shards[0].id, &node.shards[1]);
+        let senders = Vec::from_iter((0..40_000).map(|token| {
+            let (sender, reply) = oneshot();
+            let work = BoxedFuture::new(async move { reply.await.unwrap() });
+            owner.serve_remote(caller, token, work, None);
+            owner.servers.cancel(caller, token);
+            sender
+        }));
+        assert_eq!(owner.servers.idle.borrow().len(), 1);
+        drop(senders);
     });
 }
