@@ -8,6 +8,7 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
+use kafka_protocol::records::Compression;
 use ringlog::protocol::records::Batches;
 
 use crate::common::broker::Kind;
@@ -15,13 +16,37 @@ use crate::common::codes::{CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR, UNKNOWN_TOPIC_O
 use crate::common::files::{overwrite, segments};
 use crate::common::history::{Producer, judge};
 use crate::common::mount::{self, broker_on};
-use crate::common::wire::{Connection, EARLIEST, Heard, LATEST, batch, produce_to_all};
+use crate::common::wire::{
+    Connection, EARLIEST, Heard, LATEST, batch, decode_records, encode_records, produce_to_all,
+};
 use crate::common::{
     Broker, Options, announce, client, deps, is_ringlog, topics, wait_for, wait_until,
 };
 
 const ROUNDS: u64 = 10;
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
+
+#[test]
+fn a_duplicate_with_acks_all_starts_the_sync_that_its_original_did_not_need() {
+    // A check of the retention would start the sync, too.
+    let broker = Broker::start(Options::default().set("log.initial.task.delay.ms", 3_600_000));
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    let mut records = decode_records(batch(&[b"x"]));
+    for sequence in 0..5 {
+        let record = &mut records[0];
+        (record.producer_id, record.producer_epoch, record.sequence) = (1, 0, sequence);
+        let batch = encode_records(&records, Compression::None);
+        for acks in [1, -1] {
+            let response = connection.call(7, &produce_to_all("t", 1, acks, batch.clone()));
+            let result = &response.responses[0].partition_responses[0];
+            assert_eq!(
+                (result.error_code, result.base_offset),
+                (0, sequence.into())
+            );
+        }
+    }
+}
 
 #[test]
 fn kills_lose_nothing_and_duplicate_nothing() {

@@ -319,6 +319,8 @@ fn store(
         }
         Appended::Duplicate(duplicate) => {
             drop(staged);
+            // The original may not have asked for the sync that this request waits for.
+            partitions.storage.mark_dirty(hosted);
             partitions.metrics.duplicate_batches.increment();
             // Kafka returns the timestamp of a duplicate, even if the producer's clock has set it.
             stored(hosted, duplicate.base_offset.get(), duplicate.timestamp.0)
