@@ -44,15 +44,21 @@ pub struct FutureSlot<T>(Option<Box<dyn Filled<T>>>);
 
 impl<T: 'static> FreeList<FutureSlot<T>> {
     /// Boxes a future. Memory is reused only for futures of the same type, so each call site needs its own list.
-    #[inline]
+    #[inline(always)] // Otherwise the whole future is copied, of which only its arguments are initialized yet.
     pub fn boxed<F: Future<Output = T> + 'static>(&'static self, future: F) -> BoxedFuture<T> {
         let mut slot = self.lease(1);
-        let known = slot.0.as_deref_mut().map(|it| it as &mut dyn Any);
-        match known.and_then(|it| it.downcast_mut::<Pin<Box<Option<F>>>>()) {
-            Some(place) => place.set(Some(future)),
-            None => slot.0 = Some(Box::new(Box::pin(Some(future)))),
-        }
+        slot.place().set(Some(future));
         BoxedFuture(Place::Recycled(slot))
+    }
+}
+
+impl<T: 'static> FutureSlot<T> {
+    fn place<F: Future<Output = T> + 'static>(&mut self) -> &mut Pin<Box<Option<F>>> {
+        self.0
+            .take_if(|it| !(&**it as &dyn Any).is::<Pin<Box<Option<F>>>>());
+        let filled = self.0.get_or_insert_with(|| Box::new(Box::pin(None::<F>)));
+        let place = (&mut **filled as &mut dyn Any).downcast_mut();
+        place.expect("the slot has this type")
     }
 }
 

@@ -15,6 +15,9 @@ const POLYNOMIAL: u32 = 0x82f6_3b78;
 /// The number of independent accumulators, which hide the latency of the multiplication.
 const STREAMS: usize = 4;
 
+/// The destination is rarely in the cache. A prefetch beyond its end is harmless, and helps the next append.
+const PREFETCH_BYTES: usize = 768;
+
 pub(super) fn supported() -> Vec<Kernel> {
     let has_256 = is_x86_feature_detected!("vpclmulqdq") && is_x86_feature_detected!("avx2");
     let has_512 = has_256 && is_x86_feature_detected!("avx512f");
@@ -56,7 +59,7 @@ unsafe fn copy<V: Vector>(checksum: u32, from: &[u8], to: &mut [MaybeUninit<u8>]
 }
 
 /// # Safety
-/// As for [`copy`]. Both slices must consist of the same number of whole vectors, at least [`STREAMS`].
+/// As for [`copy`]. Both slices must consist of the same number of whole vectors, at least [`STREAMS`], and `to` must be aligned.
 #[inline(always)]
 unsafe fn copy_vectors<V: Vector>(state: u32, from: &[u8], to: &mut [MaybeUninit<u8>]) -> u32 {
     let (from, to, count) = (
@@ -97,16 +100,21 @@ unsafe fn copy_vectors<V: Vector>(state: u32, from: &[u8], to: &mut [MaybeUninit
 }
 
 /// # Safety
-/// Both pointers must be valid for the vector at `index`.
+/// Both pointers must be valid for the vector at `index`, and `to` must be aligned.
 #[inline(always)]
 unsafe fn copy_vector<V: Copy>(from: *const V, to: *mut V, index: usize) -> V {
     // SAFETY: the caller guarantees the range.
     unsafe {
         let vector = from.add(index).read_unaligned();
-        to.add(index).write_unaligned(vector);
+        _mm_prefetch::<_MM_HINT_T0>(to.add(index).cast::<i8>().wrapping_add(PREFETCH_BYTES));
+        // The compiler would turn plain stores into a call of memcpy, which is a second pass.
+        to.add(index).write_volatile(vector);
         vector
     }
 }
+
+#[repr(C, packed)]
+struct Unaligned(u64);
 
 #[inline]
 #[target_feature(enable = "sse4.2")]
@@ -114,12 +122,20 @@ fn copy_words(state: u32, from: &[u8], to: &mut [MaybeUninit<u8>]) -> u32 {
     let ((words, bytes), (to_words, to_bytes)) = (from.as_chunks::<8>(), to.as_chunks_mut::<8>());
     let mut state = u64::from(state);
     for (word, to) in words.iter().zip(to_words) {
-        to.write_copy_of_slice(word);
-        state = _mm_crc32_u64(state, u64::from_le_bytes(*word));
+        let word = u64::from_le_bytes(*word);
+        // SAFETY: the array has the size and the alignment of this type.
+        unsafe {
+            to.as_mut_ptr()
+                .cast::<Unaligned>()
+                .write_volatile(Unaligned(word))
+        };
+        state = _mm_crc32_u64(state, word);
     }
     let mut state = state as u32;
     for (byte, to) in bytes.iter().zip(to_bytes) {
-        state = _mm_crc32_u8(state, *to.write(*byte));
+        // SAFETY: the pointer comes from a reference.
+        unsafe { to.as_mut_ptr().write_volatile(*byte) };
+        state = _mm_crc32_u8(state, *byte);
     }
     state
 }
