@@ -199,6 +199,27 @@ fn waiting_fetches_have_a_budget() {
     assert_eq!(connection.fetch("t", 0, 0).0, 0);
 }
 
+/// With 33 partitions, lists that double have the most unused room.
+#[test]
+fn waiting_fetches_use_about_the_memory_that_is_counted() {
+    const FETCHES: u64 = 500;
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    let mut connection = broker.connect();
+    connection.create_topic("t", 33, &[]);
+    let frame = connection.frame(11, &fetch_all(33, 0).with_max_wait_ms(600_000));
+    let mut crowd = Vec::from_iter((0..FETCHES).map(|_| broker.connect()));
+    crowd.iter_mut().for_each(|it| drop(it.metadata("t")));
+    let before = anonymous_kib(broker.pid()) << 10;
+    crowd.iter_mut().for_each(|it| it.send_raw(&frame));
+    wait_until("the fetches to wait", LIMIT, || {
+        broker.metric("ringlog_parked_fetches") == FETCHES
+    });
+    let grown = (anonymous_kib(broker.pid()) << 10).saturating_sub(before);
+    wait_until("the fetches to be counted", LIMIT, || {
+        used(&broker, "fetches") >= grown * 2 / 3
+    });
+}
+
 #[test]
 fn partial_requests_of_many_connections_stay_in_their_sockets() {
     let test = "partial_requests_of_many_connections_stay_in_their_sockets";

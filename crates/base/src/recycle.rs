@@ -1,7 +1,7 @@
 //! Free lists, which let a shard use the memory of a finished request for the next one.
 //!
-//! Each [`FreeList`] holds values of one type, separately for each thread and sorted into size classes. The classes are powers of
-//! two, so a small request never holds the memory of a large one. Recycling is only an optimization: a value that is not returned
+//! Each [`FreeList`] holds values of one type, separately for each thread and sorted into size classes. A value is at most a
+//! quarter larger than requested, so a small request never holds the memory of a large one. Recycling is only an optimization: a value that is not returned
 //! is freed as usual.
 //!
 //! A value must return to the thread that took it. Otherwise one thread would keep allocating, and the other keep freeing.
@@ -17,8 +17,6 @@ use std::thread::LocalKey;
 use crate::limits::{RECYCLED_BYTES_MAX, RECYCLED_CAPACITY_MAX};
 pub use future::{BoxedFuture, FutureSlot};
 pub use lease::Lease;
-
-const CLASSES: usize = RECYCLED_CAPACITY_MAX.ilog2() as usize + 1;
 
 thread_local! {
     static IS_ENABLED: Cell<bool> = const { Cell::new(false) };
@@ -64,17 +62,12 @@ pub fn trim() {
     }
 }
 
-/// The memory in the free lists of this thread.
-pub fn kept_bytes() -> usize {
-    KEPT_BYTES.get()
-}
-
 /// A value whose memory can be used again.
 pub trait Recyclable: 'static {
     /// An empty value for this many elements.
     fn with_capacity(capacity: usize) -> Self;
 
-    /// The number of elements that the value is meant for. It is kept only if this is a power of two.
+    /// The number of elements that the value is meant for. It is kept only if this is the capacity of a size class.
     fn capacity(&self) -> usize;
 
     /// Drops the contents, and returns the size of the memory that remains.
@@ -89,7 +82,7 @@ pub trait Recyclable: 'static {
 /// The unused values of one type. Declare it with [`free_lists`](crate::free_lists).
 pub struct FreeList<T: 'static>(&'static LocalKey<Classes<T>>);
 
-/// One thread's part of a [`FreeList`], by the logarithm of the capacity.
+/// One thread's part of a [`FreeList`], by size class.
 pub struct Classes<T>(RefCell<Vec<Class<T>>>);
 
 impl<T> Classes<T> {
@@ -138,8 +131,8 @@ impl<T: Recyclable> FreeList<T> {
         if !covers(capacity) {
             return T::with_capacity(capacity);
         }
-        let capacity = capacity.next_power_of_two();
-        let take = |it: &Classes<T>| it.0.borrow_mut().get_mut(class_of(capacity))?.take();
+        let (class, capacity) = class_of(capacity);
+        let take = |it: &Classes<T>| it.0.borrow_mut().get_mut(class)?.take();
         let kept = self.0.try_with(take).ok().flatten();
         kept.unwrap_or_else(|| T::with_capacity(capacity))
     }
@@ -154,7 +147,11 @@ impl<T: Recyclable> FreeList<T> {
     #[inline]
     pub fn keep(&'static self, mut value: T) {
         let capacity = value.capacity();
-        if !capacity.is_power_of_two() || !covers(capacity) {
+        if !covers(capacity) {
+            return;
+        }
+        let (class, rounded) = class_of(capacity);
+        if rounded != capacity {
             return;
         }
         let bytes = value.clear() + size_of::<(T, usize)>();
@@ -164,27 +161,32 @@ impl<T: Recyclable> FreeList<T> {
         // This fails only while the thread ends.
         let _ = self.0.try_with(|classes| {
             let mut classes = classes.0.borrow_mut();
-            if classes.is_empty() {
-                self.register(&mut classes);
+            if classes.len() <= class {
+                self.add_classes(&mut classes, class + 1);
             }
-            classes[class_of(capacity)].values.push_back((value, bytes));
+            classes[class].values.push_back((value, bytes));
             KEPT_BYTES.set(KEPT_BYTES.get() + bytes);
         });
     }
 
     #[cold]
-    fn register(&'static self, classes: &mut Vec<Class<T>>) {
-        classes.resize_with(CLASSES, || Class {
+    fn add_classes(&'static self, classes: &mut Vec<Class<T>>, count: usize) {
+        if classes.is_empty() {
+            let _ = LISTS.try_with(|lists| lists.borrow_mut().push(self));
+        }
+        classes.resize_with(count, || Class {
             values: VecDeque::new(),
             unneeded: 0,
         });
-        let _ = LISTS.try_with(|lists| lists.borrow_mut().push(self));
     }
 }
 
+/// The index and the capacity of the smallest class that is large enough. There are four classes between two powers of two.
 #[inline]
-fn class_of(capacity: usize) -> usize {
-    capacity.trailing_zeros() as usize
+fn class_of(capacity: usize) -> (usize, usize) {
+    let shift = (capacity | 4).ilog2() as usize - 2;
+    let steps = (capacity + (1 << shift) - 1) >> shift;
+    (4 * shift + steps, steps << shift)
 }
 
 trait Trim {

@@ -27,6 +27,7 @@ use crate::shard::partitions::watch::{Watch, await_records, until_readable};
 const READS_PER_TURN: usize = 256;
 
 free_lists! {
+    static RESULTS: Vec<ReadResult>;
     static READS: FutureSlot<Reply>;
     static WATCHES: FutureSlot<Reply>;
 }
@@ -86,8 +87,13 @@ async fn read_job(partitions: &Rc<Partitions>, reads: &mut Reads) {
         let asked = job.items.iter().map(|item| item.partition);
         let seen = asked.zip(results.iter().map(|result| result.end));
         let watch = Watch::of_fetch(partitions, seen, job.follower);
-        reads.clear_results();
+        // A waiting fetch holds neither records nor the lists for them.
+        let room = (reads.results.capacity(), reads.pieces.capacity());
+        RESULTS.keep(std::mem::take(&mut reads.results));
+        PIECES.keep(std::mem::take(&mut reads.pieces));
         watch.fired(deadline).await;
+        (reads.results, reads.pieces) = (RESULTS.take(room.0), PIECES.take(room.1));
+        reads.available_bytes = 0;
     }
 }
 
@@ -108,6 +114,7 @@ async fn await_acknowledged(partitions: &Rc<Partitions>, job: &FetchJob) {
 /// Reads every partition once, in order, within the job's limit.
 async fn read_all(partitions: &Rc<Partitions>, reads: &mut Reads) {
     let job = &reads.job;
+    reads.results.reserve_exact(job.items.len());
     let mut left = job.max_bytes;
     let (mut any, mut files, mut copied) = (false, 0, 0);
     for (index, item) in job.items.iter().enumerate() {

@@ -12,6 +12,10 @@ crate::free_lists! {
     static FUTURES: FutureSlot<u32>;
 }
 
+fn kept_bytes() -> usize {
+    KEPT_BYTES.get()
+}
+
 /// The test harness may run all tests on one thread.
 fn with_empty_lists(test: fn()) {
     enable();
@@ -26,11 +30,23 @@ fn a_list_is_reused_empty_and_only_for_its_size_class() {
         list.push(7);
         let address = list.as_ptr();
         BYTES.keep(list);
-        assert_eq!([64, 129].map(|it| BYTES.take(it).capacity()), [64, 256]);
-        let again = BYTES.take(65);
+        assert_eq!([96, 113].map(|it| BYTES.take(it).capacity()), [96, 128]);
+        let again = BYTES.take(97);
         assert_eq!((again.as_ptr(), again.len()), (address, 0));
         assert_eq!(kept_bytes(), 0);
     });
+}
+
+#[test]
+fn classes_are_consecutive_and_waste_at_most_a_quarter() {
+    let mut last = (0, 0);
+    for capacity in 1..=RECYCLED_CAPACITY_MAX {
+        let (class, rounded) = class_of(capacity);
+        assert!((capacity..=capacity + capacity / 4).contains(&rounded));
+        assert_eq!(class, last.0 + usize::from(rounded != last.1));
+        last = (class, rounded);
+    }
+    assert_eq!(last.1, RECYCLED_CAPACITY_MAX);
 }
 
 #[test]

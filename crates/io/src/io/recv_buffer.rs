@@ -90,7 +90,7 @@ impl RecvBuffer {
 
     /// The memory that the buffer uses, including room for further bytes.
     pub fn held_bytes(&self) -> usize {
-        self.bytes.capacity()
+        self.bytes.reserved_bytes()
     }
 
     /// Adds received bytes.

@@ -20,6 +20,8 @@ struct Memory {
     bytes: BytesMut,
     /// The size of the whole allocation, or 0 if it is not to be recycled.
     capacity: usize,
+    /// The part of that size that was not asked for.
+    rounding: usize,
 }
 
 impl SharedBuffer {
@@ -30,7 +32,7 @@ impl SharedBuffer {
         buffer.split().freeze()
     }
 
-    /// Makes room for `additional` bytes. The capacity may be rounded up to a power of two.
+    /// Makes room for `additional` bytes. The capacity may be rounded up to a size class.
     pub(super) fn reserve(&mut self, additional: usize) {
         let needed = self.len() + additional;
         if needed <= self.0.bytes.capacity() {
@@ -40,6 +42,7 @@ impl SharedBuffer {
             return self.reserve_unrecycled(additional);
         }
         let mut larger = SharedBuffer(BUFFERS.take(needed));
+        larger.0.rounding = larger.0.capacity - needed;
         larger.extend_from_slice(self);
         *self = larger;
     }
@@ -47,9 +50,17 @@ impl SharedBuffer {
     /// Makes room for `additional` bytes without that rounding.
     pub(super) fn reserve_unrecycled(&mut self, additional: usize) {
         if self.len() + additional > self.0.bytes.capacity() {
-            self.0.capacity = 0;
+            (self.0.capacity, self.0.rounding) = (0, 0);
             self.0.bytes.reserve(additional);
         }
+    }
+
+    /// The capacity without that rounding. Limits do not count the allocator's rounding either.
+    pub(super) fn reserved_bytes(&self) -> usize {
+        let Memory {
+            bytes, rounding, ..
+        } = &self.0;
+        bytes.capacity().saturating_sub(*rounding).max(bytes.len())
     }
 }
 
@@ -81,7 +92,11 @@ impl Drop for SharedBuffer {
 impl Recyclable for Memory {
     fn with_capacity(capacity: usize) -> Memory {
         let bytes = BytesMut::with_capacity(capacity);
-        Memory { bytes, capacity }
+        Memory {
+            bytes,
+            capacity,
+            rounding: 0,
+        }
     }
 
     fn capacity(&self) -> usize {
@@ -103,8 +118,8 @@ fn memory_is_reused_only_after_its_bytes_are_dropped() {
     let run = || {
         recycle::enable();
         let first = SharedBuffer::copy_of(b"first");
-        let second = SharedBuffer::copy_of(b"second");
-        assert_eq!((&first[..], &second[..]), (&b"first"[..], &b"second"[..]));
+        let second = SharedBuffer::copy_of(b"other");
+        assert_eq!((&first[..], &second[..]), (&b"first"[..], &b"other"[..]));
         let address = second.as_ptr();
         std::thread::spawn(|| drop(second)).join().unwrap();
         let third = SharedBuffer::copy_of(b"third");

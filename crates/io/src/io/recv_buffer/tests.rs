@@ -94,3 +94,20 @@ fn what_the_splitter_refuses_is_passed_on() {
     buffer.extend(&[0xff; 10]);
     assert_eq!(buffer.next_frame(frame_len), Err("too large"));
 }
+
+/// Requests below 64 KiB are exempt from the limit on partly received ones.
+#[test]
+fn recycled_memory_counts_only_with_the_size_of_the_frame() {
+    let run = || {
+        crate::base::recycle::enable();
+        for len in [33_000, 65_000, 530_000] {
+            let (frame, mut buffer) = (frame(len), RecvBuffer::new());
+            buffer.extend(&frame);
+            assert_eq!(buffer.next_frame(frame_len).unwrap().unwrap(), frame);
+            buffer.extend(&frame[..100]);
+            assert_eq!(buffer.next_frame(frame_len), Ok(None));
+            assert_eq!(buffer.held_bytes(), frame.len());
+        }
+    };
+    std::thread::spawn(run).join().unwrap();
+}

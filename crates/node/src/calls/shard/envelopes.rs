@@ -99,12 +99,6 @@ impl ReadResult {
 }
 
 impl Reads {
-    pub fn clear_results(&mut self) {
-        self.results.clear();
-        self.pieces.clear();
-        self.available_bytes = 0;
-    }
-
     pub fn into_result(self) -> FetchResult {
         let mut pieces = self.pieces.into_iter();
         let parts = self.results.into_iter().map(|result| FetchPart {
@@ -157,7 +151,8 @@ impl Recyclable for Reads {
     #[inline]
     fn clear(&mut self) -> usize {
         (self.news, self.job.rack) = (None, None);
-        self.clear_results();
+        self.available_bytes = 0;
+        self.pieces.clear();
         self.pieces
             .shrink_to(PIECES_PER_PARTITION_MAX * self.capacity);
         let asked = empty(&mut self.job.items) + empty(&mut self.slots) + empty(&mut self.places);
