@@ -236,6 +236,10 @@ pub(crate) const WAYPOINT_BYTES_PER_ROUND: usize = 1 << 20;
 /// How long a partition must be idle before its tail shrinks to one page.
 pub const QUIET_MS: i64 = 5000;
 
+/// How long a data directory uses no shared write-backs after an append to a topic with `ringlog.durability=fsync`. Consumers commit
+/// every five seconds by default.
+pub(crate) const SHARED_WRITE_BACKS_PAUSE_MS: i64 = 10_000;
+
 /// How long a shutdown waits for requests in flight.
 pub const DRAIN_GRACE_MS: i64 = 2_000;
 

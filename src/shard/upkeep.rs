@@ -19,6 +19,7 @@ use crate::shard::Shard;
 use crate::shard::hosted::{Hosted, Tenure};
 use crate::shard::partitions::Partitions;
 use crate::shard::shares::expiry;
+use crate::shard::storage::write_backs::protect_durable_appends;
 
 /// Checks connections and partitions periodically.
 pub(super) async fn run_periodic(shard: Rc<Shard>) {
@@ -284,6 +285,7 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     timeline.note(now.wall, state.log(), state.high_watermark());
     drop((state, timeline));
     hosted.expire_readers();
+    protect_durable_appends(hosted, now.mono);
     if hosted.is_quiet(now.mono) {
         hosted.shrink();
         partitions.storage.catch_up_waypoints(hosted);

@@ -1,4 +1,4 @@
-//! The basic types: ids, offsets, epochs and times, and every bound ([`limits`]). This module uses no other.
+//! The basic types: ids, offsets, epochs and times, every bound ([`limits`]), and free lists. This module uses no other.
 #![forbid(unsafe_code)]
 
 mod collect;

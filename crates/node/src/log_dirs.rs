@@ -39,6 +39,9 @@ pub struct LogDir {
     /// The turns to write these records back that any shard may take.
     #[doc(hidden)]
     pub shared_write_backs: Arc<Semaphore>,
+    /// The monotonic time until which those turns are not used.
+    #[doc(hidden)]
+    pub shared_write_backs_pause_end_ms: AtomicU64,
     unreplayed: Mutex<BTreeSet<TopicPartition>>,
     leftovers: Mutex<Vec<PathBuf>>,
     spare_turn: Mutex<Option<(TopicPartition, MonoMs)>>,
@@ -72,6 +75,7 @@ impl LogDir {
             journal_folder: JournalFolder::of(path),
             buffered_bytes: AtomicU64::default(),
             shared_write_backs: Arc::new(Semaphore::new(SHARED_WRITE_BACKS)),
+            shared_write_backs_pause_end_ms: AtomicU64::default(),
             leftovers: Mutex::default(),
             spare_turn: Mutex::default(),
             producer_ids: UsedProducerIds::read(path),

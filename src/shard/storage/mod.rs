@@ -35,7 +35,7 @@ mod truncation;
 mod unread_tails;
 mod unwritten;
 pub(crate) mod watchers;
-mod write_backs;
+pub(crate) mod write_backs;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

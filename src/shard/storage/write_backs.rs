@@ -11,13 +11,14 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::base::TopicId;
-use crate::io::disk;
+use crate::base::{MonoMs, TopicId};
 use crate::io::timer::in_time;
+use crate::io::{clock, disk};
 use crate::limits::{
     BUFFERED_RETRY_MS, BUFFERED_WAIT_MS_MAX, DIRECTORY_BUFFERED_BYTES_MAX, SHARED_WRITE_BACKS,
-    WRITE_BACK_BYTES_MIN, WRITE_BACKS_AT_ONCE,
+    SHARED_WRITE_BACKS_PAUSE_MS, WRITE_BACK_BYTES_MIN, WRITE_BACKS_AT_ONCE,
 };
+use crate::log::Durability;
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
 use crate::shard::calls::spawn;
@@ -66,7 +67,8 @@ impl WriteBacks {
     }
 
     fn take_shared_turn(&self, log_dir: &LogDir) -> Option<Turn> {
-        if !is_filling(log_dir) {
+        let pause_end = MonoMs(log_dir.shared_write_backs_pause_end_ms.load(Relaxed));
+        if !is_filling(log_dir) || clock::mono() < pause_end {
             return None;
         }
         let take = |permits: &Arc<Semaphore>| permits.clone().try_acquire_owned().ok();
@@ -80,6 +82,18 @@ impl WriteBacks {
 /// True if the page cache receives records faster than the disk writes them.
 fn is_filling(log_dir: &LogDir) -> bool {
     log_dir.buffered_bytes.load(Relaxed) >= DIRECTORY_BUFFERED_BYTES_MAX / 2
+}
+
+/// Shared turns lengthen the disk's queue, which doubles the latency of producers that wait for syncs. So they pause while the
+/// partition has such producers. Call this about once a second.
+pub(crate) fn protect_durable_appends(hosted: &Hosted, now: MonoMs) {
+    if !hosted.is_quiet(now) && hosted.topic.borrow().config.durability == Durability::Fsync {
+        let end = hosted
+            .last_append
+            .get()
+            .plus_ms(SHARED_WRITE_BACKS_PAUSE_MS);
+        (hosted.borrow_log_dir().shared_write_backs_pause_end_ms).fetch_max(end.0, Relaxed);
+    }
 }
 
 pub(super) fn needs_write_back(hosted: &Hosted) -> bool {
@@ -148,31 +162,4 @@ impl Storage {
 }
 
 #[cfg(all(test, not(feature = "sim")))]
-mod tests {
-    use futures_util::FutureExt;
-
-    use super::*;
-
-    fn free_turns(shard: &WriteBacks, log_dir: &LogDir) -> Vec<Turn> {
-        std::iter::from_fn(|| shard.take_turn(log_dir).now_or_never()).collect()
-    }
-
-    #[test]
-    fn shards_share_additional_turns_while_the_disk_is_behind() {
-        let directory = tempfile::tempdir().unwrap();
-        let log_dir = LogDir::read(TopicId([1; 16]), directory.path(), false);
-        let [first, second] = [SHARED_WRITE_BACKS; 2].map(WriteBacks::new);
-        let all = WRITE_BACKS_AT_ONCE + SHARED_WRITE_BACKS;
-        assert_eq!(free_turns(&first, &log_dir).len(), WRITE_BACKS_AT_ONCE);
-
-        (log_dir.buffered_bytes).store(DIRECTORY_BUFFERED_BYTES_MAX / 2, Relaxed);
-        let turns = free_turns(&first, &log_dir);
-        assert_eq!(turns.len(), all);
-        assert_eq!(free_turns(&second, &log_dir).len(), WRITE_BACKS_AT_ONCE);
-        drop(turns);
-        assert_eq!(free_turns(&second, &log_dir).len(), all);
-
-        let with_one_spare_worker = free_turns(&WriteBacks::new(1), &log_dir);
-        assert_eq!(with_one_spare_worker.len(), WRITE_BACKS_AT_ONCE + 1);
-    }
-}
+mod tests;
