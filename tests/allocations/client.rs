@@ -5,7 +5,9 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs, TopicId};
-use ringlog::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
+use ringlog::protocol::messages::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
 use ringlog::protocol::messages::fetch::{FetchPartition, FetchTopic};
 use ringlog::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use ringlog::protocol::messages::{
@@ -17,6 +19,17 @@ use ringlog::protocol::{Message, Reader, Records, decode_header_for, encode_requ
 
 const PATIENCE: Duration = Duration::from_secs(120);
 
+fn retry<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) -> T {
+    let start = Instant::now();
+    loop {
+        match attempt() {
+            Some(value) => return value,
+            None => assert!(start.elapsed() < PATIENCE, "waited in vain for {what}"),
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+}
+
 pub(crate) struct Client {
     stream: TcpStream,
     frame: Vec<u8>,
@@ -24,14 +37,7 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn connect(address: SocketAddr) -> Client {
-        let start = Instant::now();
-        let stream = loop {
-            match TcpStream::connect(address) {
-                Ok(stream) => break stream,
-                Err(error) => assert!(start.elapsed() < PATIENCE, "{error}"),
-            }
-            std::thread::sleep(Duration::from_millis(20));
-        };
+        let stream = retry("a connection", || TcpStream::connect(address).ok());
         stream.set_nodelay(true).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
         let frame = Vec::new();
@@ -54,72 +60,87 @@ impl Client {
     }
 }
 
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Load {
+    /// The leader comes first.
+    pub replicas: &'static [i32],
+    pub partitions: i32,
+    pub durability: &'static str,
+    pub acks: i16,
+    pub value_bytes: usize,
+}
+
 pub(crate) struct Topic {
     name: String,
     id: TopicId,
-    partitions: i32,
+    load: Load,
 }
 
 impl Topic {
-    pub(crate) fn create(
-        admin: &mut Client,
-        name: &str,
-        partitions: i32,
-        durability: &str,
-    ) -> Topic {
+    pub(crate) fn create(admin: &mut Client, name: &str, load: Load) -> Topic {
+        let assignments = (0..load.partitions).map(|partition_index| CreatableReplicaAssignment {
+            partition_index,
+            broker_ids: load.replicas.to_vec(),
+        });
         let topic = CreatableTopic {
             name,
-            num_partitions: partitions,
-            replication_factor: 1,
+            num_partitions: -1,
+            replication_factor: -1,
+            assignments: assignments.collect(),
             configs: vec![CreatableTopicConfig {
                 name: "ringlog.durability",
-                value: Some(durability),
+                value: Some(load.durability),
             }],
-            ..Default::default()
         };
         let request = CreateTopicsRequest {
             topics: vec![topic],
             ..Default::default()
         };
-        admin.send(7, &request);
-        let response: CreateTopicsResponse<'_> = admin.receive(7);
-        assert_eq!(response.topics[0].error_code, 0);
-        let (name, id) = (name.to_owned(), response.topics[0].topic_id);
-        Topic {
-            name,
-            id,
-            partitions,
-        }
+        let id = retry("the brokers to register", || {
+            admin.send(7, &request);
+            let response: CreateTopicsResponse<'_> = admin.receive(7);
+            (response.topics[0].error_code == 0).then_some(response.topics[0].topic_id)
+        });
+        let name = name.to_owned();
+        Topic { name, id, load }
     }
 }
 
 /// An idempotent producer.
-pub(crate) struct Producer {
+pub(crate) struct Producer<'a> {
     client: Client,
-    /// The last topic, and the sequence number of its next batches.
-    next: (TopicId, i32),
+    topic: &'a Topic,
+    sequence: i32,
 }
 
-impl Producer {
-    pub(crate) fn connect(address: SocketAddr) -> Producer {
-        let (client, next) = (Client::connect(address), (TopicId::ZERO, 0));
-        Producer { client, next }
+impl Producer<'_> {
+    pub(crate) fn connect(leader: SocketAddr, topic: &Topic) -> Producer<'_> {
+        let client = Client::connect(leader);
+        let mut producer = Producer {
+            client,
+            topic,
+            sequence: 0,
+        };
+        retry("the leader", || producer.try_produce().then_some(()));
+        producer
     }
 
     /// Appends one record to each partition. They are not in order, as with the Java client.
-    pub(crate) fn produce(&mut self, topic: &Topic, acks: i16, value_bytes: usize) {
-        let sequence = if self.next.0 == topic.id {
-            self.next.1
-        } else {
-            0
-        };
-        self.next = (topic.id, sequence + 1);
+    pub(crate) fn produce(&mut self) {
+        assert!(self.try_produce());
+    }
+
+    fn try_produce(&mut self) -> bool {
+        let (topic, sequence) = (self.topic, self.sequence);
+        let Load {
+            acks, value_bytes, ..
+        } = topic.load;
         let now = TimestampMs(UNIX_EPOCH.elapsed().unwrap().as_millis() as i64);
         let mut batch = BatchBuilder::new().producer(ProducerId(1), ProducerEpoch(0), sequence);
         batch.push(now, None, Some(&vec![7; value_bytes]), &[]);
         let batch = batch.build().unwrap();
         let records = Some(Records::Inline(&batch));
-        let partitions = (0..topic.partitions).rev();
+        let partitions = (0..topic.load.partitions).rev();
         let request = ProduceRequest {
             transactional_id: None,
             acks,
@@ -134,15 +155,14 @@ impl Producer {
         };
         self.client.send(12, &request);
         let response: ProduceResponse<'_> = self.client.receive(12);
-        for result in &response.responses[0].partition_responses {
-            assert_eq!(
-                (result.error_code, result.base_offset),
-                (0, sequence.into())
-            );
-        }
+        let mut results = response.responses[0].partition_responses.iter();
+        let is_appended = results.all(|it| (it.error_code, it.base_offset) == (0, sequence.into()));
+        self.sequence += i32::from(is_appended);
+        is_appended
     }
 }
 
+/// It begins after the records with which the producer has waited for the leader.
 pub(crate) struct Consumer<'a> {
     client: Client,
     topic: &'a Topic,
@@ -164,7 +184,7 @@ impl Consumer<'_> {
             topic,
             version,
             session: (0, if has_session { 0 } else { -1 }),
-            offsets: vec![0; topic.partitions as usize],
+            offsets: vec![1; topic.load.partitions as usize],
         }
     }
 

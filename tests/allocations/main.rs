@@ -1,17 +1,22 @@
-//! Shards do not allocate in the steady state of produce and fetch. The broker runs in this process, to have a counting allocator.
+//! Shards do not allocate in the steady state of produce and fetch. One broker runs in this process, to have a counting allocator.
 #![cfg(all(feature = "broker", not(feature = "sim")))]
 
 mod client;
 mod counting;
 
-use std::net::{SocketAddr, TcpListener};
-use std::thread::JoinHandle;
+use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command};
 
 use clap::Parser;
 use ringlog::cli::{self, Cli};
 
-use client::{Client, Consumer, Producer, Topic};
+use client::{Client, Consumer, Load, Producer, Topic};
 
+/// The node in this process, and one in another.
+const COUNTED: i32 = 1;
+const OTHER: i32 = 2;
 /// Enough for the shared wake-up of a wide request.
 const SHARDS: usize = 4;
 const ROUNDS: usize = 40;
@@ -35,20 +40,58 @@ extern "C" fn sched_setaffinity(_: libc::pid_t, _: usize, _: *const u8) -> libc:
     0
 }
 
-fn start_broker(directory: &std::path::Path) -> (SocketAddr, JoinHandle<()>) {
-    // No other process uses this loopback address, so the port stays free.
+/// No other process uses this loopback address, so its ports are free.
+fn address(port: u16) -> SocketAddr {
     let [_, high, middle, low] = std::process::id().to_be_bytes();
-    let probe = TcpListener::bind((std::net::Ipv4Addr::new(127, 128 | high, middle, low), 0));
-    let address = probe.unwrap().local_addr().unwrap();
-    let (config, data) = (directory.join("server.properties"), directory.join("data"));
-    let settings = format!("log.dirs={}\nringlog.placement=even\n", data.display());
-    std::fs::write(&config, settings).unwrap();
-    let flags = format!(
-        "ringlog --cores {SHARDS} --listen {address} --admin 127.0.0.1:0 --log-level error --config"
+    SocketAddr::from(([127, 128 | high, middle, low], port))
+}
+
+fn broker_address(node: i32) -> SocketAddr {
+    address(19_090 + node as u16)
+}
+
+/// The command line of a node. Both are controllers, because a single one would restart its process when the other node joins.
+fn arguments(directory: &Path, node: i32) -> Vec<String> {
+    let controller = |node: i32| address(19_190 + node as u16);
+    let listeners = format!(
+        "PLAINTEXT://{},CONTROLLER://{}",
+        broker_address(node),
+        controller(node)
     );
-    let cli = Cli::parse_from(flags.split(' ').chain(config.to_str()));
-    let run = || assert!(cli::run(cli, ringlog::console::routes).is_ok());
-    (address, std::thread::spawn(run))
+    let voters = [COUNTED, OTHER]
+        .map(|it| format!("{it}@{}", controller(it)))
+        .join(",");
+    let (config, data) = (
+        directory.join(format!("{node}.properties")),
+        directory.join(node.to_string()),
+    );
+    let settings = [
+        format!("node.id={node}\nprocess.roles=broker,controller\nlisteners={listeners}"),
+        format!("controller.listener.names=CONTROLLER\ncontroller.quorum.voters={voters}"),
+        format!("log.dirs={}\nringlog.placement=even", data.display()),
+    ];
+    std::fs::write(&config, settings.join("\n")).unwrap();
+    let cores = if node == COUNTED { SHARDS } else { 1 };
+    let flags = format!("ringlog --cores {cores} --admin 127.0.0.1:0 --log-level error --config");
+    flags
+        .split(' ')
+        .chain(config.to_str())
+        .map(str::to_owned)
+        .collect()
+}
+
+fn start_other_node(directory: &Path) -> Child {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ringlog"));
+    command.args(&arguments(directory, OTHER)[1..]);
+    // A failed test aborts, and the node must end with it.
+    // SAFETY: prctl may be called after a fork.
+    unsafe {
+        command.pre_exec(|| {
+            libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+            Ok(())
+        })
+    };
+    command.spawn().unwrap()
 }
 
 /// True if most rounds of one series allocate nothing. Others do because indexes and tails grow, or because of periodic work. The first
@@ -69,39 +112,74 @@ fn is_steady(name: &str, mut round: impl FnMut()) -> bool {
 #[test]
 fn produce_and_fetch_do_not_allocate() {
     let directory = tempfile::tempdir().unwrap();
-    let (address, broker) = start_broker(directory.path());
-    let mut admin = Client::connect(address);
-    let mut loads = Vec::new();
-    // A connection is on one shard. Of the first topics with one partition, some are on that shard and some on another.
-    loads.extend((0..SHARDS).map(|_| (1, 100, -1, "fsync")));
+    let cli = Cli::parse_from(arguments(directory.path(), COUNTED));
+    let broker = std::thread::spawn(|| assert!(cli::run(cli, ringlog::console::routes).is_ok()));
+    let mut other = start_other_node(directory.path());
+    let mut admin = Client::connect(broker_address(COUNTED));
+    let usual = Load {
+        replicas: &[COUNTED],
+        partitions: 8,
+        durability: "fsync",
+        acks: -1,
+        value_bytes: 100,
+    };
+    // Of the topics with one partition, some are on the shard of a connection and some on another.
+    let mut loads = vec![
+        Load {
+            partitions: 1,
+            ..usual
+        };
+        SHARDS
+    ];
     loads.extend([
-        (8, 100, -1, "fsync"),
-        (8, 100, 1, "fsync"),
-        (8, 100, -1, "write"),
-        (1, 20_000, -1, "fsync"),
+        usual,
+        Load { acks: 1, ..usual },
+        Load {
+            durability: "write",
+            ..usual
+        },
+        Load {
+            partitions: 1,
+            value_bytes: 20_000,
+            ..usual
+        },
+        Load {
+            replicas: &[COUNTED, OTHER],
+            ..usual
+        },
+        Load {
+            replicas: &[OTHER, COUNTED],
+            ..usual
+        },
     ]);
-    let (mut producer, mut failed) = (Producer::connect(address), Vec::new());
-    for (number, (partitions, value_bytes, acks, durability)) in loads.into_iter().enumerate() {
+    let mut allocating = Vec::new();
+    for (number, load) in loads.into_iter().enumerate() {
         for (version, has_session) in [(17, true), (11, true), (16, false)] {
-            let name =
-                format!("t{number}-{partitions}-{value_bytes}-acks{acks}-{durability}-v{version}");
-            let create = || Topic::create(&mut admin, &name, partitions, durability);
+            let create = || Topic::create(&mut admin, &format!("t{number}-{version}"), load);
             let (topic, allocations) = counting::count_with_result(create);
             assert!(allocations > 0, "the allocations of shards are not counted");
-            let mut consumer = Consumer::connect(address, &topic, version, has_session);
+            let leader = broker_address(load.replicas[0]);
+            let mut producer = Producer::connect(leader, &topic);
+            let mut consumer = Consumer::connect(leader, &topic, version, has_session);
             let round = || {
                 consumer.request();
-                producer.produce(&topic, acks, value_bytes);
+                producer.produce();
                 consumer.receive_one_record_of_each_partition();
             };
+            let name = format!("{load:?} with version {version} of Fetch");
             if !is_steady(&name, round) {
-                failed.push(name);
+                allocating.push(name);
             }
         }
     }
-    drop((admin, producer));
+    drop(admin);
+    other.kill().unwrap();
+    other.wait().unwrap();
     // SAFETY: the broker has a handler for this signal.
     unsafe { libc::raise(libc::SIGTERM) };
     broker.join().unwrap();
-    assert!(failed.is_empty(), "these loads allocate: {failed:?}");
+    assert!(
+        allocating.is_empty(),
+        "these loads allocate: {allocating:#?}"
+    );
 }

@@ -181,6 +181,23 @@ impl<T: Recyclable> FreeList<T> {
     }
 }
 
+impl<T: 'static> FreeList<Vec<T>> {
+    /// Like [`Vec::reserve`], with memory from this list.
+    #[inline]
+    pub fn reserve(&'static self, vec: &mut Vec<T>, additional: usize) {
+        let needed = vec.len() + additional;
+        if needed > vec.capacity() {
+            self.grow(vec, needed);
+        }
+    }
+
+    fn grow(&'static self, vec: &mut Vec<T>, needed: usize) {
+        let mut larger = self.take(needed.max(2 * vec.capacity()));
+        larger.append(vec);
+        self.keep(std::mem::replace(vec, larger));
+    }
+}
+
 /// The index and the capacity of the smallest class that is large enough. There are four classes between two powers of two.
 #[inline]
 fn class_of(capacity: usize) -> (usize, usize) {

@@ -211,9 +211,9 @@ fn pack<M: Relayed>(hosts: &Hosts<M>, hub: &Rc<Hub>, id: TopicPartition) -> Opti
 
 /// Opens a call whose reply answers a waiting request.
 fn call_for<M: Relayed>(hub: &Hub, sender: Sender<Answer<M>>) -> u64 {
-    let (token, mut reply) = hub.calls.open();
+    let (token, reply) = hub.calls.open();
     hub.spawn(async move {
-        if let Some(answer) = (&mut *reply).await.and_then(M::from_reply) {
+        if let Some(answer) = reply.await.and_then(M::from_reply) {
             sender.send(*answer);
         }
     });

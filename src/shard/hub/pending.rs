@@ -134,7 +134,7 @@ impl<Q: Question<Reply = Reply>> Future for Pending<Q> {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Q::Answer>> {
         let reply = match &mut self.work {
             Work::Local(work) => Pin::new(work).poll(cx).map(Some),
-            Work::Remote(remote) => Pin::new(&mut *remote.receiver).poll(cx),
+            Work::Remote(remote) => Pin::new(&mut remote.receiver).poll(cx),
         };
         reply.map(|reply| Q::answer(reply?))
     }

@@ -3,14 +3,15 @@
 use std::rc::Rc;
 
 use crate::base::defects::{Defect, has};
-use crate::base::{Now, Offset, TimestampMs};
+use crate::base::recycle::Lease;
+use crate::base::{Now, Offset, TimestampMs, free_lists};
 use crate::io::clock;
 use crate::log::EpochEnd;
 use crate::log::fetched::{Refused, Wanted};
 use crate::partition::{AppendError, Effects, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchView, Batches};
-use crate::shard::calls::oneshot::{Receiver, oneshot};
+use crate::shard::calls::oneshot::Receiver;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::health::Redo;
 use crate::shard::partitions::Partitions;
@@ -27,7 +28,11 @@ pub struct FetchedRecords<'a> {
 }
 
 /// Hears when copied records are as safe as their topic requires.
-pub(super) type Safe = Receiver<Result<(), ErrorCode>>;
+pub(super) type Safe = Lease<Receiver<Result<(), ErrorCode>>>;
+
+free_lists! {
+    static RECEIVERS: Receiver<Result<(), ErrorCode>>;
+}
 
 impl FetchedRecords<'_> {
     pub(super) fn first(&self) -> Option<BatchView<'_>> {
@@ -80,8 +85,11 @@ impl Hosted {
         (partitions.copied_bytes).update(|sum| sum + records.len() as u64);
         let mut batches = Batches::new(records).flatten();
         let copied = batches.try_for_each(|it| self.copy_batch(&it, now, &mut effects));
-        let (sender, receiver) = oneshot();
-        let token = partitions.storage.acks.open(AckSink::Own(sender));
+        let receiver = RECEIVERS.lease(1);
+        let token = partitions
+            .storage
+            .acks
+            .open(AckSink::Own(receiver.sender()));
         let mut state = self.state.borrow_mut();
         state.take_over(fetched.high_watermark, fetched.log_start, &mut effects);
         state.when_safe(token, &mut effects);

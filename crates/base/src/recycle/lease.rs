@@ -1,6 +1,9 @@
 //! A value that returns to its free list when it is dropped.
 
+use std::fmt;
 use std::ops::{Deref, DerefMut};
+use std::pin::Pin;
+use std::task::{Context, Poll};
 
 use super::{FreeList, Recyclable};
 
@@ -22,10 +25,8 @@ impl<T: Recyclable> Lease<T> {
 impl<T: 'static> Lease<Vec<T>> {
     #[inline]
     pub fn reserve(&mut self, additional: usize) {
-        let needed = self.len() + additional;
-        if needed > self.capacity() {
-            self.grow(needed);
-        }
+        let list = self.list;
+        list.reserve(self, additional);
     }
 
     #[inline]
@@ -38,12 +39,6 @@ impl<T: 'static> Lease<Vec<T>> {
     pub fn append(&mut self, others: &mut Vec<T>) {
         self.reserve(others.len());
         Vec::append(self, others);
-    }
-
-    fn grow(&mut self, needed: usize) {
-        let mut larger = self.list.take(needed.max(2 * self.capacity()));
-        larger.append(self);
-        self.list.keep(std::mem::replace(self, larger));
     }
 }
 
@@ -69,6 +64,20 @@ impl<T: Recyclable> DerefMut for Lease<T> {
     #[inline]
     fn deref_mut(&mut self) -> &mut T {
         self.value.as_mut().expect("a lease has its value")
+    }
+}
+
+impl<T: Recyclable + Future + Unpin> Future for Lease<T> {
+    type Output = T::Output;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<T::Output> {
+        Pin::new(&mut **self.get_mut()).poll(cx)
+    }
+}
+
+impl<T: Recyclable + fmt::Debug> fmt::Debug for Lease<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        T::fmt(self, f)
     }
 }
 

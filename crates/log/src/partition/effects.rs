@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use crate::base::free_lists;
+use crate::base::recycle::Lease;
 use crate::log::write_plan::{ReserveOp, SealOp, SyncOp, WriteOp};
 use crate::log::{Dating, SealedSegment, SegmentToDelete, Truncation};
 use crate::protocol::ErrorCode;
@@ -59,9 +61,21 @@ pub struct Truncate {
 }
 
 /// The effects of one event, in order. One buffer serves many events.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Effects {
-    list: Vec<Effect>,
+    list: Lease<Vec<Effect>>,
+}
+
+free_lists! {
+    static EFFECTS: Vec<Effect>;
+}
+
+impl Default for Effects {
+    #[inline]
+    fn default() -> Effects {
+        let list = Lease::new(&EFFECTS, Vec::new());
+        Effects { list }
+    }
 }
 
 impl Effects {
@@ -84,6 +98,8 @@ impl Effects {
     }
 
     pub(super) fn push(&mut self, effect: Effect) {
+        // Most events have only a few effects.
+        self.list.reserve(4);
         self.list.push(effect);
     }
 

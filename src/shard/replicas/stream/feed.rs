@@ -11,6 +11,7 @@ use std::time::Duration;
 use rustc_hash::FxHashMap;
 
 use super::wire::{Frames, Held, Joining, Number, Offsets, Report, reports};
+use crate::base::free_lists;
 use crate::base::recycle::Lease;
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset, ShardId};
 use crate::fetch_session::news::{News, Waiter};
@@ -31,6 +32,10 @@ use crate::shard::calls::duplex::Duplex;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::subscribers::Audience;
 use crate::shard::hub::Hub;
+
+free_lists! {
+    static SLICES: Vec<ChunkSlice>;
+}
 
 pub(crate) struct Feed {
     hub: Rc<Hub>,
@@ -278,7 +283,7 @@ impl Feed {
             };
             let offsets = seat.offsets(seat.told.sent_end);
             if offsets != seat.told {
-                self.frames.records(number, offsets, 0, Vec::new());
+                self.frames.records(number, offsets, 0, []);
             }
             (seat.told, seat.is_moved) = (offsets, false);
         }
@@ -289,13 +294,14 @@ impl Feed {
         let Some(seat) = self.seats.get_mut(&number) else {
             return 0;
         };
-        let Some((slices, len, end)) = seat.read(bytes_max) else {
+        let Some((mut slices, len, end)) = seat.read(bytes_max) else {
             self.drop_seat(number, None);
             return 0;
         };
         (self.hub.partitions).count_copied(&seat.hosted, Copies::ToFollowers, len.into());
         seat.told = seat.offsets(end);
-        self.frames.records(number, seat.told, len, slices);
+        self.frames
+            .records(number, seat.told, len, slices.drain(..));
         seat.is_due = end < seat.hosted.state.borrow().log().log_end_offset();
         if seat.is_due {
             self.due.push_back(number);
@@ -330,7 +336,7 @@ impl Seat {
     }
 
     /// The next batches, their bytes and their end. `None` unless they are in memory, so that no partition waits for another's disk.
-    fn read(&self, bytes_max: u32) -> Option<(Vec<ChunkSlice>, u32, Offset)> {
+    fn read(&self, bytes_max: u32) -> Option<(Lease<Vec<ChunkSlice>>, u32, Offset)> {
         self.hosted.note_read();
         let state = self.hosted.state.borrow();
         let step = state.read(self.told.sent_end, bytes_max, Isolation::Everything, true);
@@ -338,7 +344,8 @@ impl Seat {
             return None;
         };
         let from = u64::from(plan.position);
-        let slices = (self.hosted).slices(plan.segment, from, from + u64::from(plan.len))?;
+        let (tail, mut slices) = (self.hosted.tail_of(plan.segment)?, SLICES.lease(0));
+        slices.extend(tail.iter_slices(from, from + u64::from(plan.len))?);
         Some((slices, plan.len, plan.next_offset))
     }
 }

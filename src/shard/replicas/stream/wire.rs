@@ -8,7 +8,7 @@ use std::{io, mem};
 
 use crate::base::{LeaderEpoch, NodeId, Offset, PartitionIndex, ShardId, TopicPartition};
 use crate::io::chunk::ChunkSlice;
-use crate::io::send_queue::{Piece, SendQueue};
+use crate::io::send_queue::{Piece, SENT_BYTES, SendQueue};
 use crate::limits::COPIED_PARTITIONS_PER_TURN;
 use crate::node::calls::shard::Follower;
 use crate::protocol::{DecodeError, Reader};
@@ -79,6 +79,9 @@ const RECORDS: u8 = 4;
 const DROPPED: u8 = 5;
 const ROLL_CALL: u8 = 6;
 
+/// The size of the largest item, without records.
+const ITEM_BYTES_MAX: usize = 64;
+
 const NO_CORE: u16 = u16::MAX;
 
 /// Collects items in frames. A frame has no more of them than its reader should handle in one turn.
@@ -122,11 +125,17 @@ impl Frames {
     }
 
     /// Adds a [`Push::Records`] with `len` bytes in these slices.
-    pub(super) fn records(&mut self, number: Number, at: Offsets, len: u32, of: Vec<ChunkSlice>) {
+    pub(super) fn records(
+        &mut self,
+        number: Number,
+        at: Offsets,
+        len: u32,
+        of: impl IntoIterator<Item = ChunkSlice>,
+    ) {
         self.about(RECORDS, number);
         self.offsets([at.log_start, at.high_watermark, at.sent_end]);
         self.put(len.to_be_bytes());
-        if !of.is_empty() {
+        if len > 0 {
             self.pieces.push(Piece::Vec(mem::take(&mut self.bytes)));
             self.pieces.extend(of.into_iter().map(Piece::Chunk));
         }
@@ -157,7 +166,7 @@ impl Frames {
             self.end_frame();
         }
         self.items += 1;
-        self.bytes.reserve(64);
+        SENT_BYTES.reserve(&mut self.bytes, ITEM_BYTES_MAX);
         self.bytes.extend_from_slice(start);
     }
 
@@ -181,7 +190,9 @@ impl Frames {
         let len: u64 = self.pieces.iter().map(Piece::len_bytes).sum();
         // The reader refuses a length that does not fit.
         let len = u32::try_from(len).unwrap_or(u32::MAX);
-        self.complete.push(Piece::Vec(len.to_be_bytes().into()));
+        let mut prefix = SENT_BYTES.take(size_of_val(&len));
+        prefix.extend(len.to_be_bytes());
+        self.complete.push(Piece::Vec(prefix));
         self.complete.append(&mut self.pieces);
     }
 }
