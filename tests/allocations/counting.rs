@@ -58,12 +58,13 @@ pub(crate) fn count(work: impl FnOnce()) -> usize {
     count_with_result(work).1
 }
 
-/// Shows which of Ringlog's functions allocate during this work.
-pub(crate) fn print_backtraces(work: impl FnOnce()) {
+/// Lists which of Ringlog's functions allocate during this work.
+pub(crate) fn backtraces(work: impl FnOnce()) -> String {
     TRACES.store(true, Relaxed);
     work();
     TRACES.store(false, Relaxed);
     let backtraces = std::mem::take(&mut *BACKTRACES.lock().unwrap());
+    let mut lines = Vec::new();
     for backtrace in backtraces {
         let text = backtrace.to_string();
         let functions = text
@@ -72,6 +73,7 @@ pub(crate) fn print_backtraces(work: impl FnOnce()) {
         let own = functions
             .filter(|it| it.contains("ringlog") && !it.contains("closure"))
             .take(5);
-        println!("    {}", Vec::from_iter(own).join(" < "));
+        lines.push(Vec::from_iter(own).join(" < "));
     }
+    lines.join("\n")
 }
