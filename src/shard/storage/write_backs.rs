@@ -84,8 +84,8 @@ fn is_filling(log_dir: &LogDir) -> bool {
     log_dir.buffered_bytes.load(Relaxed) >= DIRECTORY_BUFFERED_BYTES_MAX / 2
 }
 
-/// Shared turns lengthen the disk's queue, which doubles the latency of producers that wait for syncs. So they pause while the
-/// partition has such producers. Call this about once a second.
+/// Shared turns lengthen the disk's queue, which delays producers that wait for syncs. So they pause while a partition
+/// with `ringlog.durability=fsync` gets records. Call this about once a second.
 pub(crate) fn protect_durable_appends(hosted: &Hosted, now: MonoMs) {
     if !hosted.is_quiet(now) && hosted.topic.borrow().config.durability == Durability::Fsync {
         let end = hosted

@@ -79,7 +79,7 @@ const RECORDS: u8 = 4;
 const DROPPED: u8 = 5;
 const ROLL_CALL: u8 = 6;
 
-/// The size of the largest item, without records.
+/// An upper bound for the size of an item, without records.
 const ITEM_BYTES_MAX: usize = 64;
 
 const NO_CORE: u16 = u16::MAX;
