@@ -135,9 +135,10 @@ impl Frames {
         self.about(RECORDS, number);
         self.offsets([at.log_start, at.high_watermark, at.sent_end]);
         self.put(len.to_be_bytes());
-        if len > 0 {
+        let mut of = of.into_iter().peekable();
+        if of.peek().is_some() {
             self.pieces.push(Piece::Vec(mem::take(&mut self.bytes)));
-            self.pieces.extend(of.into_iter().map(Piece::Chunk));
+            self.pieces.extend(of.map(Piece::Chunk));
         }
     }
 
