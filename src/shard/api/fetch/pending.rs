@@ -101,7 +101,15 @@ impl PendingFetch {
             }
             None => self.locate(shard, access, (0..).zip(named.drain(..))),
         }
-        self.refused = self.parts.extract_if(.., |it| it.place.is_err()).collect();
+        let is_refused = |part: &Part| part.place.is_err();
+        let refused = self.parts.iter().filter(|it| is_refused(it)).count();
+        if refused > 0 {
+            // Otherwise both lists would have room for these partitions while the fetch waits.
+            self.refused.reserve_exact(refused);
+            self.refused
+                .extend(self.parts.extract_if(.., |it| is_refused(it)));
+            self.parts.shrink_to_fit();
+        }
         if self.refused.iter().any(Part::is_misdirected) {
             self.deadline = now;
         }
