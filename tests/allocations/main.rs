@@ -57,7 +57,7 @@ fn broker_address(node: i32) -> SocketAddr {
 
 /// The test harness hides the output of `eprintln` if a test passes, and loses it if the broker's panic hook aborts.
 fn announce(line: &str) {
-    writeln!(std::io::stderr(), "{line}").unwrap();
+    let _ = writeln!(std::io::stderr(), "{line}");
 }
 
 /// The command line of a node. Both are controllers, because a single one would restart its process when the other node joins.
