@@ -10,55 +10,55 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:95
+    StaleAbortsCount:132
     OrphansCount:177
     RepairKeepsPrefix:466
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:288
-    TruncationKeepsEntries:32
+    CutKeepsProducers:368
+    TruncationKeepsEntries:35
     JournalIsNotSynced:1
-    JournalSyncsLastBlockOnly:6
+    JournalSyncsLastBlockOnly:8
     JournalLeavesGap:5
     JournalNeedsNoSpace:5
-    CheckpointIsNotSynced:16
-    FailedPartitionsFreeTheJournal:89
-    TornBlocksCount:52
+    CheckpointIsNotSynced:18
+    FailedPartitionsFreeTheJournal:95
+    TornBlocksCount:55
     EarlierLapsCount:19
-    ReplayPassesHoles:27
-    ReplayIsNotSynced:38
+    ReplayPassesHoles:69
+    ReplayIsNotSynced:55
     ReplayIntoSealed:46
     WaypointsLackAborts:1
-    ReplayCreatesNoFiles:183
-    ReplayRestoresRemoved:404
-    DeletionKeepsFirstEntries:254
+    ReplayCreatesNoFiles:209
+    ReplayRestoresRemoved:491
+    DeletionKeepsFirstEntries:329
     TakenNameLosesRecords:227
-    TrimBeforeFiles:53
+    TrimBeforeFiles:72
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
     ReportBeforeSync:1
     MoveKeepsEntries:33
-    ReplayPassesDamage:13
+    ReplayPassesDamage:18
     ReplayMissesFiles:15
     ReplayMissesFolder:19
-    MissingIsDeleted:27
-    MissingIsSealed:50
-    ReplayOverwritesOthers:63
-    ReplayLeavesGap:24
-    EntriesProveNothing:76
+    MissingIsDeleted:28
+    MissingIsSealed:57
+    ReplayOverwritesOthers:77
+    ReplayLeavesGap:26
+    EntriesProveNothing:85
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
     MetadataIsNotSynced:1
     AnswersBeforeCommit:2
     EmptyNodesFoundAlone:1004
-    AnyReplicaIsElected:11
+    AnyReplicaIsElected:21
     EveryLeaverIsEligible:2
-    StaleProposalsCount:809
+    StaleProposalsCount:2177
 )
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:1
-    HeirsLackProducers:61
+    HeirsLackProducers:67
     FailedCopiesCount:1
 )
 # The same for adaptive placement.
@@ -67,9 +67,9 @@ adaptive_proofs=(
     ConnectionLeavesUnreadBytes:1
     ConnectionLeavesFetchSession:1
     HandoverDropsShareLocks:1
-    HandoverIgnoresShareWrites:33
+    HandoverIgnoresShareWrites:38
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:34
+    HandoverDropsEndings:54
     CallsOvertakeHandover:1
     HandoverDropsWaitingRequests:2
     HandoverExpiresMembers:1
@@ -77,7 +77,7 @@ adaptive_proofs=(
 # The same for aborted transactions that only their files have.
 eviction_proofs=(
     EvictedAbortsAreSkipped:10
-    TruncationLosesEvictedAborts:21
+    TruncationLosesEvictedAborts:79
 )
 # The same for the mistakes of an operator.
 mistake_proofs=(
