@@ -5,7 +5,7 @@ use std::hint::black_box;
 use gungraun::{library_benchmark, library_benchmark_group};
 
 use ringlog::base::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicPartition};
-use ringlog::log::journal::{self, Block, Entry, Lap, NameHash, Target};
+use ringlog::log::journal::{self, Block, Entry, NameHash, Target};
 use ringlog::log::write_plan::Journaled;
 use ringlog::log::{BatchInfo, LogConfig, ReadStep};
 use ringlog::partition::{Acks, Effect, Effects, Isolation, Partition};
