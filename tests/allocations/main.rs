@@ -26,7 +26,7 @@ const ROUNDS: usize = 40;
 const SERIES_MAX: usize = 50;
 
 /// Lets any host run all shards. These two replace the functions of the C library.
-// SAFETY: the signature is that of the C library.
+// SAFETY: the signature matches the C library's function.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn sched_getaffinity(_: libc::pid_t, bytes: usize, set: *mut u8) -> libc::c_int {
     // SAFETY: the set has this size.
@@ -37,7 +37,7 @@ unsafe extern "C" fn sched_getaffinity(_: libc::pid_t, bytes: usize, set: *mut u
     0
 }
 
-// SAFETY: the signature is that of the C library.
+// SAFETY: the signature matches the C library's function.
 #[unsafe(no_mangle)]
 extern "C" fn sched_setaffinity(_: libc::pid_t, _: usize, _: *const u8) -> libc::c_int {
     0

@@ -10,7 +10,7 @@ pub const SHARDS_MAX: usize = 256;
 #[doc(hidden)]
 pub const SHARD_MEMORY_BYTES_MIN: u64 = 128 << 20;
 
-/// The memory in the free lists of one shard. It must cover the requests that finish together, such as those of one journal block.
+/// The memory in the free lists of one shard. It must cover all requests that one journal write completes at once.
 #[doc(hidden)]
 pub const RECYCLED_BYTES_MAX: usize = 4 << 20;
 

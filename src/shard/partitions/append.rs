@@ -188,8 +188,8 @@ fn options(
     }
 }
 
-/// The usual way of a batch: its checksum is verified while it is copied to the tail. `None` for a batch that is invalid or has to be
-/// recompressed, which then takes the way of [`check`].
+/// Validates a batch, and verifies its checksum while it is copied to the tail. Returns `None` if the batch is invalid or has to be
+/// recompressed. The caller then uses [`check`].
 fn check_and_stage<'a>(
     hosted: &'a Hosted,
     topic: &Topic,

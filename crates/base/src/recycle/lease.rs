@@ -21,7 +21,7 @@ impl<T: Recyclable> Lease<T> {
     }
 }
 
-/// These methods hide those of `Vec`, which would grow through the allocator.
+/// These methods grow the list with recycled memory. The `Vec` methods with the same names would call the allocator.
 impl<T: 'static> Lease<Vec<T>> {
     #[inline]
     pub fn reserve(&mut self, additional: usize) {

@@ -1,6 +1,6 @@
-//! Page-aligned memory that mirrors a range of a file. One writer writes it once, and any thread may read it.
+//! Page-aligned memory that mirrors a range of a file. It has one writer, and any thread may read it.
 //!
-//! A chunk has one `ChunkWriter`, which only appends. Bytes before its position never change again. So a [`ChunkSlice`]
+//! A chunk has one `ChunkWriter`, which appends. Bytes never change once a slice covers them. So a [`ChunkSlice`]
 //! is plain shared memory on any thread and for a write, for as long as it is held. Freed chunks return to a bounded
 //! pool, which saves the kernel from zeroing new pages.
 
@@ -83,7 +83,7 @@ impl Drop for Chunk {
 /// The only writer of a chunk. It appends bytes, and returns slices of them.
 pub(crate) struct ChunkWriter {
     chunk: Arc<Chunk>,
-    /// The end of the appended bytes. Bytes below it never change.
+    /// The end of the appended bytes. Bytes below it change only while no slice covers them.
     end: usize,
 }
 

@@ -164,7 +164,7 @@ trait Vector: Copy {
     /// The same two halves in every lane.
     unsafe fn of_lanes(halves: [i64; 2]) -> Self;
     unsafe fn add(self, other: Self) -> Self;
-    /// For each lane, the sum of the products of its halves with those of `factors`.
+    /// In each lane, multiplies each half by the same half of `factors`, and adds the two products.
     unsafe fn multiply(self, factors: Self) -> Self;
 }
 
