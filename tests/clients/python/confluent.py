@@ -35,8 +35,9 @@ class MatrixProducer:
 
 class MatrixMember:
     def __init__(self, group, topics):
+        # ../README.md has the reason for the recovery strategy.
         config = {"group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                  "session.timeout.ms": 10000, "heartbeat.interval.ms": 300}
+                  "session.timeout.ms": 10000, "heartbeat.interval.ms": 300, "metadata.recovery.strategy": "none"}
         self.consumer, self.on_revoked = Consumer(COMMON | config), lambda: None
         self.consumer.subscribe(topics, on_revoke=lambda *_: self.on_revoked())
 

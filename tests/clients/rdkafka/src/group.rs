@@ -117,6 +117,8 @@ fn handle(ledger: Arc<Mutex<Ledger>>, leave: &AtomicBool, partitions: &AtomicUsi
         .set("enable.auto.commit", "false")
         .set("session.timeout.ms", "10000");
     config.set("heartbeat.interval.ms", "300");
+    // ../../README.md has the reason.
+    config.set("metadata.recovery.strategy", "none");
     let offsets = Mutex::default();
     let consumer: BaseConsumer<Handled> = config
         .create_with_context(Handled { ledger, offsets })
