@@ -41,20 +41,25 @@ pub fn run_with(
             Ok(line) => transcript.push(line),
             Err(RecvTimeoutError::Disconnected) => break,
             Err(RecvTimeoutError::Timeout) => {
-                panic!(
-                    "{command:?} not done after {limit:?}\n{}",
-                    transcript.join("\n")
-                );
+                let said = ending_first(&transcript);
+                panic!("{command:?} not done after {limit:?}\n{said}");
             }
         }
     }
     let status = program.0.wait().expect("a child of ours");
-    let said = transcript.join("\n");
+    let said = ending_first(&transcript);
     assert!(status.success(), "{command:?} ended with {status}\n{said}");
     let verdict = transcript.iter().rev().find(|line| line.starts_with('{'));
     verdict
         .unwrap_or_else(|| panic!("{command:?} gave no verdict\n{said}"))
         .clone()
+}
+
+/// The output of a program that failed. The cause is in its last lines, and `.ci/run` summarizes a panic by its first lines.
+fn ending_first(transcript: &[String]) -> String {
+    let ending = &transcript[transcript.len().saturating_sub(4)..];
+    let (ending, all) = (ending.join("\n"), transcript.join("\n"));
+    format!("{ending}\n-- the complete output:\n{all}")
 }
 
 /// A running program. It is killed if the test fails.
