@@ -15,6 +15,8 @@ SECTOR_BYTES = 512
 WRITES_FIELD, SECTORS_FIELD = 4, 6
 # The milliseconds with an operation in flight.
 BUSY_FIELD = 9
+# The completed flushes of the device's write cache.
+FLUSHES_FIELD = 15
 # After a load, brokers have finished when they write nothing for a pause, or after so many pauses.
 PAUSE_SECONDS, PAUSES_MAX = 0.1, 30
 # A device that gets less in a pause is idle: Kafka's metadata log never rests. A slow device may need many pauses.
@@ -61,7 +63,9 @@ class Meter:
     def device_counter(self, field: int) -> int | None:
         devices = [folder.stat().st_dev for folder in self.volumes or [self.folder]]
         files = [Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat") for device in devices]
-        return sum(int(file.read_text().split()[field]) for file in files) if all(map(Path.exists, files)) else None
+        counters = [file.read_text().split() if file.exists() else [] for file in files]
+        # Older kernels have fewer fields.
+        return sum(int(it[field]) for it in counters) if all(field < len(it) for it in counters) else None
 
     def drain(self) -> float:
         """Like `settle`, but it syncs at once. Returns the monotonic time at which all data was on the devices."""

@@ -10,6 +10,7 @@ CPU, MACHINE_CPU = "broker CPU, µs a record", "machine CPU, µs a record"
 CPU_GB, MACHINE_CPU_GB = "broker CPU, s a GB", "machine CPU, s a GB"
 DISK, MACHINE_DISK = "broker bytes to disk for each byte", "machine bytes to disk for each byte"
 WRITES = "machine disk writes a second, while the load runs"
+FLUSHES = "cache flushes among these writes"
 SUSTAINED = "sustained MB/s, until the data is on the device"
 OVERLAPPED = "sustained MB/s, projected with writeback during the load"
 ACK_P99 = "acknowledgement, p99 ms"
@@ -88,7 +89,7 @@ def tenfold(base: str, dimension: str) -> Row:
 SCALED = (tenfold("spread-100", "partitions"), tenfold("spread-100", "producers"), tenfold("steady-100", "partitions"),
           tenfold("steady-100", "producers"), tenfold("steady-100", "groups"), tenfold("commits", "groups"))
 JAVA = Row("java-100", "Java clients with their defaults, 100 partitions, 10,000 records/s, a consumer",
-           Load("java", ("10000",), partitions=100, producers=4), (RATE, P50, P99, *COST, WRITES))
+           Load("java", ("10000",), partitions=100, producers=4), (RATE, P50, P99, *COST, WRITES, FLUSHES))
 LARGE_WRITE = replace(LARGE, producers=4, durability="write")
 OPTIONAL = (
     Row("large-4", "6 partitions, 64 KB batches, four producers, full speed", replace(LARGE, producers=4), (MB, ACK_P99, *COST)),

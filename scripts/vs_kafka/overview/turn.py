@@ -14,7 +14,7 @@ from lab import cloud_volume
 
 from ..loads import failure
 from . import rows
-from .meter import BUSY_FIELD, WRITES_FIELD, Cpu, Meter
+from .meter import BUSY_FIELD, FLUSHES_FIELD, WRITES_FIELD, Cpu, Meter
 from .rows import Row
 from .sites import CERTIFICATES, Programs, Site
 
@@ -94,13 +94,14 @@ class Player:
 
     def play(self, meter: Meter, run_up: int, seconds: int, last: Ending | None = None) -> dict[str, float]:
         marks: dict[str, Cpu] = {}
-        writes: dict[str, int] = {}
+        operations: dict[str, dict[str, int]] = {}
         times: dict[str, float] = {}
 
         def mark(phase: str) -> None:
             times[phase], marks[phase] = time.monotonic(), meter.cpu()
-            if (count := meter.device_counter(WRITES_FIELD)) is not None:
-                writes[phase] = count
+            for figure, field in ((rows.WRITES, WRITES_FIELD), (rows.FLUSHES, FLUSHES_FIELD)):
+                if (count := meter.device_counter(field)) is not None:
+                    operations.setdefault(figure, {})[phase] = count
 
         before, busy_ms = meter.written(), meter.device_counter(BUSY_FIELD) or 0
         late_bytes = before.brokers - last.written if last else 0
@@ -118,8 +119,8 @@ class Player:
         records = sum(counted(second["flows"])["records"] for second in live)
         share = min(1, counted(result["totals"])["records"] / records) if records else seconds / (run_up + seconds)
         found = figures(result, marks["measuring"], marks["measured"], settled, share, between)
-        if writes:
-            found[rows.WRITES] = (writes["measured"] - writes["measuring"]) / result["measured_s"]
+        for figure, counts in operations.items():
+            found[figure] = (counts["measured"] - counts["measuring"]) / result["measured_s"]
         if produced := sum(second["flows"].get("produce", {}).get("bytes", 0) for second in live):
             found[rows.DISK] = (after.brokers - before.brokers + late_bytes) / produced
             if after.device is not None and before.device is not None:
