@@ -16,7 +16,7 @@ from ..loads import LoadFailed
 from ..rounds import Run
 from ..scenarios import BENCH
 from ..session import tell
-from . import retention, rows, shards, sites, turn, warmth
+from . import retention, rows, shards, sites, space, turn, warmth
 from .meter import Meter
 from .rows import Row
 from .sites import Programs, Site
@@ -135,11 +135,21 @@ class Contest:
         for volume in site.volumes:
             volume.trim()
         if entry.kind != "floor":
-            for topic, partitions in rows.topics(entry.row).items():
-                sites.administer(self.programs, site, "create", topic, "-p", partitions, "-r", entry.row.load.replicas,
-                                 *entry.row.load.topic_settings(entry.kind))
+            self.create_topics(entry, site)
         entry.player = Player(self.programs, site, entry.row, self.folder)
         entry.player.fill()
+
+    def create_topics(self, entry: Entry, site: Site) -> None:
+        for topic, partitions in rows.topics(entry.row).items():
+            sites.administer(self.programs, site, "create", topic, "-p", partitions, "-r", entry.row.load.replicas,
+                             *entry.row.load.topic_settings(entry.kind))
+
+    def empty_topics(self, entry: Entry, site: Site, data: Path) -> None:
+        print(f"{entry.row.name} {entry.kind}: recreating the topic, because the disk is filling up", file=sys.stderr, flush=True)
+        for topic in rows.topics(entry.row):
+            sites.administer(self.programs, site, "delete", topic, "--yes")
+            space.wait_for_deletion(data, topic)
+        self.create_topics(entry, site)
 
     def clean_up(self, entry: Entry) -> None:
         """A broker that has failed is in an unknown state, so the next row gets a new one."""
@@ -163,7 +173,13 @@ class Contest:
         volumes = [volume.at for volume in entry.player.site.volumes]
         meter = Meter(sites.pids(entry.player.site.brokers), sites.pids(waiting), self.folder, volumes)
         seconds = turn.measured_seconds(run_up, seconds)
+        free_before = space.free_bytes(self.folder)
         figures = entry.player.play(meter, run_up, seconds, self.endings.pop(entry.kind, None))
+        site, load = entry.player.site, entry.row.load
+        is_growing = load.mode == "produce" and not load.has_retention and not volumes
+        if is_growing and site.data and space.is_short(free_before, space.free_bytes(self.folder)):
+            self.empty_topics(entry, site, site.data)
+            meter.settle()
         # The timers and compilers of a JVM never rest, and the kernel has already written Kafka's records.
         self.endings[entry.kind] = turn.Ending(meter.written().brokers, None if entry.kind == "kafka" else meter.cpu().brokers)
         return figures

@@ -2,7 +2,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from vs_kafka.overview import retention, rows, table, turn
+from vs_kafka.overview import retention, rows, space, table, turn
 from vs_kafka.overview.contest import COLD
 from vs_kafka.overview.meter import Cpu
 from vs_kafka.overview.warmth import Sample, why_cold
@@ -42,6 +42,13 @@ class RowsTest(unittest.TestCase):
 
     def test_only_ringlog_gets_its_durability(self) -> None:
         self.assertEqual([rows.LARGE_WRITE.topic_settings(it) for it in ("kafka", "epoll")], [[], ["ringlog.durability=write"]])
+
+
+class SpaceTest(unittest.TestCase):
+    def test_records_are_deleted_only_if_a_few_more_runs_would_fill_the_disk(self) -> None:
+        self.assertTrue(space.is_short(free_before=70, free_after=60))
+        self.assertFalse(space.is_short(free_before=70, free_after=69))
+        self.assertFalse(space.is_short(free_before=5, free_after=6))
 
 
 class RetentionTest(unittest.TestCase):
