@@ -320,3 +320,29 @@ pub(super) async fn run_group_timers(shard: Rc<Shard>) {
         }
     }
 }
+
+#[cfg(all(test, not(feature = "sim")))]
+mod tests {
+    use std::sync::atomic::Ordering::Relaxed;
+
+    use super::*;
+    use crate::shard::handover::tests::{PARTITIONS, on_two_shards};
+
+    #[test]
+    fn a_recent_durable_append_pauses_the_shared_write_backs() {
+        on_two_shards(async |node| {
+            let (shard, hosted) = (node.owner(PARTITIONS[0]), node.hosted(PARTITIONS[0]));
+            let appended = clock::mono();
+            hosted.last_append.set(appended);
+            let pause_end = &hosted.log_dir().shared_write_backs_pause_end_ms;
+            pause_end.store(0, Relaxed);
+            let tasks = Tasks {
+                retention: false,
+                expire_producers: false,
+                forget_sessions: false,
+            };
+            look_after(&shard.partitions, &hosted, tasks);
+            assert!(MonoMs(pause_end.load(Relaxed)) > appended);
+        });
+    }
+}
