@@ -75,9 +75,8 @@ async fn read_job(partitions: &Rc<Partitions>, reads: &mut Reads) {
     loop {
         read_all(partitions, reads).await;
         let (job, results) = (&reads.job, &reads.results);
-        let is_urgent = |it: &ReadResult| !it.part.error.is_none() || it.part.redirects();
         let satisfied = is_session
-            || results.iter().any(is_urgent)
+            || results.iter().any(|it| it.part.is_urgent())
             || reads.available_bytes >= job.min_bytes
             || partitions.waits_are_over();
         let deadline = match job.deadline {

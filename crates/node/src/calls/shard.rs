@@ -376,9 +376,7 @@ impl FetchResult {
 
     /// True if the response must not wait for more data.
     pub fn is_urgent(&self) -> bool {
-        self.parts
-            .iter()
-            .any(|part| !part.error.is_none() || part.redirects())
+        self.parts.iter().any(FetchPart::is_urgent)
     }
 }
 
@@ -411,6 +409,12 @@ impl FetchPart {
     /// True if the client has to read somewhere else.
     pub fn redirects(&self) -> bool {
         self.diverging.is_some() || self.closest.is_some()
+    }
+
+    /// True if the response with this part must not wait for more data.
+    #[doc(hidden)]
+    pub fn is_urgent(&self) -> bool {
+        !self.error.is_none() || self.redirects()
     }
 
     pub fn failed(error: ErrorCode) -> FetchPart {
