@@ -3,6 +3,7 @@
 import os
 import sys
 import time
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, ExitStack, suppress
 from dataclasses import dataclass, field
@@ -67,6 +68,8 @@ class Contest:
     # By kind: the contestants that run, and their counters after their last turns.
     running: dict[str, tuple[Site, ExitStack]] = field(default_factory=dict)
     endings: dict[str, turn.Ending] = field(default_factory=dict)
+    # By row, the disk space that its runs take.
+    usage: defaultdict[str, space.Usage] = field(default_factory=lambda: defaultdict(space.Usage))
     # The one after the last run.
     probe: machine.Probe = field(init=False)
 
@@ -144,13 +147,6 @@ class Contest:
             sites.administer(self.programs, site, "create", topic, "-p", partitions, "-r", entry.row.load.replicas,
                              *entry.row.load.topic_settings(entry.kind))
 
-    def empty_topics(self, entry: Entry, site: Site, data: Path) -> None:
-        print(f"{entry.row.name} {entry.kind}: recreating the topic, because the disk is filling up", file=sys.stderr, flush=True)
-        for topic in rows.topics(entry.row):
-            sites.administer(self.programs, site, "delete", topic, "--yes")
-            space.wait_for_deletion(data, topic)
-        self.create_topics(entry, site)
-
     def clean_up(self, entry: Entry) -> None:
         """A broker that has failed is in an unknown state, so the next row gets a new one."""
         if entry.kind == "floor" or entry.kind not in self.running:
@@ -175,14 +171,29 @@ class Contest:
         seconds = turn.measured_seconds(run_up, seconds)
         free_before = space.free_bytes(self.folder)
         figures = entry.player.play(meter, run_up, seconds, self.endings.pop(entry.kind, None))
-        site, load = entry.player.site, entry.row.load
-        is_growing = load.mode == "produce" and not load.has_retention and not volumes
-        if is_growing and site.data and space.is_short(free_before, space.free_bytes(self.folder)):
-            self.empty_topics(entry, site, site.data)
-            meter.settle()
         # The timers and compilers of a JVM never rest, and the kernel has already written Kafka's records.
         self.endings[entry.kind] = turn.Ending(meter.written().brokers, None if entry.kind == "kafka" else meter.cpu().brokers)
+        site, load = entry.player.site, entry.row.load
+        if load.mode == "produce" and not load.has_retention and not volumes:
+            is_short = self.usage[entry.row.name].is_short_after_run(free_before, space.free_bytes(self.folder))
+            if is_short and site.data:
+                self.recreate_topics(entry, site, site.data, meter)
         return figures
+
+    def recreate_topics(self, entry: Entry, site: Site, data: Path, meter: Meter) -> None:
+        """The work that the broker has deferred still counts for its next run, but the deletion does not."""
+        print(f"{entry.row.name} {entry.kind}: recreating the topic, because the disk is filling up", file=sys.stderr, flush=True)
+        if entry.kind != "kafka":
+            time.sleep(space.WRITE_BACK_SECONDS)
+            meter.settle()
+        written, cpu = meter.written().brokers, meter.cpu().brokers
+        for topic in rows.topics(entry.row):
+            sites.administer(self.programs, site, "delete", topic, "--yes")
+            space.wait_for_deletion(data, topic)
+        self.create_topics(entry, site)
+        meter.settle()
+        ending = self.endings[entry.kind]
+        self.endings[entry.kind] = ending.excluding(meter.written().brokers - written, meter.cpu().brokers - cpu)
 
     def play_round(self, entry: Entry) -> dict[str, float]:
         row, run_up = entry.row, run_up_seconds(entry.row, self.plan.kinds)

@@ -46,6 +46,10 @@ class Ending:
     # None if the brokers also work while they are idle.
     cpu: float | None
 
+    def excluding(self, written: int, cpu: float) -> "Ending":
+        """The same ending, except that this later work does not count for the next turn."""
+        return Ending(self.written + written, None if self.cpu is None else self.cpu + cpu)
+
     def deferred_cpu(self, now: float, run_up: int) -> float:
         """The CPU time since then that counts for the next turn. After a long run-up, the measurement already includes
         periodic work, and this time would only be that of idling through the long turns of all other contestants."""

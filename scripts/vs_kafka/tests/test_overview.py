@@ -1,10 +1,13 @@
+import io
 import tempfile
 import unittest
+from contextlib import redirect_stderr
 from pathlib import Path
+from unittest import mock
 
 from vs_kafka.overview import retention, rows, space, table, turn
-from vs_kafka.overview.contest import COLD
-from vs_kafka.overview.meter import Cpu
+from vs_kafka.overview.contest import COLD, Contest, Entry
+from vs_kafka.overview.meter import Cpu, Written
 from vs_kafka.overview.warmth import Sample, why_cold
 from vs_kafka.rounds import Run
 from vs_kafka.scenarios import BENCH, scenarios
@@ -46,9 +49,27 @@ class RowsTest(unittest.TestCase):
 
 class SpaceTest(unittest.TestCase):
     def test_records_are_deleted_only_if_a_few_more_runs_would_fill_the_disk(self) -> None:
-        self.assertTrue(space.is_short(free_before=70, free_after=60))
-        self.assertFalse(space.is_short(free_before=70, free_after=69))
-        self.assertFalse(space.is_short(free_before=5, free_after=6))
+        usage = space.Usage()
+        self.assertFalse(usage.is_short_after_run(free_before=70, free_after=71))
+        self.assertFalse(usage.is_short_after_run(free_before=71, free_after=70))
+        self.assertTrue(usage.is_short_after_run(free_before=70, free_after=60))
+        # A slow contestant must make room for the fast one, too.
+        self.assertTrue(usage.is_short_after_run(free_before=70, free_after=69))
+
+    def test_deferred_work_counts_but_the_deletion_does_not(self) -> None:
+        counters = {"written": 100, "cpu": 1.0}
+
+        def spend(written: int, cpu: float) -> None:
+            counters.update(written=counters["written"] + written, cpu=counters["cpu"] + cpu)
+
+        meter = mock.Mock(written=lambda: Written(int(counters["written"]), None), cpu=lambda: Cpu(counters["cpu"], 0, 0))
+        contest = Contest(mock.Mock(), mock.Mock(), Path(), [], endings={"ringlog": turn.Ending(100, 1.0)})
+        with (tempfile.TemporaryDirectory() as data, redirect_stderr(io.StringIO()),
+              mock.patch("time.sleep", lambda _: spend(60, 0.5)),
+              mock.patch("vs_kafka.overview.sites.administer", lambda *_: spend(7, 2.0))):
+            contest.recreate_topics(Entry("ringlog", rows.USUAL[0]), mock.Mock(), Path(data), meter)
+        ending = contest.endings["ringlog"]
+        self.assertEqual((counters["written"] - ending.written, ending.deferred_cpu(counters["cpu"], 1)), (60, 0.5))
 
 
 class RetentionTest(unittest.TestCase):
