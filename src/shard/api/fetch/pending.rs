@@ -410,8 +410,7 @@ impl PendingFetch {
 
     fn is_satisfied(&self) -> bool {
         let mut answers = self.parts.iter().filter_map(|part| part.answer.as_ref());
-        self.available_bytes >= self.min_bytes
-            || answers.any(|part| !part.error.is_none() || part.redirects())
+        self.available_bytes >= self.min_bytes || answers.any(|part| part.is_urgent())
     }
 
     /// Removes records above the request's limit. This is necessary because owners read independently.
