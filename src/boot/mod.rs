@@ -33,11 +33,14 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use ringlog_http::gate;
+use ringlog_http::provider;
+use ringlog_security::audit;
+use ringlog_security::kerberos;
 use thiserror::Error;
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::watch;
 
-use crate::admin::gate;
 use crate::admin::web::{ConsoleRoutes, Launch};
 use crate::base::TopicPartition;
 use crate::base::{Now, ShardId};
@@ -53,10 +56,7 @@ use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::start;
 use crate::metadata::{ApplyError, Broker, ClusterImage, Places, relocate};
-use crate::net::kerberos;
 use crate::net::listeners as certificates;
-use crate::net::provider;
-use crate::node::audit;
 use crate::node::ids::fresh_id;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;

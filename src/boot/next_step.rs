@@ -1,10 +1,13 @@
 //! Says whether a node of a cluster may stop now, and whether it has caught up after its start. Both are for a move between Kafka
 //! and Ringlog, and for an upgrade.
 
-use std::io::{self, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
+
+use ringlog_http::client::{self, Limits};
+use ringlog_http::provider;
+use ringlog_security::kerberos;
 
 use super::data_dir::read_meta;
 use super::data_dirs::DataPaths;
@@ -16,7 +19,6 @@ use crate::control::voter::{has_vote, logged_voters};
 use crate::io::worker::block_on;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
-use crate::net::{kerberos, provider};
 
 /// The time limit for a broker to answer on its admin address.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -83,19 +85,15 @@ fn check_running(config: &BootConfig) -> Result<(), String> {
 
 /// True if the broker at this admin address says that it is `live`, or `ready`.
 pub(super) fn is_healthy(admin: &str, state: &str) -> bool {
-    let ask = || -> io::Result<String> {
-        let address = admin.to_socket_addrs()?.next();
-        let address = address.ok_or(io::ErrorKind::AddrNotAvailable)?;
-        let mut stream = TcpStream::connect_timeout(&address, ANSWER_TIMEOUT)?;
-        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-        let request =
-            format!("GET /health/{state} HTTP/1.1\r\nHost: ringlog\r\nConnection: close\r\n\r\n");
-        stream.write_all(request.as_bytes())?;
-        let mut answer = String::new();
-        stream.take(1024).read_to_string(&mut answer)?;
-        Ok(answer)
+    let limits = Limits {
+        connect: ANSWER_TIMEOUT,
+        answer: ANSWER_TIMEOUT,
+        answer_bytes: 1024,
     };
-    ask().is_ok_and(|answer| answer.ends_with(&format!("\r\n\r\n{state}\n")))
+    let request = client::get(admin, &format!("/health/{state}"));
+    let response = request.and_then(|it| client::request(it, None, limits));
+    // The body shows that the port belongs to a broker, and not to some other server.
+    response.is_ok_and(|it| *it.body() == format!("{state}\n"))
 }
 
 fn check_vote(config: &BrokerConfig) -> Result<(), String> {

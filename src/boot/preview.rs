@@ -4,6 +4,9 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ringlog_http::provider;
+use ringlog_security::kerberos;
+
 use super::address::{self, AddressError, Addresses};
 use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
@@ -17,9 +20,7 @@ use crate::io::checks::{self, HostError};
 use crate::kraft::METADATA_VERSIONS;
 use crate::log::files::JOURNAL_FOLDER;
 use crate::metadata::{Broker, ClusterImage, Places};
-use crate::net::kerberos;
 use crate::net::listeners as certificates;
-use crate::net::provider;
 use crate::node::ids::fresh_id;
 
 /// The result of the checks.

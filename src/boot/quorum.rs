@@ -3,6 +3,8 @@
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 
+use ringlog_security::audit::{self, Audit};
+
 use super::address::Addresses;
 use super::data_dir::partition_in;
 use super::data_dirs::{DataDirs, DataPaths};
@@ -17,7 +19,6 @@ use crate::io::worker::block_on;
 use crate::io::{checks, supervisor};
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
 use crate::net::listeners::Certificates;
-use crate::node::audit::{self, Audit};
 use crate::node::ids::fresh_id;
 
 /// The reason why a node is not ready before it knows a leader.

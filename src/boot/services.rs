@@ -4,18 +4,18 @@ use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 
+use ringlog_http::gate::Gate;
+use ringlog_http::rest::Port;
 use ringlog_proxy::Proxy;
 use ringlog_registry::Registry;
 use ringlog_registry::limits::{DESCRIPTORS_MAX, DESCRIPTORS_SHARE};
-use ringlog_registry::server::Port;
+use ringlog_security::audit::Audit;
 use tokio::sync::watch;
 
 use super::BootError;
 use super::address::Addresses;
-use crate::admin::gate::Gate;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
-use crate::node::audit::Audit;
 use crate::node::services::{Door, Inbox, RegistryLink, Service};
 
 const NAMES: [&str; 2] = ["registry", "proxy"];

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use ringlog_security::audit::Audit;
 use tokio::sync::{oneshot, watch};
 
 use super::address::Addresses;
@@ -20,7 +21,6 @@ use crate::control::voter::{Voter, standby};
 use crate::io::worker::block_on;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
-use crate::node::audit::Audit;
 
 /// True if the data directories show that the node must run as the controller of a cluster. `config` has its settings for that.
 pub(crate) fn has_other_nodes(config: &BrokerConfig) -> bool {

@@ -7,6 +7,9 @@ use std::thread;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use ringlog_client::{Client, ClientError};
+use ringlog_http::provider;
+use ringlog_security::kerberos;
 use serde_json::json;
 use thiserror::Error;
 
@@ -24,8 +27,6 @@ use crate::io::terminal;
 use crate::io::worker::block_on;
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::config::{BrokerConfig, Listener};
-use crate::net::client::{Client, ClientError};
-use crate::net::{kerberos, provider};
 use crate::node::ids::fresh_id;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::ApiVersionsResponse;

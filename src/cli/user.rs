@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use ringlog_client::ClientError;
 use serde_json::json;
 use thiserror::Error;
 
@@ -15,7 +16,6 @@ use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceTy
 use crate::base::text;
 use crate::boot::users::{self};
 use crate::io::{random, terminal};
-use crate::net::client::ClientError;
 use crate::net::users::NewUser;
 use crate::sasl::Secret;
 use crate::tools::cluster::{self, CommandError, ServerArgs};

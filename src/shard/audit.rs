@@ -8,13 +8,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ringlog_security::audit::{Audit, Outlet};
+
 use crate::base::PartitionIndex;
 use crate::io::timer::sleep;
 use crate::limits::{
     AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_PRODUCE_MS_MAX, AUDIT_RETRY_MS,
 };
 use crate::metadata::{ClusterImage, Topic};
-use crate::node::audit::{Audit, Outlet};
 use crate::node::calls::control::MissingTopics;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchBuilder;

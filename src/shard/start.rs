@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use ringlog_security::audit::Audit;
+
 use crate::base::{ShardId, TopicId, TopicPartition};
 use crate::io::listener::BoundListener;
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PROCESS_DESCRIPTORS, SHARD_DESCRIPTORS};
@@ -9,7 +11,6 @@ use crate::log::scrub::Damage;
 use crate::mesh::Endpoint;
 use crate::metadata::ClusterImage;
 use crate::net::listeners::Certificates;
-use crate::node::audit::Audit;
 use crate::node::calls::Message;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;

@@ -3,6 +3,8 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use ringlog_client::session::{self, Session};
+
 use crate::base::{ProducerEpoch, ProducerId, TopicId};
 use crate::io::alarm::sleep;
 use crate::io::connect::connect as connect_within;
@@ -13,7 +15,6 @@ use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::socket::Socket;
 pub use crate::io::worker::within;
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::session::{self, Session};
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,

@@ -69,3 +69,24 @@ pub const PROVIDER_REDIRECTS_MAX: usize = 10;
 
 /// The characters of a resource's name that a refusal keeps. Names of groups can be long.
 pub const DENIED_NAME_CHARS_MAX: usize = 256;
+
+/// The time between two checks whether the files of certificates have changed. Tools that renew certificates do so days
+/// before the old ones expire.
+pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
+
+/// The longest time for which an admin connection waits for a renewed certificate. Health probes give up after a second.
+pub const ADMIN_RELOAD_MS_MAX: u64 = 200;
+
+/// The shortest time between two lines in the log about failed logins at the admin port.
+pub const ADMIN_REFUSAL_LOG_MS_MIN: u64 = 1000;
+
+/// The bytes of events that are written together. A core may have to compress them.
+pub const AUDIT_BATCH_BYTES_MAX: usize = 64 << 10;
+
+/// How often the writers of the audit log look for events, and how often they try again after a failure.
+pub const AUDIT_INTERVAL_MS: u64 = 100;
+pub const AUDIT_RETRY_MS: u64 = 1000;
+
+/// How long a batch for the audit topic waits for replicas, and how long a shutdown waits for the last events.
+pub const AUDIT_PRODUCE_MS_MAX: u16 = 10_000;
+pub const AUDIT_STOP_MS_MAX: u64 = 2000;

@@ -14,6 +14,7 @@ pub mod limits;
 mod log_limit;
 #[doc(hidden)]
 pub mod mounts;
+mod mutex;
 mod read_at;
 #[doc(hidden)]
 pub mod readings;
@@ -35,6 +36,8 @@ pub use ids::{
     TopicId, TopicPartition,
 };
 pub use log_limit::LogLimit;
+#[doc(hidden)]
+pub use mutex::lock;
 #[doc(hidden)]
 pub use read_at::ReadAt;
 pub use time::{MonoMs, Now, TimestampMs};

@@ -6,11 +6,12 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
+use ringlog_client::ClientError;
+
 use crate::crew::{Crew, Length, Measured, Open, deal};
 use crate::e2e;
 use crate::error::BenchError;
 use crate::fetch::{Counting, Reading, Span};
-use crate::net::client::ClientError;
 use crate::options::{CatchupArgs, RecordArgs};
 use crate::outcome::{Kind, Outcome, Progress, Watch};
 use crate::produce;

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use ringlog_client::leaders::{self, Isolation, LATEST, describe, patiently};
+use ringlog_client::{Client, ClientError, check_with};
+
 use crate::base::TopicId;
 use crate::dialer::Dialer;
 use crate::error::BenchError;
-use crate::net::client::{Client, ClientError, check_with};
-use crate::net::leaders::{self, Isolation, LATEST, describe, patiently};
 use crate::protocol::messages::create_topics::CreatableTopic;
 use crate::protocol::messages::delete_topics::DeleteTopicState;
 use crate::protocol::messages::{

@@ -3,6 +3,9 @@
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 
+use ringlog_client::session::{Answer, Fault, Session};
+use ringlog_client::{Client, error_name};
+
 use crate::crew::{self, Crew, Hands, Length, Open, Schedule, Start, deal};
 use crate::dialer::Dialer;
 use crate::error::BenchError;
@@ -10,8 +13,6 @@ use crate::io::clock;
 use crate::io::send_queue::Piece;
 use crate::lane::{self, Bounds, Next, Work};
 use crate::meter::Meter;
-use crate::net::client::session::{Answer, Fault, Session};
-use crate::net::client::{Client, error_name};
 use crate::options::{ConnectionsArgs, What, seconds};
 use crate::outcome::{Flow, Kind, Outcome, Progress, Watch};
 use crate::pacing::{Cutter, Cutting, Pace, Turn};

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use ringlog_client::{Client, ClientError};
+
 use crate::CLIENT_ID;
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::{Client, ClientError};
 
 /// The settings that all connections of a run share.
 #[derive(Clone, Debug)]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-use crate::net::client::ClientError;
+use ringlog_client::ClientError;
 
 /// The reasons why a run has no result.
 #[derive(Debug, Error)]

@@ -9,6 +9,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
+use ringlog_client::error_name;
+use ringlog_client::leaders::{EARLIEST, LATEST};
+use ringlog_client::session::{Answer, Fault, Session};
+
 use crate::cluster::{Place, Topic, offsets};
 use crate::crew::{Hands, Open, Schedule, Start};
 use crate::dialer::Dialer;
@@ -17,9 +21,6 @@ use crate::io::send_queue::Piece;
 use crate::lane::{self, Bounds, Next, Work};
 use crate::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::meter::Meter;
-use crate::net::client::error_name;
-use crate::net::client::session::{Answer, Fault, Session};
-use crate::net::leaders::{EARLIEST, LATEST};
 use crate::outcome::{Flow, Kind};
 use crate::payload::Stamp;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};

@@ -8,6 +8,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
+use ringlog_client::session::{Answer, Fault, Session};
+use ringlog_client::{ANSWER_BYTES_MAX, Client, ClientError};
 
 use crate::base::MonoMs;
 use crate::error::BenchError;
@@ -16,8 +18,6 @@ use crate::io::executor::give_way;
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
 use crate::io::tls::Channel;
-use crate::net::client::session::{Answer, Fault, Session};
-use crate::net::client::{ANSWER_BYTES_MAX, Client, ClientError};
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
 use crate::timers::Timers;
 

@@ -12,7 +12,7 @@
 //! | when records are due, and which make a batch | [`pacing`] |
 //! | the bytes of a batch | [`payload`], [`values`] |
 //! | a consumer | [`fetch`] |
-//! | a connection, before and under load | [`dialer`], [`client`](crate::net::client), [`lane`] |
+//! | a connection, before and under load | [`dialer`], [`client`](ringlog_client), [`lane`] |
 //! | topics and their leaders | [`cluster`], [`site`] |
 //! | threads, time and counts, Ctrl-C | [`crew`], [`timers`], [`meter`], [`interrupt`] |
 //! | the output: lines, table, JSON, HTML page | [`output`] |
@@ -55,7 +55,6 @@ use ringlog_base as base;
 use ringlog_io::io;
 use ringlog_metadata::limits;
 use ringlog_metadata::metadata;
-use ringlog_net as net;
 use ringlog_protocol as protocol;
 
 use crate::error::BenchError;

@@ -4,12 +4,13 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
+use ringlog_client::Client;
+use ringlog_client::leaders;
+
 use crate::cluster;
 use crate::crew::{Crew, deal};
 use crate::error::BenchError;
 use crate::io::clock;
-use crate::net::client::Client;
-use crate::net::leaders;
 use crate::options::{PartitionsArgs, What};
 use crate::outcome::{Flow, Kind, Outcome, Progress, Watch};
 use crate::produce;

@@ -11,6 +11,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use ringlog_client::leaders::patiently;
+use ringlog_client::session::{Answer, Fault, Session};
+use ringlog_client::{Client, check, error_name};
 
 use crate::base::{ProducerEpoch, ProducerId, TimestampMs};
 use crate::cluster::{Cluster, Place, Topic};
@@ -21,9 +24,6 @@ use crate::io::clock;
 use crate::io::send_queue::Piece;
 use crate::lane::{self, Bounds, Next, Work};
 use crate::meter::Meter;
-use crate::net::client::session::{Answer, Fault, Session};
-use crate::net::client::{Client, check, error_name};
-use crate::net::leaders::patiently;
 use crate::options::{Acks, ProduceArgs, RecordArgs, What};
 use crate::outcome::{Kind, Outcome, Watch};
 use crate::pacing::{Cut, Cutter, Cutting, Pace, Turn};

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use ringlog_client::Client;
+
 use crate::cluster::{self, Cluster, Place, Wanted};
 use crate::crew::{self, Crew, Measured, Open};
 use crate::dialer::Dialer;
 use crate::error::BenchError;
 use crate::fetch::{self, Counting, Fetching, Reading, Span};
 use crate::lane::Bounds;
-use crate::net::client::Client;
 use crate::options::{CommonArgs, EndToEndArgs, ReadArgs, TopicArgs, What};
 use crate::outcome::{Outcome, Progress, Watch};
 

@@ -1,5 +1,6 @@
 //! `/api/cluster`: the nodes, the quorum, the moves of partitions, and the figures of all brokers together.
 
+use ringlog_client::ClientError;
 use serde_json::{Value, json};
 
 use super::gaps;
@@ -8,7 +9,6 @@ use super::listing::{answer, listed};
 use super::visitor::Visitor;
 use super::workers::{Brokers, Reply};
 use crate::access::Operation;
-use crate::net::client::ClientError;
 use crate::tools::cluster::health::Health;
 use crate::tools::cluster::nodes::Cluster;
 use crate::tools::cluster::roster::{Control, Follower, Quorum};

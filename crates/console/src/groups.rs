@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
+use ringlog_client::ClientError;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -17,7 +18,6 @@ use crate::limits::{
     CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX,
 };
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
-use crate::net::client::ClientError;
 use crate::tools::cluster::fetch::time_of_record;
 use crate::tools::cluster::group::read_topics;
 use crate::tools::cluster::groups::Group;

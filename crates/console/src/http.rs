@@ -7,12 +7,12 @@ use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use ringlog_http::gate::Denied;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::admin::gate::Denied;
 use crate::base::text;
 use crate::limits::{CONSOLE_BODY_BYTES_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_ROWS_MAX};
 

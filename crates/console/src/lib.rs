@@ -36,7 +36,7 @@ mod topics;
 mod visitor;
 mod workers;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode};
@@ -50,10 +50,11 @@ use ringlog_control::{admin, control};
 use ringlog_io::io;
 use ringlog_limits as limits;
 use ringlog_metadata::{metadata, metrics};
-use {ringlog_base as base, ringlog_bench as bench, ringlog_net as net};
+use {ringlog_base as base, ringlog_bench as bench};
 use {ringlog_protocol as protocol, ringlog_tools as tools};
 
 use crate::admin::web::Pages;
+use crate::base::lock;
 use crate::metadata::ClusterImage;
 use history::History;
 use http::Failure;
@@ -86,11 +87,11 @@ struct Console {
 
 impl Console {
     fn history(&self) -> MutexGuard<'_, History> {
-        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.history)
     }
 
     fn lags(&self) -> MutexGuard<'_, Lags> {
-        self.lags.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.lags)
     }
 }
 

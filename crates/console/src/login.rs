@@ -2,10 +2,11 @@
 
 use std::net::SocketAddr;
 
+use ringlog_http::route::Route;
+
 use super::Console;
 use super::http::Failure;
 use super::visitor::Visitor;
-use crate::admin::route::Route;
 use crate::metadata::config::{BrokerConfig, ListenerSecurity};
 
 /// Fails if the brokers would take the console for somebody with other rights than the visitor.

@@ -1,9 +1,11 @@
 //! The two sources of schemas: this node's registry, or else the topic of any registry, read as the visitor.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use ringlog_client::ClientError;
+use ringlog_http::gate::Caller;
 use ringlog_registry::api::{Level, Rights};
 use ringlog_registry::names::{self, DEFAULT_CONTEXT};
 use ringlog_registry::sources::{Parsed, Sources};
@@ -17,15 +19,13 @@ use tokio::task::spawn_blocking;
 use super::Console;
 use super::workers::{Brokers, Outcome};
 use crate::access::Operation;
-use crate::admin::gate::Caller;
-use crate::base::TopicId;
+use crate::base::{TopicId, lock};
 use crate::io::memory;
 use crate::limits::{
     CONSOLE_REPLAY_BYTES_MAX, CONSOLE_REPLAY_KEPT_MS, CONSOLE_REPLAY_MEMORY_SHARE,
     CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX, CONSOLE_SCHEMAS_MAX,
 };
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
-use crate::net::client::ClientError;
 use crate::protocol::messages::FetchResponse;
 use crate::protocol::records::BatchView;
 use crate::tools::cluster::CommandError;
@@ -339,10 +339,6 @@ impl Progress {
         self.offset = self.offset.max(header.next_offset().get());
         Ok(())
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[test]

@@ -5,11 +5,11 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use ringlog_http::gate::{Caller, Denied, challenges};
 use serde_json::json;
 
 use super::http::{Failure, Json};
 use crate::access::{CLUSTER, Operation, ResourceType};
-use crate::admin::gate::{Caller, Denied, challenges};
 use crate::protocol::ApiKey;
 
 /// Writes need this header. A browser lets another site send it only if the server agrees, and this one never does.

@@ -1,13 +1,15 @@
 //! Runs the blocking code of the command line on a few threads, so that the admin server always answers probes.
 
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
+use ringlog_client::{Client, ClientError};
+use ringlog_http::route::Route;
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -17,9 +19,8 @@ use super::Console;
 use super::http::{Failure, Json};
 use super::login::route;
 use super::visitor::Visitor;
-use crate::admin::route::Route;
+use crate::base::lock;
 use crate::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
-use crate::net::client::{Client, ClientError};
 use crate::tools::cluster::CommandError;
 use crate::tools::cluster::nodes::Cluster;
 
@@ -65,7 +66,7 @@ impl Workers {
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<Link>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.idle)
     }
 
     fn take(&self, route: &Route) -> Option<Link> {

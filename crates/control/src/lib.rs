@@ -3,9 +3,10 @@
 #![forbid(unsafe_code)]
 
 pub mod admin;
+mod compat;
 pub mod control;
 
-use ringlog_auth::{access, certificates, sasl};
+use ringlog_auth::{access, certificates};
 use ringlog_base as base;
 use ringlog_io::{io, mesh};
 use ringlog_limits as limits;

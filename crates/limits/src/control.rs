@@ -46,18 +46,8 @@ pub const METADATA_SNAPSHOT_BYTES_MAX: usize = 1 << 30;
 /// How long a shutdown waits until other brokers lead the partitions of this one.
 pub const LEAVE_MS_MAX: u64 = 20_000;
 
-/// The time between two checks whether the files of certificates have changed. Tools that renew certificates do so days
-/// before the old ones expire.
-pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
-
 /// The most bytes of an admin request's head: an ordinary token, and as much again. Proxies allow less.
 pub const ADMIN_HEAD_BYTES_MAX: usize = 2 * LOGIN_REQUEST_BYTES_MAX;
-
-/// The longest time for which an admin connection waits for a renewed certificate. Health probes give up after a second.
-pub const ADMIN_RELOAD_MS_MAX: u64 = 200;
-
-/// The shortest time between two lines in the log about failed logins at the admin port.
-pub const ADMIN_REFUSAL_LOG_MS_MIN: u64 = 1000;
 
 /// How long a scrape waits for the shards, twice. Prometheus gives up after 10 s by default.
 pub const SURVEY_WAIT_MS_MAX: u64 = 3_000;

@@ -9,17 +9,6 @@ pub use console::*;
 pub use control::*;
 pub use ringlog_coordinator::limits::*;
 
-/// The bytes of events that are written together. A core may have to compress them.
-pub const AUDIT_BATCH_BYTES_MAX: usize = 64 << 10;
-
-/// How often the writers of the audit log look for events, and how often they try again after a failure.
-pub const AUDIT_INTERVAL_MS: u64 = 100;
-pub const AUDIT_RETRY_MS: u64 = 1000;
-
-/// How long a batch for the audit topic waits for replicas, and how long a shutdown waits for the last events.
-pub const AUDIT_PRODUCE_MS_MAX: u16 = 10_000;
-pub const AUDIT_STOP_MS_MAX: u64 = 2000;
-
 /// Settings of groups, brokers and client metrics in one response: those of 5,000 groups, or of every core of a large
 /// host. Each needs about 100 bytes.
 pub const DESCRIBED_SETTINGS_MAX: usize = 100_000;

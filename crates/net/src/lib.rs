@@ -1,17 +1,14 @@
-//! Connections and their protection: a client for any broker, HTTP, TLS, Kerberos, and identity providers. [`settings`] reads the
-//! files that describe them. [`listeners`] and [`logins`] protect the connections that shards and controllers accept.
+//! The security of Kafka listeners. [`listeners`] and [`logins`] protect the connections that shards and controllers accept, and
+//! [`settings`] reads the configuration files of brokers and clients.
 #![forbid(unsafe_code)]
 
-pub mod client;
-pub mod http;
-pub mod kerberos;
-pub mod leaders;
+mod compat;
 pub mod listeners;
 pub mod logins;
-pub mod provider;
 pub mod settings;
-pub mod tls;
 pub mod users;
+
+pub use compat::*;
 
 use ringlog_auth::{access, certificates, sasl};
 use ringlog_base as base;

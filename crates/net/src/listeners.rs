@@ -5,13 +5,13 @@ use std::fs;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use ringlog_security::tls::{
+    client_config, listener_warnings, own_certificate, peer_warnings, server_config, shake_hands,
+};
 use rustls::ServerConfig;
 
 use crate::certificates::{Rules, alternative_names, subject};
 use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
-use crate::tls::{
-    client_config, listener_warnings, own_certificate, peer_warnings, server_config, shake_hands,
-};
 
 /// The listeners with TLS, by name.
 pub type Certificates = BTreeMap<String, Loaded>;

@@ -12,9 +12,9 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
-use crate::base::{Offset, PartitionIndex, ShardId, TopicId, TopicPartition};
+use crate::base::{Offset, PartitionIndex, ShardId, TopicId, TopicPartition, lock};
 use crate::io::files::{remove_directory, replace};
 use crate::io::spare_space::{SpareShare, with_spare};
 use crate::log::files::{
@@ -440,11 +440,6 @@ fn read_entries<T>(path: &Path, parse: fn(&str) -> Result<Vec<T>, TextError>) ->
         );
         Vec::new()
     })
-}
-
-/// Ignores poisoning: the offsets are always consistent, even if a thread has panicked.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

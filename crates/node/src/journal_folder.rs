@@ -14,9 +14,9 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, AtomicUsize};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
-use crate::base::{PartitionIndex, TopicPartition};
+use crate::base::{PartitionIndex, TopicPartition, lock};
 use crate::io::files::{create_directory, remove_directory, remove_file, replace, sync_directory};
 use crate::io::fs::WriteFile;
 use crate::io::spare_space::{SpareShare, with_spare};
@@ -112,7 +112,7 @@ impl JournalFolder {
     }
 
     fn queued(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.queued.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.queued)
     }
 
     /// Notes that a start may do without these files. This works on a full disk.
@@ -145,7 +145,7 @@ impl JournalFolder {
     }
 
     fn begin_change(&self) -> io::Result<(MutexGuard<'_, bool>, PathBuf, String)> {
-        let held = self.changing.lock().unwrap_or_else(PoisonError::into_inner);
+        let held = lock(&self.changing);
         let meta = self.data_dir.join(META_PROPERTIES);
         let text = std::fs::read_to_string(&meta)?;
         Ok((held, meta, text))

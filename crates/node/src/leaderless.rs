@@ -2,9 +2,9 @@
 //! heartbeats reports that to the controller.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
-use crate::base::TopicPartition;
+use crate::base::{TopicPartition, lock};
 use crate::protocol::messages::ringlog_log_ends::ReplicaLogEnd;
 
 #[derive(Debug, Default)]
@@ -68,6 +68,6 @@ impl LeaderlessReplicas {
     }
 
     fn lock(&self) -> MutexGuard<'_, Replicas> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }

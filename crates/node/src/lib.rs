@@ -8,16 +8,15 @@
 //! | the replicas that wait for an election | [`leaderless`] |
 //! | the counters of the shards | [`metrics`] |
 //! | answers of shards and of controllers | [`answers`] |
-//! | the audit log | [`audit`] |
 //! | controller addresses that lead to different clusters | [`split`] |
 #![forbid(unsafe_code)]
 
 pub mod answers;
-pub mod audit;
 #[doc(hidden)]
 pub mod build_info;
 pub mod calls;
 pub mod checkpoints;
+mod compat;
 pub mod ids;
 pub mod journal_folder;
 pub mod leaderless;
@@ -30,6 +29,8 @@ pub mod split;
 pub mod start_history;
 pub mod turns;
 mod used_producer_ids;
+
+pub use compat::*;
 
 use ringlog_auth::access;
 use ringlog_base as base;

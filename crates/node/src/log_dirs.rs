@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf, absolute};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio::sync::Semaphore;
 
@@ -15,7 +15,7 @@ use super::skipped_damage;
 use super::start_history::StartHistory;
 use super::turns::{Inflows, Turns};
 use super::used_producer_ids::UsedProducerIds;
-use crate::base::{MonoMs, ProducerId, ShardId, TopicId, TopicPartition};
+use crate::base::{MonoMs, ProducerId, ShardId, TopicId, TopicPartition, lock};
 use crate::io::files::{is_shortage, remove_file};
 use crate::io::spare_space;
 use crate::limits::SHARED_WRITE_BACKS;
@@ -90,8 +90,7 @@ impl LogDir {
     /// The partitions whose entries the start has left in the folder of the journals, until these are removed.
     #[doc(hidden)]
     pub fn unreplayed(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
-        let unreplayed = self.unreplayed.lock();
-        unreplayed.unwrap_or_else(PoisonError::into_inner)
+        lock(&self.unreplayed)
     }
 
     /// Removes such entries for good. This blocks.
@@ -105,16 +104,13 @@ impl LogDir {
     /// The directories of deleted topics that the start has found, until a shard removes them.
     #[doc(hidden)]
     pub fn leftovers(&self) -> MutexGuard<'_, Vec<PathBuf>> {
-        self.leftovers
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        lock(&self.leftovers)
     }
 
     /// The partition that uses spare space to finish an expired segment, and the end of its turn.
     #[doc(hidden)]
     pub fn spare_turn(&self) -> MutexGuard<'_, Option<(TopicPartition, MonoMs)>> {
-        let turn = self.spare_turn.lock();
-        turn.unwrap_or_else(PoisonError::into_inner)
+        lock(&self.spare_turn)
     }
 
     /// Remembers that the directory is older than the broker's last start.
@@ -140,8 +136,7 @@ impl LogDir {
     }
 
     fn unwritten_history(&self) -> MutexGuard<'_, Option<StartHistory>> {
-        let history = self.unwritten_history.lock();
-        history.unwrap_or_else(PoisonError::into_inner)
+        lock(&self.unwritten_history)
     }
 
     /// Its path for clients.
@@ -294,45 +289,40 @@ impl LogDirs {
 
     /// The replicas that lack records which they once had. They must not be elected before they have copied them again.
     pub fn incomplete(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
-        self.incomplete
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        lock(&self.incomplete)
     }
 
     /// The replicas that began without one of their segments, and leave the election to an intact one. Their files show that at
     /// each start, so the cluster need not remember it.
     #[doc(hidden)]
     pub fn withheld(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
-        self.withheld.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.withheld)
     }
 
     /// The replicas whose files were missing at an earlier start, and have taken the journal's records at this one.
     #[doc(hidden)]
     pub fn restored(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
-        self.restored.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.restored)
     }
 
     /// The partitions that may have a stray directory which a later start would restore.
     #[doc(hidden)]
     pub fn restorable_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
-        let strays = self.restorable_strays.lock();
-        strays.unwrap_or_else(PoisonError::into_inner)
+        lock(&self.restorable_strays)
     }
 
     /// The partitions that have a stray directory, and that the metadata does not know. If one of them appears, other metadata
     /// has returned, and the partition must not begin empty.
     #[doc(hidden)]
     pub fn unknown_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
-        let strays = self.unknown_strays.lock();
-        strays.unwrap_or_else(PoisonError::into_inner)
+        lock(&self.unknown_strays)
     }
 
     /// The stray partitions whose directories are not renamed yet, and may still get journaled records. A replica that returns
     /// meanwhile, on any shard, must neither write to such a directory nor set it aside.
     #[doc(hidden)]
     pub fn incomplete_strays(&self) -> MutexGuard<'_, BTreeSet<TopicPartition>> {
-        let strays = self.incomplete_strays.lock();
-        strays.unwrap_or_else(PoisonError::into_inner)
+        lock(&self.incomplete_strays)
     }
 
     /// True if a replica must not report its real directory yet.
@@ -429,7 +419,7 @@ impl LogDirs {
 
     /// True if the report of this shard was the last one of a round. Earlier checkpoints would lack partitions.
     pub fn ends_round(&self, shard: ShardId, shards: u16) -> bool {
-        let mut round = self.round.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut round = lock(&self.round);
         round.insert(shard);
         let is_complete = round.len() >= usize::from(shards);
         if is_complete {

@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 use std::io;
 use std::mem::discriminant;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use tokio::sync::oneshot::Sender;
 
+use crate::base::lock;
 use crate::io::event::{EventFd, EventWaiter};
 use ringlog_metadata::metrics::{ClientCensus, Lag, PartitionCensus, Position, Survey};
 
@@ -55,6 +56,6 @@ impl Mailbox {
     }
 
     fn contents(&self) -> MutexGuard<'_, Contents> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }

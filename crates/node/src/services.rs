@@ -6,12 +6,14 @@ use std::io;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::pin::Pin;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 
+use crate::base::lock;
 use crate::io::event::{EventFd, EventWaiter};
 use crate::protocol::records::BatchError;
+pub use ringlog_metadata::metrics::figure::Figure;
 
 /// A service, as the control thread and the admin port know it.
 pub trait Service: Any + Send + Sync {
@@ -24,35 +26,6 @@ pub trait Service: Any + Send + Sync {
 }
 
 pub type Stopping<'a> = Pin<Box<dyn Future<Output = ()> + 'a>>;
-
-/// A metric without labels.
-#[derive(Clone, Debug)]
-pub struct Figure {
-    pub name: String,
-    pub help: &'static str,
-    pub is_counter: bool,
-    pub value: u64,
-}
-
-impl Figure {
-    pub fn gauge(name: String, help: &'static str, value: usize) -> Figure {
-        Figure {
-            name,
-            help,
-            is_counter: false,
-            value: value as u64,
-        }
-    }
-
-    pub fn counter(name: String, help: &'static str, value: u64) -> Figure {
-        Figure {
-            name,
-            help,
-            is_counter: true,
-            value,
-        }
-    }
-}
 
 /// Checks the records of some topics before they are appended.
 pub trait Validator: Send + Sync {
@@ -119,10 +92,7 @@ impl Inbox {
     }
 
     pub fn put(&self, delivery: Delivery) {
-        let mut deliveries = self
-            .deliveries
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut deliveries = lock(&self.deliveries);
         // A shard that has ended takes nothing, and the registry tries again and again. Its earlier connections are given up.
         const CONNECTIONS_MAX: usize = 8;
         let is_connection = |it: &Delivery| matches!(it, Delivery::Connection(..));
@@ -137,10 +107,7 @@ impl Inbox {
     }
 
     pub fn take(&self) -> Option<Delivery> {
-        self.deliveries
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .pop_front()
+        lock(&self.deliveries).pop_front()
     }
 }
 

@@ -1,9 +1,9 @@
 //! Decides which core may compact a log. One log at a time is compacted in the whole broker, and the cores take turns.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
-use crate::base::ShardId;
+use crate::base::{ShardId, lock};
 use crate::log::compaction::Inflow;
 
 /// The cores that have something to compact, in the order in which they came.
@@ -26,7 +26,7 @@ impl Turns {
     }
 
     fn line(&self) -> MutexGuard<'_, VecDeque<ShardId>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 
@@ -48,7 +48,7 @@ impl Inflows {
     }
 
     fn by_shard(&self) -> MutexGuard<'_, BTreeMap<ShardId, Inflow>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

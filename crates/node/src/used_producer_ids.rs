@@ -2,9 +2,9 @@
 //! the metadata log.
 
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
-use crate::base::ProducerId;
+use crate::base::{ProducerId, lock};
 use crate::io::files::replace;
 
 /// The first unused id as 8 bytes, big-endian. Kafka ignores the file.
@@ -22,12 +22,12 @@ impl UsedProducerIds {
     }
 
     pub(crate) fn end(&self) -> ProducerId {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *lock(&self.0)
     }
 
     /// A failure is only logged: the metadata log has the ids, too, and a broker must start on a full disk.
     pub(crate) fn raise(&self, data_dir: &Path, end: ProducerId) {
-        let mut stored = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut stored = lock(&self.0);
         if end <= *stored {
             return;
         }

@@ -1,11 +1,11 @@
 //! The proxy's codes of errors, where they differ from the registry's.
 
+use ringlog_client::ClientError;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 use crate::fault::{self, Fault, Result};
-use crate::net::client::ClientError;
 use crate::schemas::short;
 use crate::tools::cluster::CommandError;
 

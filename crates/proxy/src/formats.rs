@@ -5,16 +5,16 @@ use std::sync::{Arc, Weak};
 
 use base64::Engine;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use ringlog_http::client::percent_encoded;
+use ringlog_http::gate::Caller;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::Proxy;
-use crate::admin::gate::Caller;
 use crate::codes::{INVALID_SCHEMA, MISFIT, NOT_REGISTERED, UNPROCESSABLE};
 use crate::fault::{self, Fault, Result};
 use crate::limits::{RECORD_JSON_BYTES_MAX, REPARSING_STEPS, REQUEST_STEPS_MAX, SCHEMA_STEPS};
-use crate::net::http::percent_encoded;
 use crate::registry::Registry;
 use crate::registry::api::Request;
 use crate::registry::names::{self, DEFAULT_CONTEXT};

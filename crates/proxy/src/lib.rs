@@ -22,24 +22,23 @@ mod topics;
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{Semaphore, watch};
 
 use ringlog_auth::access;
-use ringlog_control::admin;
 use ringlog_metadata::{metadata, pattern};
-use ringlog_registry::{self as registry, fault, server};
-use {ringlog_base as base, ringlog_net as net, ringlog_node as node};
+use ringlog_registry::{self as registry, fault};
+use {ringlog_base as base, ringlog_node as node};
 use {ringlog_protocol as protocol, ringlog_schemas as schemas, ringlog_tools as tools};
 
 use crate::limits::{CONVERSIONS_MAX, DESCRIPTORS_PER_CONSUMER, THREADS};
 use crate::metadata::ClusterImage;
 use crate::node::services::{Figure, Service, Stopping};
 use crate::registry::Registry;
-use crate::registry::pool::Pool;
-use crate::server::{Budget, Port, Server};
+use ringlog_http::rest::pool::Pool;
+use ringlog_http::rest::{Budget, Port, Server};
 
 pub struct Proxy {
     server: Arc<Server>,
@@ -104,8 +103,4 @@ impl Service for Proxy {
     fn stop(&self) -> Stopping<'_> {
         Box::pin(self.consumers.stop())
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

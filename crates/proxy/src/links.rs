@@ -4,18 +4,19 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use ringlog_client::{Client, ClientError};
+use ringlog_http::gate::Caller;
+use ringlog_http::rest::Budget;
+use ringlog_http::route::Route;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::admin::gate::Caller;
-use crate::admin::route::Route;
+use crate::Proxy;
+use crate::base::lock;
 use crate::codes::of_client;
 use crate::fault::{self, Fault, Result};
 use crate::limits::{BROKER_ANSWER_MAX, LINK_IDLE_MAX, THREADS, WAITING_BYTES_MAX};
-use crate::net::client::{Client, ClientError};
-use crate::server::Budget;
 use crate::tools::cluster::nodes::Cluster;
 use crate::tools::cluster::writer::Writer;
-use crate::{Proxy, lock};
 
 const CLIENT_ID: &str = "ringlog-proxy";
 

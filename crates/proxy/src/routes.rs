@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use percent_encoding::percent_decode_str;
+use ringlog_http::gate::Caller;
+use ringlog_http::rest::{Answer, Answering, Exchange, Handler, Payload};
 
 use crate::Proxy;
-use crate::admin::gate::Caller;
 use crate::codes::{self, NOT_ACCEPTABLE};
 use crate::fault::{self, Fault, Result};
 use crate::formats::Format;
 use crate::limits::{BODY_BYTES_MAX, BODY_WEIGHT};
 use crate::schemas::short;
-use crate::server::{Answer, Answering, Exchange, Handler, Payload};
 use crate::topics::Part;
 
 const CONTENT_TYPE: &str = "application/vnd.kafka.v2+json";

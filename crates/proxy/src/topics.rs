@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::Instant;
 
+use ringlog_http::gate::Caller;
 use serde_json::{Value, json};
 
 use crate::Proxy;
-use crate::admin::gate::Caller;
 use crate::codes::{KAFKA_PASSING, NO_TOPIC, no_partition, no_topic, of_client, of_command};
 use crate::fault::{Fault, Result};
 use crate::limits::CREATION_WAIT;

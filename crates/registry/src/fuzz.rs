@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use ringlog_base::fuzz::{Parser, joined, parts, texts};
+use ringlog_http::client::percent_encoded;
 use serde_json::Value;
 
 use crate::api::{Call, Level, Request};
 use crate::base::TimestampMs;
 use crate::fault::Result;
-use crate::net::http::percent_encoded;
 use crate::protocol::records::{BatchBuilder, Batches, Header};
 use crate::record::{Entry, HIGHEST_ID};
 use crate::state::{Ignored, State};

@@ -10,12 +10,12 @@
 //! | how nodes read and write the topic together | [`log`] |
 //! | the way of a request | [`service`] |
 //! | the check of produced records | [`validation`] |
-//! | the HTTP server and the threads, which the proxy uses, too | [`server`], [`pool`] |
 //!
 //! The first four rows are pure. Nothing here runs on a shard.
 #![forbid(unsafe_code)]
 
 pub mod api;
+mod compat;
 pub mod content;
 mod contract;
 pub mod fault;
@@ -25,11 +25,9 @@ mod job;
 pub mod limits;
 mod log;
 pub mod names;
-pub mod pool;
 mod record;
 #[doc(hidden)]
 pub mod sandbox;
-pub mod server;
 mod service;
 pub mod sources;
 pub mod state;
@@ -37,10 +35,10 @@ pub mod text;
 mod validation;
 
 use ringlog_auth::access;
-use ringlog_control::admin;
 use ringlog_io::io;
 use ringlog_metadata::{audit, metadata};
-use {ringlog_base as base, ringlog_net as net, ringlog_node as node};
+use {ringlog_base as base, ringlog_node as node};
 use {ringlog_protocol as protocol, ringlog_schemas as schemas};
 
+pub use compat::{pool, server};
 pub use service::{Registry, rights_of};

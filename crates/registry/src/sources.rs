@@ -1,10 +1,11 @@
 //! A stored schema with all that it refers to. Gathering needs the state; parsing takes longer, and does not.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use ringlog_io::io::memory;
 
+use crate::base::lock;
 use crate::content::{Content, Reference};
 use crate::job::{InputText, SchemaInput};
 use crate::limits::{PARSED_BYTES_MAX, PARSED_MEMORY_SHARE, REFERENCES_MAX};
@@ -212,7 +213,7 @@ impl Parsed {
     }
 
     fn cached(&self, content: &Arc<Content>) -> Option<Result<Arc<Schema>>> {
-        let cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let cache = lock(&self.0);
         let (_, parsed, _, expiry) = cache.0.get(&Arc::as_ptr(content).addr())?;
         expiry.is_none_or(Expiry::is_ahead).then(|| parsed.clone())
     }
@@ -222,7 +223,7 @@ impl Parsed {
         const BASE_BYTES: usize = 256;
         let (key, parsed) = (Arc::as_ptr(&content).addr(), compiled.schema.map(Arc::new));
         let len = BASE_BYTES + content.text.len_bytes() + compiled.weight;
-        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = lock(&self.0);
         let (all, weight) = &mut *cache;
         let mut dropped = Vec::from_iter(all.remove(&key));
         *weight = *weight + len - dropped.first().map_or(0, |it| it.2);

@@ -33,7 +33,6 @@ mod transfers;
 
 use ringlog_metadata::metadata::config::remote as settings;
 #[cfg(not(feature = "sim"))]
-use ringlog_net as net;
 use ringlog_tier as tier;
 use {ringlog_base as base, ringlog_io::io, ringlog_log::log};
 

@@ -1,9 +1,11 @@
 //! A node's quota of bytes for the store.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
+
+use crate::base::lock;
 
 /// A waiting transfer notices a new rate within this time.
 const GLANCE: Duration = Duration::from_millis(200);
@@ -27,7 +29,7 @@ impl Pace {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 
     /// A new rate forgives the debt of the old one.

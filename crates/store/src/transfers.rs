@@ -1,6 +1,6 @@
 //! Copies, verifies, loads and deletes the three objects of a segment.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::future::{join_all, try_join};
@@ -8,7 +8,7 @@ use object_store::MultipartUpload;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::task::{JoinSet, spawn_blocking};
 
-use crate::base::Offset;
+use crate::base::{Offset, lock};
 use crate::failure::Failure;
 use crate::io::direct_read::DirectFile;
 use crate::limits::{CHORES_MAX, INDEX_LOADS_MAX, LOADS_MAX, PARTS_MAX, RETRIES_MAX};
@@ -268,10 +268,6 @@ impl Transfers {
         }
         join_all(deletions).await
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 async fn turn(turns: &Semaphore) -> SemaphorePermit<'_> {

@@ -1,16 +1,18 @@
 //! Reads the admin pages of a running Ringlog broker, also on a port with TLS and logins.
 
-use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use clap::Args;
+use ringlog_client::ClientError;
+use ringlog_http::client::{self, Bytes, HttpError, Response, header};
+use ringlog_http::health;
+use ringlog_http::provider;
+use ringlog_security::tls::client_config;
 
 use crate::metadata::config::{PeerSecurity, PeerTls};
-use crate::net::client::blocking::{Patience, Stream};
-use crate::net::client::{self, ClientError};
-use crate::net::provider;
 
 /// A broker with a core that hangs answers within six seconds.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
@@ -22,7 +24,7 @@ const HEALTH_TIME_LIMIT: Duration = Duration::from_secs(3);
 const GUESS_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 /// More than the largest page of a broker.
-const PAGE_BYTES_MAX: u64 = 256 << 20;
+const PAGE_BYTES_MAX: usize = 256 << 20;
 
 const DEFAULT_PORT: u16 = 9644;
 
@@ -64,12 +66,24 @@ pub enum AdminError {
     Failed { address: String, why: String },
 }
 
+/// Whether a broker serves clients.
+#[derive(PartialEq, Eq)]
+pub(crate) enum Readiness {
+    Ready,
+    Fenced,
+    StartingOrStopping,
+}
+
 impl Admin {
     /// The port may have less protection than the listener for clients. So the first request has none, and no password.
     pub fn metrics(&self) -> Result<String, AdminError> {
         let login = authorization(&self.security);
         let (tls, account) = (self.security.tls.as_ref(), login.as_deref());
-        let get = |tls, account| self.get(("/metrics", TIME_LIMIT), tls, account);
+        let get = |tls, account| {
+            let response = self.get("/metrics", TIME_LIMIT, tls, account)?;
+            let page = String::from_utf8_lossy(response.body()).into_owned();
+            Ok::<_, AdminError>((response.status().as_u16(), page))
+        };
         let answer = match get(None, None)? {
             (401 | 403, _) if tls.is_some() => get(tls, account)?,
             // Unlike SCRAM, HTTP shows the password to whoever has the port.
@@ -94,53 +108,54 @@ impl Admin {
 
     /// True if the broker serves clients.
     pub fn is_ready(&self) -> Result<bool, AdminError> {
-        Ok(self.why_not_ready()?.is_none())
+        Ok(self.readiness()? == Readiness::Ready)
     }
 
-    /// The broker's own words, if it does not.
-    pub(crate) fn why_not_ready(&self) -> Result<Option<String>, AdminError> {
-        match self.get(("/health/ready", HEALTH_TIME_LIMIT), None, None)? {
-            (200, _) => Ok(None),
-            (503, why) => Ok(Some(why)),
-            (status, _) => Err(self.failed(format!("HTTP status {status}"))),
+    pub(crate) fn readiness(&self) -> Result<Readiness, AdminError> {
+        let response = self.get("/health/ready", HEALTH_TIME_LIMIT, None, None)?;
+        match response.status().as_u16() {
+            200 => Ok(Readiness::Ready),
+            503 if health::is_fenced(&response) => Ok(Readiness::Fenced),
+            503 => Ok(Readiness::StartingOrStopping),
+            status => Err(self.failed(format!("HTTP status {status}"))),
         }
     }
 
-    /// The status and the body of a page. The limit is for each read.
+    /// The time limit applies to each read.
     fn get(
         &self,
-        (path, limit): (&str, Duration),
+        path: &str,
+        limit: Duration,
         tls: Option<&PeerTls>,
         authorization: Option<&str>,
-    ) -> Result<(u16, String), AdminError> {
-        let to_connect = match self.is_named {
-            true => limit,
-            false => GUESS_TIME_LIMIT,
+    ) -> Result<Response<Bytes>, AdminError> {
+        let to_connect = if self.is_named {
+            limit
+        } else {
+            GUESS_TIME_LIMIT
         };
-        let socket = client::open(&self.address, to_connect).map_err(AdminError::Absent)?;
-        let login = authorization.map(|it| format!("Authorization: {it}\r\n"));
-        // With HTTP/1.0, the body comes in one piece, and ends with the connection.
-        let request = format!(
-            "GET {path} HTTP/1.0\r\nHost: {}\r\n{}\r\n",
-            self.address,
-            login.unwrap_or_default()
-        );
-        let exchange = || -> io::Result<String> {
-            let mut stream = Stream::new(socket, &self.address, tls, Patience::of(limit))?;
-            stream.send(request.as_bytes())?;
-            let page = stream.read_up_to(PAGE_BYTES_MAX, Patience::of(limit))?;
-            io::read_to_string(page.as_slice())
+        let socket = ringlog_client::open(&self.address, to_connect).map_err(AdminError::Absent)?;
+        let exchange = || {
+            let mut request = client::get(&self.address, path)?;
+            if let Some(value) = authorization {
+                let value = value.parse().map_err(HttpError::invalid)?;
+                request.headers_mut().insert(header::AUTHORIZATION, value);
+            }
+            let tls = tls
+                .map(client_config)
+                .transpose()
+                .map_err(HttpError::invalid)?;
+            client::request_over(socket, request, tls.map(Arc::new), limit, PAGE_BYTES_MAX)
         };
-        let answer = exchange().map_err(|why| match why.kind() {
-            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => self.failed(format!(
+        exchange().map_err(|error| match error {
+            HttpError::Timeout(_) => self.failed(format!(
                 "it does not answer within {limit:?}, and may still be starting"
             )),
-            _ => self.failed(why),
-        })?;
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
-        let status = head.split(' ').nth(1).and_then(|it| it.parse().ok());
-        let status = status.ok_or_else(|| self.failed("the answer is not HTTP"))?;
-        Ok((status, body.to_owned()))
+            HttpError::Exchange(why) if why.is_parse() || why.is_incomplete_message() => {
+                self.failed("the answer is not HTTP")
+            }
+            error => self.failed(error),
+        })
     }
 
     fn failed(&self, why: impl ToString) -> AdminError {

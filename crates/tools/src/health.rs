@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Args;
 use serde_json::json;
 
-use super::admin::AdminArgs;
+use super::admin::{AdminArgs, Readiness};
 use crate::io::terminal;
 
 #[derive(Clone, Debug, Args)]
@@ -19,12 +19,12 @@ pub struct HealthArgs {
 
 pub fn health(args: &HealthArgs) -> ExitCode {
     let admin = args.admin.beside("127.0.0.1", Default::default());
-    let reason = match admin.why_not_ready() {
-        Ok(None) => None,
-        Ok(Some(why)) if why.contains("fenced") => {
-            Some(format!("the controllers have fenced {}", admin.address))
+    let reason = match admin.readiness() {
+        Ok(Readiness::Ready) => None,
+        Ok(Readiness::Fenced) => Some(format!("the controllers have fenced {}", admin.address)),
+        Ok(Readiness::StartingOrStopping) => {
+            Some(format!("{} is starting or shutting down", admin.address))
         }
-        Ok(Some(_)) => Some(format!("{} is starting or shutting down", admin.address)),
         Err(why) => Some(why.to_string()),
     };
     // The exit code is the answer, also if nobody reads the line.

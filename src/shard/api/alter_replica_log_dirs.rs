@@ -12,10 +12,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use ringlog_client::leaders::ACCEPT_LOSS;
+
 use crate::access::Operation;
 use crate::base::{PartitionIndex, ShardId, TopicPartition};
 use crate::log::files::has_future_directory;
-use crate::net::leaders::ACCEPT_LOSS;
 use crate::node::calls::shard::MoveReplica;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::alter_replica_log_dirs::{

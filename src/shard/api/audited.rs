@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ringlog_security::audit::Audit;
 
 use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::audit::Actor;
@@ -12,7 +13,6 @@ use crate::base::NodeId;
 use crate::base::recycle::BoxedFuture;
 use crate::io::send_queue::Piece;
 use crate::metadata::config::AuditKind;
-use crate::node::audit::Audit;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::{ExpireDelegationTokenRequest, RenewDelegationTokenRequest};
 use crate::quota::limit::Limit;

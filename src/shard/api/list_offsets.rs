@@ -12,10 +12,11 @@
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
+use ringlog_client::leaders::{COPIES_FAIL, COPY_LAG_BYTES, LOG_END, REMOTE_BYTES};
+
 use crate::access::Operation;
 use crate::base::{PartitionIndex, TopicPartition};
 use crate::metadata::Route;
-use crate::net::leaders::{COPIES_FAIL, COPY_LAG_BYTES, LOG_END, REMOTE_BYTES};
 use crate::node::calls::shard::{
     EARLIEST_LOCAL_TIMESTAMP, EARLIEST_PENDING_UPLOAD_TIMESTAMP, EARLIEST_TIMESTAMP,
     LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, OffsetAnswer, OffsetQuery,

@@ -4,6 +4,9 @@ use std::future::{Future, poll_fn};
 use std::time::Duration;
 use std::{io, mem};
 
+use ringlog_client::session::Session;
+use ringlog_security::tls::client_session;
+
 use crate::base::NodeId;
 use crate::io::connect::connect;
 use crate::io::send_queue::Piece;
@@ -14,11 +17,9 @@ use crate::io::{blocking, clock};
 use crate::limits::{PEER_CONNECT_MS_MAX, PEER_RESPONSE_BYTES_MAX, PEER_RESPONSE_MS_MAX};
 use crate::metadata::config::PeerTls;
 use crate::metadata::{ClusterImage, Endpoint};
-pub(crate) use crate::net::client::session::Answer;
-use crate::net::client::session::Session;
-use crate::net::tls::client_session;
 use crate::protocol::Message;
 use crate::shard::calls::duplex::Duplex;
+pub(crate) use ringlog_client::session::Answer;
 
 pub(crate) struct Link {
     duplex: Duplex,

@@ -14,6 +14,8 @@ use std::cell::{Cell, Ref};
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
+use ringlog_security::audit::Audit;
+
 use crate::base::recycle::BoxedFuture;
 use crate::base::{MonoMs, Now, ShardId};
 use crate::io::{clock, timer};
@@ -21,7 +23,6 @@ use crate::limits::{CONTROLLER_WAIT_MS_MAX, WIDE_REQUEST_OWNERS_MIN};
 use crate::mesh::{Address, Sender, SharedWake, Wake};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{ClusterImage, Route};
-use crate::node::audit::Audit;
 use crate::node::calls::control::{ControlCall, ControlReply, ControlRequest};
 use crate::node::calls::shard::{Call, Reply};
 use crate::node::calls::{Message, Question};

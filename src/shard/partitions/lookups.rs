@@ -7,6 +7,10 @@ use std::pin::Pin;
 use std::rc::Rc;
 
 use futures_util::future::join_all;
+use ringlog_client::leaders::{
+    COPIES_FAIL, COPY_LAG_BYTES, LOG_END, LOG_IS_COMPARED, LOG_IS_DAMAGED, LOG_IS_INCOMPLETE,
+    REMOTE_BYTES,
+};
 
 use crate::base::{LeaderEpoch, Offset, TimestampMs, TopicPartition};
 use crate::io::blocking;
@@ -19,10 +23,6 @@ use crate::log::index::{OffsetIndexFile, TimeIndexFile};
 use crate::log::locate::{RecordAt, find_record_at};
 use crate::log::{ScanFrom, TimeSearch};
 use crate::metadata::compares_logs;
-use crate::net::leaders::{
-    COPIES_FAIL, COPY_LAG_BYTES, LOG_END, LOG_IS_COMPARED, LOG_IS_DAMAGED, LOG_IS_INCOMPLETE,
-    REMOTE_BYTES,
-};
 use crate::node::calls::shard::{
     EARLIEST_LOCAL_TIMESTAMP, EARLIEST_PENDING_UPLOAD_TIMESTAMP, EARLIEST_TIMESTAMP, EpochAnswer,
     EpochQuery, LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, OffsetAnswer,

@@ -10,6 +10,8 @@ pub mod registry;
 pub(crate) mod responses;
 pub mod share_sessions;
 
+use ringlog_security::audit::Audit;
+
 pub use crate::net::logins as session;
 
 use std::cell::{Cell, RefCell};
@@ -22,7 +24,6 @@ use crate::io::random;
 use crate::io::timer::TaskBell;
 use crate::limits::{REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS};
 use crate::net::listeners::Certificates;
-use crate::node::audit::Audit;
 use crate::quota::ConnectionCounts;
 use crate::shard::active_set::ActiveSet;
 use crate::shard::buffers::Buffers;

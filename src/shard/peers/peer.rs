@@ -6,6 +6,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use ringlog_security::audit::{Audit, Decisions};
+
 use crate::access::{self, Access, Principal};
 use crate::audit::{Actor, Event};
 use crate::base::MonoMs;
@@ -14,7 +16,6 @@ use crate::io::tls::Channel;
 use crate::limits::{KEPT_CLIENT_ID_BYTES_MAX, NOTICE_REST_MS};
 use crate::metadata::ClusterImage;
 use crate::metrics::{Cause, Library};
-use crate::node::audit::{Audit, Decisions};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::shard::peers::allowance::Allowance;
 use crate::shard::peers::session::Session;

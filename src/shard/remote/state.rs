@@ -10,7 +10,8 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 
 use super::cache::Cache;
-use super::errands::{Errands, lock};
+use super::errands::Errands;
+use crate::base::lock;
 use crate::base::{LogLimit, TopicPartition};
 use crate::io::clock;
 use crate::io::condition::Condition;

@@ -3,10 +3,10 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use crate::base::defects::{Defect, has};
-use crate::base::{Offset, TopicId};
+use crate::base::{Offset, TopicId, lock};
 use crate::io::files::{self, Draft};
 use crate::io::fs;
 use crate::io::segment_file::SegmentFile;
@@ -193,7 +193,7 @@ pub(crate) fn move_aside(directory: &Path, deleted: TopicId, aside: &Path) -> io
 /// the first one may take it: a living topic may have the name by the turn of the second.
 pub(super) fn hold_ruin(directory: &Path) -> Option<MutexGuard<'static, ()>> {
     static RUINS: Mutex<()> = Mutex::new(());
-    let hold = || RUINS.lock().unwrap_or_else(PoisonError::into_inner);
+    let hold = || lock(&RUINS);
     is_ruin(directory).then(hold).filter(|_| is_ruin(directory))
 }
 

@@ -5,8 +5,9 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
+use crate::base::lock;
 use crate::io::fs::WriteFile;
 use crate::io::volume::volume_of;
 use crate::limits::{REMOTE_RESERVE_BYTES, REMOTE_RESERVE_DISK_DIVISOR, REMOTE_RESERVE_STEP_BYTES};
@@ -23,7 +24,7 @@ pub(super) fn release(data_dir: &Path) -> bool {
 }
 
 fn shrink(file: &Path) -> io::Result<bool> {
-    let _alone = SHRINKING.lock().unwrap_or_else(PoisonError::into_inner);
+    let _alone = lock(&SHRINKING);
     let len = file.metadata()?.len();
     let file = WriteFile::open(file)?;
     file.set_len(len.saturating_sub(REMOTE_RESERVE_STEP_BYTES))?;

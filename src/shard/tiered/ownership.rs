@@ -4,11 +4,12 @@
 //! can record where the directory was: a copy has another creation time, and a snapshot has another host, or another device and path.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::{env, fs, io};
 
 use serde_json::{Value, json};
 
+use crate::base::lock;
 use crate::io::files::replace;
 use crate::log::files::META_PROPERTIES;
 use crate::metadata::config::BrokerConfig;
@@ -89,7 +90,7 @@ impl Ownership {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     /// True if the file is out of date. Only the owner writes it.

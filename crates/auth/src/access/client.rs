@@ -4,13 +4,14 @@ use core::net::IpAddr;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use super::acls::{Acls, Hosts, Rights, Rules};
 use super::host::java_text;
 use super::patterns::Patterns;
 use super::resource::{CLUSTER, Operation, Operations, ResourceType};
 use super::{Principal, Witness, audit};
+use crate::base::lock;
 use crate::limits::{AUDITED_REFUSALS_MAX, DENIED_NAME_CHARS_MAX};
 use crate::protocol::{ApiKey, ErrorCode};
 
@@ -75,7 +76,7 @@ impl Client {
 
     /// The last denial in words, if it can have caused this error.
     pub fn last_denial(&self, error: ErrorCode) -> Option<String> {
-        let denied = self.denied.lock().unwrap_or_else(PoisonError::into_inner);
+        let denied = lock(&self.denied);
         let (operation, resource, name) = denied.as_ref().filter(|it| it.1.refusal() == error)?;
         Some(format!(
             "it lacks the permission {operation:?} on {resource:?} {name}"
@@ -85,7 +86,7 @@ impl Client {
     #[cold]
     fn note_denial(&self, line: &audit::Line<'_>) {
         let name = line.name.chars().take(DENIED_NAME_CHARS_MAX).collect();
-        let mut denied = self.denied.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut denied = lock(&self.denied);
         *denied = Some((line.operation, line.resource, name));
     }
 

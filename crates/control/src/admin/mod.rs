@@ -2,8 +2,7 @@
 //!
 //! | to see | look at |
 //! | --- | --- |
-//! | the server, and who may use it | [`web`], [`gate`], [`hosts`] |
-//! | how a caller's login reaches the brokers | [`route`] |
+//! | the routes, and the health pages | [`web`] |
 //! | the text of a scrape | [`exposition`], [`families`], [`membership`], [`client_metrics`], [`jmx`] |
 //! | the figures that a scrape asks the shards for | [`surveyor`], [`recent`] |
 //! | the contact with the controllers | [`vitals`] |
@@ -11,12 +10,11 @@
 pub(crate) mod client_metrics;
 pub(crate) mod exposition;
 mod families;
-pub mod gate;
-mod hosts;
 mod jmx;
 mod membership;
 mod recent;
-pub mod route;
 pub mod surveyor;
 pub mod vitals;
 pub mod web;
+
+pub use crate::compat::{gate, route};

@@ -1,12 +1,12 @@
 //! What a node knows of its cluster's controllers. Their threads write it, and the admin server reads it at any time.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use tokio::sync::watch;
 
-use crate::base::MonoMs;
 use crate::base::text::duration;
+use crate::base::{MonoMs, lock};
 use crate::io::clock;
 use crate::metadata::ClusterImage;
 use crate::node::split;
@@ -55,7 +55,7 @@ impl Vitals {
     }
 
     pub(crate) fn note_voter(&self, now: MonoMs, figures: VoterFigures) {
-        *self.voter.lock().unwrap_or_else(PoisonError::into_inner) = Some((now, figures));
+        *lock(&self.voter) = Some((now, figures));
     }
 
     pub(super) fn follow(&self, image: watch::Receiver<Arc<ClusterImage>>) {
@@ -86,7 +86,7 @@ impl Vitals {
                 ..Contact::default()
             };
         }
-        let voter = *self.voter.lock().unwrap_or_else(PoisonError::into_inner);
+        let voter = *lock(&self.voter);
         // A controller whose disk hangs or is full has no turns, and the others have replaced it.
         let voter = voter.map(
             |(at, it)| match now.0.saturating_sub(at.0) > SILENCE_MS_MAX {

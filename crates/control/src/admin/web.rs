@@ -1,15 +1,11 @@
-//! The admin server: /metrics, the pages under /health, and the console. The number of connections and their
-//! duration are bounded. Beyond the limit, a new connection replaces the oldest one. So idle or slow clients never block
-//! a health probe.
+//! The admin port: /metrics, the pages under /health, and the console. It has its own thread, and its connections are limited
+//! in number and duration, so that neither a hanging disk nor idle clients block a health probe.
 //!
 //! The health pages are for everyone, with and without TLS. The [`gate`] protects all others.
 
-use std::collections::VecDeque;
-use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,38 +14,29 @@ use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::from_fn;
-use axum::response::IntoResponse;
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use hyper::server::conn::http1;
-use hyper::service::{Service, service_fn};
-use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
-use tokio::time::{sleep, timeout};
+use ringlog_http::gate::{self, Gate};
+use ringlog_http::health;
+use ringlog_http::server::{self, ConnectionLimits, HttpServer, TlsMode};
+use ringlog_security::audit::Audit;
+use tokio::net::TcpListener;
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::{oneshot, watch};
+use tokio::time::sleep;
 
 use super::exposition::{self, Format};
-use super::gate::{self, Gate, Origin};
 use super::surveyor::Surveyor;
 use super::vitals::FENCED;
 use crate::io::supervisor;
 use crate::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::BrokerConfig;
-use crate::node::audit::Audit;
 use crate::node::metrics::ShardMetrics;
 use crate::telemetry::Telemetry;
 
-/// The pause between attempts to accept while the process has no free descriptor.
-#[doc(hidden)]
-pub const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
-
 const LIVE: &str = "live\n";
-
-/// The first byte of every TLS connection.
-#[doc(hidden)]
-pub const TLS_HANDSHAKE: u8 = 22;
 
 /// The data that the pages show.
 #[derive(Clone, Debug)]
@@ -65,9 +52,6 @@ pub struct Pages {
     pub ready: Arc<AtomicBool>,
     pub launch: Arc<Launch>,
 }
-
-/// tokio panics if it has no thread for blocking work and cannot start one, as at a limit of processes. So they stay.
-const BLOCKING_THREAD_KEPT: Duration = Duration::from_secs(u32::MAX as u64);
 
 /// The facts of the start that the cluster's state does not have.
 #[derive(Debug, Default)]
@@ -112,10 +96,8 @@ pub fn spawn(
     pages.surveyor.vitals().follow(image.clone());
     let serve = async move {
         let console = console(pages.clone(), image);
-        let served = match TcpListener::from_std(listener) {
-            Ok(listener) => serve(listener, routes(pages).merge(console), gate).await,
-            Err(error) => Err(error),
-        };
+        let router = routes(pages).merge(console);
+        let served = serve(listener, router, gate).await;
         if let Err(error) = served {
             tracing::error!(
                 target: "ringlog::control::web",
@@ -149,11 +131,9 @@ pub fn answer_probes(
         .route("/health/live", get(live))
         .fallback(other);
     let answer = async move {
-        if let Ok(listener) = TcpListener::from_std(listener) {
-            tokio::select! {
-                _ = serve(listener, router, gate) => {}
-                _ = is_needless => {}
-            }
+        tokio::select! {
+            _ = serve(listener, router, gate) => {}
+            _ = is_needless => {}
         }
         // The connections that it has accepted end by themselves.
         sleep(Duration::from_millis(ADMIN_CONNECTION_MS_MAX)).await;
@@ -164,19 +144,8 @@ pub fn answer_probes(
 }
 
 /// A runtime for one thread, with a thread for blocking work.
-pub(crate) fn runtime() -> io::Result<tokio::runtime::Runtime> {
-    prepare(&mut tokio::runtime::Builder::new_current_thread())
-}
-
-#[doc(hidden)]
-pub fn prepare(builder: &mut tokio::runtime::Builder) -> io::Result<tokio::runtime::Runtime> {
-    let runtime = builder
-        .enable_all()
-        .thread_stack_size(ringlog_schemas::limits::STACK_BYTES)
-        .thread_keep_alive(BLOCKING_THREAD_KEPT)
-        .build()?;
-    drop(runtime.spawn_blocking(|| {}));
-    Ok(runtime)
+pub(crate) fn runtime() -> io::Result<Runtime> {
+    server::runtime(Builder::new_current_thread().enable_all())
 }
 
 fn routes(pages: Pages) -> Router {
@@ -189,58 +158,20 @@ fn routes(pages: Pages) -> Router {
         .with_state(pages)
 }
 
-async fn serve(listener: TcpListener, router: Router, gate: Arc<Gate>) -> io::Result<()> {
-    let mut listener = BoundedListener {
-        listener,
-        places: Arc::new(Semaphore::new(ADMIN_CONNECTIONS_MAX)),
-        holders: VecDeque::new(),
-    };
-    loop {
-        let (stream, peer, place) = listener.accept().await;
-        let origin = Origin {
-            gate: gate.clone(),
-            address: peer,
-            is_encrypted: false,
-            certificate: None,
-            last_login: Arc::default(),
-        };
-        tokio::spawn(place.hold(serve_connection(stream, origin, router.clone())));
-    }
-}
-
-async fn serve_connection(stream: TcpStream, mut origin: Origin, router: Router) -> io::Result<()> {
-    let mut first = [0];
-    stream.peek(&mut first).await?;
-    if first == [TLS_HANDSHAKE]
-        && let Some(tls) = origin.gate.tls().await
-    {
-        let stream = origin.shake_hands(tls, stream).await?;
-        return serve_requests(stream, origin, router).await;
-    }
-    serve_requests(stream, origin, router).await
-}
-
-async fn serve_requests(
-    stream: impl AsyncRead + AsyncWrite + Unpin,
-    origin: Origin,
-    router: Router,
-) -> io::Result<()> {
-    let router = TowerToHyperService::new(router);
-    let service = service_fn(move |mut request: hyper::Request<hyper::body::Incoming>| {
-        request.extensions_mut().insert(origin.clone());
-        router.call(request)
+async fn serve(listener: std::net::TcpListener, router: Router, gate: Arc<Gate>) -> io::Result<()> {
+    let server = Arc::new(HttpServer {
+        service: TowerToHyperService::new(router),
+        gate,
+        limits: ConnectionLimits {
+            connections_max: ADMIN_CONNECTIONS_MAX,
+            head_bytes_max: ADMIN_HEAD_BYTES_MAX,
+            lifetime: Some(Duration::from_millis(ADMIN_CONNECTION_MS_MAX)),
+            budget: None,
+        },
+        connections: Arc::default(),
     });
-    let served = http1::Builder::new()
-        .max_buf_size(ADMIN_HEAD_BYTES_MAX)
-        .serve_connection(TokioIo::new(stream), service);
-    let mut served = pin!(served);
-    // A browser repeats a request whose connection breaks, even a write. So the last request must end in time.
-    let half_time = Duration::from_millis(ADMIN_CONNECTION_MS_MAX / 2);
-    if let Ok(ended) = timeout(half_time, served.as_mut()).await {
-        return ended.map_err(io::Error::other);
-    }
-    served.as_mut().graceful_shutdown();
-    served.await.map_err(io::Error::other)
+    let listener = TcpListener::from_std(listener)?;
+    match server.listen(listener, TlsMode::Optional).await {}
 }
 
 async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> impl IntoResponse {
@@ -253,16 +184,21 @@ async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> impl IntoRes
     }
 }
 
-async fn ready(State(pages): State<Pages>) -> impl IntoResponse {
+async fn ready(State(pages): State<Pages>) -> Response {
     // A broker without controllers still serves its partitions, so clients must keep finding it.
-    match pages.ready.load(Ordering::Relaxed) {
-        true if pages.surveyor.vitals().read().is_fenced => (
-            StatusCode::SERVICE_UNAVAILABLE,
-            format!("not ready: {FENCED}\n"),
-        ),
-        true => (StatusCode::OK, "ready\n".to_owned()),
-        false => not_ready(),
+    if !pages.ready.load(Ordering::Relaxed) {
+        return not_ready().into_response();
     }
+    if pages.surveyor.vitals().read().is_fenced {
+        let text = format!("not ready: {FENCED}\n");
+        return (
+            StatusCode::SERVICE_UNAVAILABLE,
+            [health::FENCED_HEADER],
+            text,
+        )
+            .into_response();
+    }
+    "ready\n".into_response()
 }
 
 async fn in_cluster(State(pages): State<Pages>) -> impl IntoResponse {
@@ -283,63 +219,6 @@ fn not_ready() -> (StatusCode, String) {
         stage => format!("not ready: {stage}\n"),
     };
     (StatusCode::SERVICE_UNAVAILABLE, text)
-}
-
-/// Accepts every connection, and ends the oldest when too many are open.
-struct BoundedListener {
-    listener: TcpListener,
-    places: Arc<Semaphore>,
-    /// The channels that ask connections to end, oldest first. Some may have ended already.
-    holders: VecDeque<oneshot::Sender<()>>,
-}
-
-impl BoundedListener {
-    /// A place for an accepted connection. While the oldest connection ends, the places are exceeded by one.
-    async fn place(&mut self) -> Place {
-        self.holders.retain(|holder| !holder.is_closed());
-        if self.places.available_permits() == 0
-            && let Some(oldest) = self.holders.pop_front()
-        {
-            // If the connection ends by itself at the same time, the result is the same.
-            let _ = oldest.send(());
-        }
-        let place = self.places.clone().acquire_owned().await;
-        let (holder, needed) = oneshot::channel();
-        self.holders.push_back(holder);
-        Place {
-            needed,
-            _permit: place.expect("the semaphore is never closed"),
-        }
-    }
-
-    async fn accept(&mut self) -> (TcpStream, SocketAddr, Place) {
-        loop {
-            match self.listener.accept().await {
-                Ok((stream, peer)) => return (stream, peer, self.place().await),
-                Err(error) => {
-                    tracing::debug!(target: "ringlog::control::web", %error, "cannot accept an admin connection");
-                    sleep(EXHAUSTED_PAUSE).await;
-                }
-            }
-        }
-    }
-}
-
-/// The right of a connection to stay open.
-struct Place {
-    needed: oneshot::Receiver<()>,
-    _permit: OwnedSemaphorePermit,
-}
-
-impl Place {
-    /// Serves a connection until its deadline, or until a newer one needs its place. That also ends a login that waits.
-    async fn hold(mut self, serving: impl Future) {
-        tokio::select! {
-            _ = serving => {}
-            _ = &mut self.needed => {}
-            () = sleep(Duration::from_millis(ADMIN_CONNECTION_MS_MAX)) => {}
-        }
-    }
 }
 
 #[cfg(test)]

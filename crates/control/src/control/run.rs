@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use ringlog_security::audit::Audit;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::{oneshot, watch};
 use tokio::task::yield_now;
@@ -26,7 +27,6 @@ use crate::io::supervisor;
 use crate::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
 use crate::mesh::{Address, Endpoint, Receiver, Sender};
 use crate::metadata::{Changes, ClusterImage};
-use crate::node::audit::Audit;
 use crate::node::calls::Message;
 use crate::node::log_dirs::LogDirs;
 use crate::node::metrics::ShardMetrics;

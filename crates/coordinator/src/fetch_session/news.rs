@@ -3,9 +3,9 @@
 //! The list is shared between cores instead of sent. A message could still be on its way when a client fetches what it has
 //! just produced.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
-use crate::base::ShardId;
+use crate::base::{ShardId, lock};
 
 /// The number of a partition in its session.
 pub type Slot = u32;
@@ -54,6 +54,6 @@ impl News {
     }
 
     fn lock(&self) -> MutexGuard<'_, Unread> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }

@@ -5,9 +5,10 @@
 //! same principal, and the log stores none.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::sizes::record_bytes_max;
+use crate::base::lock;
 use crate::limits;
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
@@ -36,7 +37,7 @@ impl<T> Locked<T> {
     }
 
     fn lock(&self) -> MutexGuard<'_, T> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

@@ -8,8 +8,8 @@ use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 pub use super::fs::sync_file_system;
 use super::fs::{self, WriteFile};
@@ -182,7 +182,7 @@ impl Draft {
     /// Such file systems mostly lack RENAME_NOREPLACE, too. A lock is enough, because no other process uses the directory.
     fn rename_if_absent(self) -> io::Result<bool> {
         static ALONE: Mutex<()> = Mutex::new(());
-        let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+        let _alone = crate::base::lock(&ALONE);
         if self.path.try_exists()? {
             return Ok(false);
         }

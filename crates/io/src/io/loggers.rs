@@ -1,13 +1,15 @@
 //! The levels of the process's log lines, by module. They can change while it runs.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use tracing::Level;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::Registry;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::reload::{Handle, Layer};
+
+use crate::base::lock;
 
 /// The logger for everything without a level of its own.
 pub const ROOT: &str = "root";
@@ -107,7 +109,7 @@ fn level_of(targets: &Targets, name: &str) -> &'static str {
 }
 
 fn loggers() -> MutexGuard<'static, Option<Loggers>> {
-    LOGGERS.lock().unwrap_or_else(PoisonError::into_inner)
+    lock(&LOGGERS)
 }
 
 #[cfg(test)]

@@ -3,11 +3,12 @@
 use std::fs;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 
 // Links mimalloc, even into programs that use another allocator.
 use mimalloc as _;
 
+use crate::base::lock;
 use crate::io::cgroup;
 
 // SAFETY: these are the declarations in `mimalloc.h`.
@@ -91,7 +92,7 @@ impl HugePages {
 }
 
 fn change_huge_pages(change: fn(HugePages) -> HugePages) {
-    let mut state = HUGE_PAGES.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut state = lock(&HUGE_PAGES);
     let was_forbidden = *state == HugePages::Forbidden;
     *state = change(*state);
     if was_forbidden != (*state == HugePages::Forbidden) {

@@ -6,11 +6,13 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use super::files::{file_system_type, is_full};
 use super::fs::WriteFile;
 use super::volume::{Volume, volume_of};
+
+use crate::base::lock;
 
 /// The spare space of a data directory is this part of its disk, within these bounds. The largest size lets a replay rewrite the last
 /// page of 10,000 segments.
@@ -66,7 +68,7 @@ pub fn release(data_dir: &Path, share: SpareShare) -> bool {
 }
 
 fn shrink(path: &Path, share: SpareShare) -> io::Result<bool> {
-    let _alone = SHRINKING.lock().unwrap_or_else(PoisonError::into_inner);
+    let _alone = lock(&SHRINKING);
     let len = path.metadata()?.len();
     let kept_quarters = match share {
         SpareShare::All => 0,

@@ -6,10 +6,11 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 use std::thread;
 use std::time::Duration;
 
+use crate::base::lock;
 use crate::limits::{NOTIFY_MS_MAX, START_EXTENSION_MS};
 
 static SUPERVISOR: OnceLock<Supervisor> = OnceLock::new();
@@ -48,7 +49,7 @@ pub fn starting() -> io::Result<()> {
 
 /// Sets the line that `systemctl status` shows, and the [`stage`].
 pub fn status(line: &str) {
-    line.clone_into(&mut STAGE.lock().unwrap_or_else(PoisonError::into_inner));
+    line.clone_into(&mut lock(&STAGE));
     if let Some(supervisor) = SUPERVISOR.get() {
         supervisor.send(&format!("STATUS={line}"));
     }
@@ -57,7 +58,7 @@ pub fn status(line: &str) {
 /// The reason why the process is not ready, also without systemd. It may be empty.
 #[doc(hidden)]
 pub fn stage() -> String {
-    STAGE.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    lock(&STAGE).clone()
 }
 
 pub fn ready(line: &str) {
@@ -69,7 +70,7 @@ pub fn stopping() {
 }
 
 fn end_start(message: &str) {
-    STAGE.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    lock(&STAGE).clear();
     if let Some(supervisor) = SUPERVISOR.get() {
         supervisor.is_starting.store(false, Ordering::Relaxed);
         supervisor.send(message);

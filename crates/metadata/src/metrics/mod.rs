@@ -7,6 +7,8 @@
 mod census;
 mod cluster;
 mod details;
+#[doc(hidden)]
+pub mod figure;
 mod lag;
 mod refusals;
 mod summary;

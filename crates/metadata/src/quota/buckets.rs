@@ -2,9 +2,10 @@
 
 use core::net::IpAddr;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::{Bucket, Quota, Rate};
+use crate::base::lock;
 use crate::limits::{QUOTA_BUCKET_IDLE_MS, QUOTA_BUCKETS_UNUSED_BYTES_MAX};
 
 /// The memory of a bucket, without the names in its key.
@@ -102,7 +103,7 @@ impl Buckets {
     }
 
     fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

@@ -9,10 +9,11 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::limit::Usage;
 use crate::access::Principal;
+use crate::base::lock;
 use crate::limits::{BUDGET_FLOOR_DIVISOR, BUDGET_OVERDRAFT_FACTOR, BUDGET_RESERVE_DIVISOR};
 
 /// The most that one principal may have of `max`, beside what others have.
@@ -142,7 +143,7 @@ impl Budget {
     }
 
     pub fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 
     /// Existing charges stay, even if they exceed the new size.

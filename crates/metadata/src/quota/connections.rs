@@ -2,12 +2,14 @@
 
 use core::net::IpAddr;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use thiserror::Error;
 
 use super::budget::{Budget, Charge, Payer, with_reserve};
 use super::limit::Usage;
+
+use crate::base::lock;
 
 /// The limits of the broker, or of one listener.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -157,7 +159,7 @@ impl ConnectionCounts {
     }
 
     fn lock(&self) -> MutexGuard<'_, Counts> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

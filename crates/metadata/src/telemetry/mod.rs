@@ -14,9 +14,9 @@ mod series;
 mod subscriptions;
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
-use crate::base::TopicId;
+use crate::base::{TopicId, lock};
 
 pub use instances::{Instances, Push};
 pub use series::{ClientMetrics, Family, Pushed, Series};
@@ -55,8 +55,4 @@ impl Telemetry {
     fn count_dropped(&self, n: u64) {
         self.dropped.fetch_add(n, Relaxed);
     }
-}
-
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::variables::Variables;
+use super::Variables;
 use crate::io::gssapi;
 use crate::metadata::config::java::SystemProperties;
 

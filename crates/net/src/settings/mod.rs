@@ -6,7 +6,6 @@
 //! | login modules from `KAFKA_OPTS` | [`logins`], [`jaas`] |
 //! | values from `config.providers` | [`providers`] |
 //! | Java's options for TLS and Kerberos | [`tls_options`], [`kerberos_options`] |
-//! | the environment | [`variables`] |
 
 pub mod client;
 mod jaas;
@@ -14,7 +13,6 @@ mod kerberos_options;
 mod logins;
 mod providers;
 mod tls_options;
-mod variables;
 
 use std::fs::File;
 use std::io;
@@ -27,7 +25,7 @@ use crate::metadata::config::unknown::{is_ignored, setting_def, unknown_setting}
 use crate::metadata::config::{BrokerConfig, ConfigProblem, ConfigWarning};
 pub use kerberos_options::adopt_kerberos_file;
 use providers::Need;
-pub use variables::Variables;
+pub use ringlog_security::variables::Variables;
 
 /// The settings that name data directories.
 pub const DIRECTORIES: [&str; 3] = ["log.dirs", "log.dir", "metadata.log.dir"];

@@ -31,10 +31,10 @@ impl Host {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, host.filled(text)).unwrap();
         }
-        let variables = variables
-            .iter()
-            .map(|it| (it.0.to_owned(), host.filled(it.1)));
-        host.1 = Variables(variables.collect());
+        for (name, value) in variables {
+            let value = host.filled(value);
+            host.1.set(name, value);
+        }
         host
     }
 

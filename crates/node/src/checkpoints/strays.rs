@@ -2,7 +2,8 @@
 
 use std::io;
 
-use super::{Checkpoints, Offsets, PartitionCheckpoint, lock};
+use super::{Checkpoints, Offsets, PartitionCheckpoint};
+use crate::base::lock;
 use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
 use crate::log::files::{CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_START_OFFSETS, RECOVERY_POINTS};
 

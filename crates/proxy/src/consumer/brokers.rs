@@ -4,10 +4,11 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::admin::route::Route;
+use ringlog_client::{Answer, Client, ClientError};
+use ringlog_http::route::Route;
+
 use crate::limits::{BROKER_ANSWER_MAX, PROMPT_ANSWER_MAX};
 use crate::links;
-use crate::net::client::{Answer, Client, ClientError};
 use crate::protocol::ErrorCode;
 use crate::tools::cluster::nodes::Cluster;
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::mpsc;
 use std::time::Instant;
 
+use ringlog_http::rest::{Answer, Payload};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
@@ -17,7 +18,6 @@ use crate::metadata::topic_name;
 use crate::pattern::Pattern;
 use crate::routes::{Request, no_route, wrong_method};
 use crate::schemas::short;
-use crate::server::{Answer, Payload};
 use crate::tools::cluster::nodes::{EARLIEST, LATEST, Place};
 
 /// The partitions that one error names.

@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use ringlog_client::ClientError;
+use ringlog_http::route::Route;
+
 use super::brokers::{Brokers, Outcome};
 use crate::Proxy;
-use crate::admin::route::Route;
 use crate::codes::{ILLEGAL_STATE, of_client};
 use crate::fault::{Fault, Result};
 use crate::formats::Format;
 use crate::limits::{HANDOVER_MAX, ITEMS_MAX, TOPICS_AGE_MAX};
-use crate::net::client::ClientError;
 use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
 use crate::tools::cluster::nodes::{Cluster, Place, Topic};

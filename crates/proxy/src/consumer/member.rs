@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ringlog_client::{Answer, ClientError, check};
+
 use super::brokers::Outcome;
 use super::instance::{Instance, Interest};
 use crate::limits::{HEARTBEAT_INTERVAL, SESSION_TIMEOUT};
-use crate::net::client::{Answer, ClientError, check};
 use crate::protocol::messages::consumer_protocol_assignment::TopicPartition;
 use crate::protocol::messages::join_group::JoinGroupRequestProtocol;
 use crate::protocol::messages::leave_group::MemberIdentity;

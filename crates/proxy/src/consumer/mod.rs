@@ -14,27 +14,28 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_http::client::percent_encoded;
+use ringlog_http::gate::Denied;
+use ringlog_http::rest::Answer;
+use ringlog_http::route::Route;
 use serde_json::{Map, Value, json};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 
 use crate::access::{Operation, Principal, ResourceType};
-use crate::admin::gate::Denied;
-use crate::admin::route::Route;
+use crate::base::lock;
 use crate::codes::{INVALID_CONSUMER_CONFIG, NAME_TAKEN, NO_CONSUMER, TOO_MANY, parsed};
 use crate::fault::{self, Fault, Result};
 use crate::formats::{Format, NEEDS_REGISTRY};
 use crate::limits::{
     COMMANDS_MAX, CONSUMERS_MAX, HEARTBEAT_INTERVAL, LEAVING_MAX, NAME_BYTES_MAX, POLL_WAIT,
 };
-use crate::net::http::percent_encoded;
 use crate::protocol::ApiKey;
 use crate::routes::Request;
 use crate::schemas::limits::STACK_BYTES;
 use crate::schemas::short;
-use crate::server::Answer;
 use crate::tools::cluster::nodes::{EARLIEST, LATEST};
-use crate::{Proxy, lock, scratch};
+use crate::{Proxy, scratch};
 use commands::Action;
 use instance::{Instance, Settings};
 

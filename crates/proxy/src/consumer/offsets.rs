@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringlog_client::Answer;
+
 use super::instance::Instance;
 use crate::codes::{ILLEGAL_STATE, KAFKA_PASSING, of_client};
 use crate::fault::{Fault, Result};
-use crate::net::client::Answer;
 use crate::protocol::messages::offset_commit::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };

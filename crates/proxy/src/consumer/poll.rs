@@ -6,6 +6,9 @@ use std::fmt::Write;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use ringlog_client::{Answer, ClientError, check};
+use ringlog_http::rest::{Charge, Purpose};
+
 use super::instance::{Instance, Interest};
 use crate::Proxy;
 use crate::codes::{ILLEGAL_STATE, KAFKA, KAFKA_PASSING, WRONG_FORMAT, of_client, of_command};
@@ -15,14 +18,12 @@ use crate::limits::{
     INFLATED_BYTES_MAX, ITEMS_MAX, POLL_BYTES_MAX, POLL_BYTES_MIN, POLL_JSON_WEIGHT,
     POLL_SHARE_DIVISOR, POLL_WAIT_MAX, POLL_WEIGHT, SENDING_WAIT,
 };
-use crate::net::client::{Answer, ClientError, check};
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
 use crate::protocol::records::{BatchView, InflateError, Record};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::routes::Request;
 use crate::schemas::wire::{KEY_HEADER, VALUE_HEADER};
-use crate::server::{Charge, Purpose};
 use crate::tools::cluster::fetch::intact_batches;
 use crate::tools::cluster::nodes::Place;
 

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use ringlog_http::gate::Caller;
+use ringlog_http::limits::FREE_BODY_BYTES;
+use ringlog_http::rest::Purpose;
 use tokio::time::{sleep, sleep_until};
 
 use super::lane::{Lane, Verdict};
 use super::{Prepared, Render, Written, place};
-use crate::admin::gate::Caller;
 use crate::codes::{KAFKA_PASSING, no_topic, of_client};
 use crate::fault::{Fault, Result};
 use crate::limits::{
@@ -16,8 +18,6 @@ use crate::limits::{
     RESULT_BYTES, SEARCH_WRITES_MAX, WRITE_BYTES,
 };
 use crate::links::{Link, waiting_bytes_max};
-use crate::registry::limits::FREE_BODY_BYTES;
-use crate::server::Purpose;
 use crate::tools::cluster::nodes::Topic;
 use crate::tools::cluster::writer::Writer;
 use crate::{Proxy, scratch, topics};

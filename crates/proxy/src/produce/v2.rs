@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use ringlog_http::gate::Caller;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::{Outgoing, Prepared, Written};
-use crate::admin::gate::Caller;
 use crate::codes::{
     INVALID_SCHEMA, KAFKA_PASSING, NO_KEY_SCHEMA, NO_VALUE_SCHEMA, Number, UNPROCESSABLE,
     no_partition, parsed,

@@ -5,6 +5,9 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
 use base64::Engine;
+use ringlog_http::gate::Caller;
+use ringlog_http::limits::{ARRIVAL_MAX, IDLE_MAX};
+use ringlog_http::rest::{Answer, Arriving, Exchange, Payload, Purpose};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -15,19 +18,17 @@ use tokio::time::timeout;
 
 use super::v2::of_format;
 use super::{Outgoing, Prepared, Written};
-use crate::admin::gate::Caller;
 use crate::base::TimestampMs;
+use crate::base::lock;
 use crate::codes::{Number, parsed};
 use crate::fault::{self, Fault, Result};
 use crate::formats::{BASE64, Converter, Format, Scanner, Wanted};
 use crate::limits::{BODY_BYTES_MAX, ITEMS_MAX};
 use crate::links::Link;
-use crate::registry::limits::{ARRIVAL_MAX, IDLE_MAX};
 use crate::registry::sandbox;
 use crate::schemas::short;
 use crate::schemas::wire::SchemaName;
-use crate::server::{Answer, Arriving, Exchange, Payload, Purpose};
-use crate::{Proxy, lock, topics};
+use crate::{Proxy, topics};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

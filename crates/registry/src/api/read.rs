@@ -112,7 +112,7 @@ impl<'a> Call<'a> {
         } else {
             self.first_visible(state.uses(context, id))?
         };
-        found.ok_or_else(|| Fault::no_schema(id))
+        found.ok_or_else(|| fault::no_schema(id))
     }
 
     fn first_visible(&self, uses: impl Iterator<Item = Use<'a>>) -> Result<Option<Use<'a>>> {
@@ -164,7 +164,7 @@ impl<'a> Call<'a> {
             .flat_map(|it| self.state.ids_of_guid(&self.hinted(), it));
         let found =
             self.first_visible(uses.flat_map(|(context, id)| self.state.uses(context, id)))?;
-        found.ok_or_else(|| Fault::no_schema(short(&self.request.name)))
+        found.ok_or_else(|| fault::no_schema(short(&self.request.name)))
     }
 
     pub(super) fn subjects(&self) -> Result<Outcome> {
@@ -313,7 +313,7 @@ impl<'a> Call<'a> {
             .rfind(fits);
         self.describe(
             &subject,
-            found.ok_or_else(|| Fault::no_schema("with this metadata"))?,
+            found.ok_or_else(|| fault::no_schema("with this metadata"))?,
             true,
         )
         .map(Outcome::of)
@@ -337,13 +337,13 @@ impl<'a> Call<'a> {
                 .state
                 .latest(subject)
                 .or(versions.last())
-                .ok_or_else(|| Fault::no_subject(subject)),
+                .ok_or_else(|| fault::no_subject(subject)),
             Wanted::Number(number) => {
                 let found = self
                     .state
                     .version(subject, number)
                     .filter(|it| includes_deleted || !it.is_deleted);
-                found.ok_or_else(|| Fault::no_version(number))
+                found.ok_or_else(|| fault::no_version(number))
             }
         }
     }
@@ -358,7 +358,7 @@ impl<'a> Call<'a> {
         if exists {
             Ok(versions)
         } else {
-            Err(Fault::no_subject(subject))
+            Err(fault::no_subject(subject))
         }
     }
 

@@ -49,7 +49,7 @@ impl<'a> Call<'a> {
                 self.state
                     .version(&subject, number)
                     .filter(|it| !it.is_deleted)
-                    .ok_or_else(|| Fault::no_version(number))?,
+                    .ok_or_else(|| fault::no_version(number))?,
             ),
             Wanted::Latest => self
                 .state

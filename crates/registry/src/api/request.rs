@@ -1,12 +1,13 @@
 //! A request with its route: the names in its path, its parameters, and its body.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use bytes::Bytes;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 
 use super::{Handler, Nature, ROUTES};
+use crate::base::lock;
 use crate::base::text::MARK;
 use crate::fault::{self, Fault, Result};
 use crate::job::JobResults;
@@ -94,7 +95,7 @@ impl Request {
     }
 
     pub(crate) fn jobs(&self) -> MutexGuard<'_, JobResults> {
-        self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.jobs)
     }
 
     /// The full name of the subject in the path, or else the scope of the request's context.

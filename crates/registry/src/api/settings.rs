@@ -354,7 +354,7 @@ impl Call<'_> {
         let scope = self.changed_scope()?;
         let own = self.state.own_settings(&scope, kind);
         if own.is_none() && !self.request.name.is_empty() {
-            return Err(Fault::no_subject(&scope));
+            return Err(fault::no_subject(&scope));
         }
         let answer = if kind == Kind::Config {
             self.demand_writable(&scope)?;

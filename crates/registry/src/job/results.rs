@@ -3,12 +3,13 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::mem::{discriminant, take};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::{Job, JobKey, JobOutput};
+use crate::base::lock;
 use crate::limits::{JOBS_PER_ROUND_MAX, RESULT_CACHE_BYTES_MAX, WAITING_BYTES_MAX};
 use crate::schemas::{Error, Result};
 
@@ -96,14 +97,14 @@ impl ResultCache {
     }
 
     pub(crate) fn get(&self, key: &JobKey) -> Option<Arc<RawValue>> {
-        let cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let cache = lock(&self.0);
         cache.0.get(key).cloned()
     }
 
     pub(crate) fn insert(&self, key: JobKey, json: &RawValue) {
         const ENTRY_BYTES: usize = 128;
         let weight = |it: &RawValue| ENTRY_BYTES + it.get().len();
-        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = lock(&self.0);
         let (all, bytes) = &mut *cache;
         // One huge schema must not evict all others.
         if weight(json) > RESULT_CACHE_BYTES_MAX / 8 || all.contains_key(&key) {

@@ -4,14 +4,14 @@ use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
 use std::time::Duration;
 
+use ringlog_client::leaders::{self, Isolation, LATEST};
+use ringlog_client::{Client, ClientError, check_with};
 use tokio::sync::watch;
 
 use crate::base::{NodeId, PartitionIndex, TopicId};
 use crate::limits::BROKER_ANSWER_MAX;
 use crate::metadata::config::Listener;
 use crate::metadata::{ClusterImage, Topic};
-use crate::net::client::{Client, ClientError, check_with};
-use crate::net::leaders::{self, Isolation, LATEST};
 use crate::node::services::Door;
 use crate::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};

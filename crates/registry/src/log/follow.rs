@@ -6,6 +6,9 @@ use std::sync::{Arc, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_client::leaders::{EARLIEST, LATEST};
+use ringlog_client::{ClientError, check};
+
 use super::brokers::{Brokers, not_yet};
 use super::write::check_retention;
 use super::{Log, Mirror, PRODUCER, WRITE_HEADER};
@@ -15,8 +18,6 @@ use crate::limits::{
     CATCH_UP_MAX, FETCH_BYTES, FETCH_WAIT, INFLATED_BYTES_MAX, RECEIPTS_MAX, RETRY_PAUSE,
 };
 use crate::metadata::Topic;
-use crate::net::client::{ClientError, check};
-use crate::net::leaders::{EARLIEST, LATEST};
 use crate::node::services::Door;
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
 use crate::protocol::messages::{FetchRequest, FetchResponse};

@@ -5,20 +5,21 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ringlog_client::{ClientError, check_with};
+use ringlog_http::client::{self, HttpError, Limits, header};
+use ringlog_security::tls::client_config;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::Log;
 use super::brokers::{Brokers, not_yet};
-use super::{Log, lock};
 use crate::api::Request;
 use crate::base::NodeId;
+use crate::base::lock;
 use crate::fault::{self, Fault, Result};
 use crate::limits::{BODY_BYTES_MAX, BROKER_ANSWER_MAX, WRITE_MAX};
 use crate::metadata::config::{Listener, PeerTls};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
-use crate::net::client::{ClientError, check_with};
-use crate::net::http::{self, Limits, header};
-use crate::net::tls::client_config;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::{
     DescribeGroupsRequest, DescribeGroupsResponse, FindCoordinatorRequest, FindCoordinatorResponse,
@@ -72,7 +73,7 @@ impl Log {
         request: &Request,
         authorization: Option<String>,
     ) -> Result<(u16, Bytes)> {
-        let mut message = http::Request::builder()
+        let mut message = client::Request::builder()
             .method(request.method)
             .uri(format!("{url}{}", request.target));
         message = message
@@ -105,7 +106,11 @@ impl Log {
                 answer: WRITE_MAX / 2,
                 answer_bytes: BODY_BYTES_MAX,
             };
-            let sent = (|| http::send(message?, tls?, limits))();
+            let sent = match (message, tls) {
+                (Ok(message), Ok(tls)) => client::request(message, tls, limits),
+                (Err(why), _) => Err(HttpError::invalid(why)),
+                (_, Err(why)) => Err(HttpError::invalid(why)),
+            };
             let failed = |code, why: &dyn std::fmt::Display| {
                 Fault::new(
                     code,
@@ -114,14 +119,13 @@ impl Log {
                     ),
                 )
             };
-            let is_closed = |it: &io::Error| it.kind() == io::ErrorKind::ConnectionRefused;
             let has_no_leader = |body: &Bytes| {
                 serde_json::from_slice::<Value>(body)
                     .is_ok_and(|it| it["error_code"] == fault::NO_LEADER)
             };
             // After these two failures, nothing has changed.
             match sent {
-                Err(why) if why.downcast_ref().is_some_and(is_closed) => {
+                Err(HttpError::Connect(why)) if why.kind() == io::ErrorKind::ConnectionRefused => {
                     Err(failed(fault::NO_LEADER, &why))
                 }
                 Ok(it) if has_no_leader(it.body()) => {

@@ -12,18 +12,18 @@ mod write;
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant};
 
+use ringlog_http::rest::pool::Pool;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::base::{ProducerEpoch, ProducerId, TopicId};
+use crate::base::{ProducerEpoch, ProducerId, TopicId, lock};
 use crate::fault::{self, Fault, Result};
 use crate::limits::{CATCH_UP_MAX, RETRY_PAUSE};
 use crate::metadata::ClusterImage;
 use crate::node::services::Door;
-use crate::pool::Pool;
 use crate::state::State;
 use brokers::Brokers;
 use witnesses::Witnesses;
@@ -217,8 +217,4 @@ impl Log {
             .await
             .is_ok()
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

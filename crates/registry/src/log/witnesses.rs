@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use ringlog_client::ClientError;
+use ringlog_client::leaders;
+
 use super::brokers::{Brokers, not_yet};
 use crate::base::{NodeId, PartitionIndex, TopicId};
 use crate::limits::{WITNESS_ANSWER_MAX, WITNESS_INTERVAL, WITNESS_REST};
 use crate::metadata::{PartitionInfo, Topic};
-use crate::net::client::ClientError;
-use crate::net::leaders;
 use crate::protocol::messages::MetadataResponse;
 
 /// The other followers of the topic.

@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
+use ringlog_client::{ClientError, check_with};
+
 use super::brokers::{Brokers, patience_ms};
-use super::{Log, PRODUCER, Position, WRITE_HEADER, WriteId, lock};
+use super::{Log, PRODUCER, Position, WRITE_HEADER, WriteId};
 use crate::base::ProducerEpoch;
+use crate::base::lock;
 use crate::fault::{self, Fault, Result};
 use crate::io::clock;
 use crate::metadata::Topic;
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use crate::protocol::messages::{ProduceRequest, ProduceResponse};
 use crate::protocol::records::{BatchBuilder, Header, increment_sequence};

@@ -11,7 +11,8 @@ use std::process::ExitCode;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use crate::admin::gate::Caller;
+use ringlog_http::gate::Caller;
+
 use crate::fault;
 use crate::job::{InputText, Job, ResultCache, SchemaInput, decode};
 use crate::limits::{

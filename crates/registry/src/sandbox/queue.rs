@@ -8,10 +8,11 @@ use std::thread;
 
 use nix::sched::{sched_getaffinity, sched_setaffinity};
 use nix::unistd::Pid;
+use ringlog_http::gate::Caller;
 use tokio::sync::oneshot;
 
 use super::worker::{Worker, unavailable};
-use crate::admin::gate::Caller;
+use crate::base::lock;
 use crate::fault::Result;
 use crate::limits::{CHILD_IDLE_MAX, REGISTRATION_CHILDREN};
 use crate::schemas::limits::STACK_BYTES;
@@ -166,7 +167,7 @@ impl Queue {
     }
 
     fn lock(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 }
 

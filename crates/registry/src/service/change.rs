@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ringlog_http::gate::Caller;
+use ringlog_http::rest::Answer;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::Registry;
 use super::turns::Turn;
-use crate::admin::gate::Caller;
 use crate::api::{Outcome, Request};
 use crate::fault::{self, Fault, Result};
 use crate::io::random;
@@ -17,7 +18,6 @@ use crate::limits::{
 };
 use crate::log::{Appended, Position, WriteId};
 use crate::record::{Entry, Key};
-use crate::server::Answer;
 
 /// A batch that may be in the topic.
 struct Attempt {

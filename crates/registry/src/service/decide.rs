@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use ringlog_http::gate::Caller;
 use ringlog_io::io::memory;
 
 use super::Registry;
 use super::turns::Turn;
-use crate::admin::gate::Caller;
 use crate::api::{Attempt, Nature, Outcome, Request};
 use crate::fault::{self, Fault, Result};
 use crate::job::{Job, JobKey};

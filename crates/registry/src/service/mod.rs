@@ -9,11 +9,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
+use ringlog_http::gate::Caller;
+use ringlog_http::rest::pool::Pool;
+use ringlog_http::rest::{Answer, Answering, Exchange, Handler, Payload, Port, Server};
 use serde_json::Value;
 use tokio::sync::watch;
 
 use crate::access::{Access, CLUSTER, Operation, ResourceType};
-use crate::admin::gate::Caller;
 use crate::api::{Attempt, Call, Level, Nature, Request};
 use crate::audit::{self, Event};
 use crate::content::Content;
@@ -25,11 +27,9 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::AuditKind;
 use crate::names;
 use crate::node::services::{Door, Figure, Service, Validator};
-use crate::pool::Pool;
 use crate::protocol::ApiKey;
 use crate::schemas::wire::SchemaName;
 use crate::schemas::{self, Schema};
-use crate::server::{Answer, Answering, Exchange, Handler, Payload, Port, Server};
 use crate::sources::{Parsed, Sources};
 use crate::state::State;
 use crate::validation::Validation;
@@ -450,19 +450,5 @@ impl Registry {
         let mut event = event(AuditKind::Change, word, request, &scope);
         event.fields.push(("details", details));
         caller.record(&event);
-    }
-}
-
-impl Answer {
-    fn owed(status: u16, body: bytes::Bytes) -> Answer {
-        Answer {
-            status: if body.is_empty() && status == 200 {
-                204
-            } else {
-                status
-            },
-            content_type: None,
-            payload: Payload::Owed(body),
-        }
     }
 }

@@ -5,19 +5,20 @@ mod check;
 use std::collections::HashSet;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use ringlog_http::rest::Server;
+use ringlog_http::rest::pool::Pool;
 use tokio::time::timeout;
 
 use crate::api::settings::can_be_validated;
+use crate::base::lock;
 use crate::limits::{CATCH_UP_MAX, LOAD_WAIT_MAX, VALIDATION_TURN};
 use crate::log::Log;
 use crate::names;
 use crate::node::services::{Figure, Submission, Validated, Validator, Verdicts};
-use crate::pool::Pool;
 use crate::protocol::ErrorCode;
-use crate::server::Server;
 use crate::sources::Parsed;
 use crate::state::State;
 use check::{Check, Findings, refusal};
@@ -64,7 +65,7 @@ impl Validation {
             .map(|it| it.0)
             .filter(|it| can_be_validated(it, &self.log.own_topics));
         let topics = Arc::new(HashSet::from_iter(topics.map(Box::from)));
-        let mut known = self.topics.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = lock(&self.topics);
         let before = std::mem::replace(&mut *known, Validated::Only(topics.clone()));
         self.changes.fetch_add(1, Ordering::Release);
         drop(known);
@@ -97,7 +98,7 @@ impl Validation {
         {
             return true;
         }
-        let mut topics = self.topics.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut topics = lock(&self.topics);
         if matches!(*topics, Validated::AllBut(_)) {
             tracing::error!(target: "ringlog::registry", topic = self.log.name, "no records are validated until the registry has read its topic");
             *topics = Validated::Only(Arc::default());
@@ -172,10 +173,7 @@ impl Validator for Validation {
     }
 
     fn topics(&self) -> Validated {
-        self.topics
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        lock(&self.topics).clone()
     }
 
     fn submit(self: Arc<Self>, submission: Submission, reply: Box<dyn FnOnce(Verdicts) + Send>) {

@@ -14,12 +14,12 @@ use object_store::{
     ClientOptions, CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload,
     ObjectMeta, ObjectStore, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
+use ringlog_http::client::AnyError;
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 
 use crate::http::Connector;
 use crate::limits::INSTANCE_METADATA_MAX;
-use crate::net::http::AnyError;
 
 const DEFAULT_REGION: &str = "us-east-1";
 const INSTANCE_METADATA: &str = "http://169.254.169.254";

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::{Answer, Client, ClientError, check};
+
 use super::CommandError;
 use super::nodes::{Cluster, Isolation, Topic};
-use crate::net::client::{Answer, Client, ClientError, check};
 use crate::protocol::messages::fetch::{FetchPartition, FetchTopic};
 use crate::protocol::messages::{FetchRequest, FetchResponse};
 use crate::protocol::records::search::next_match;

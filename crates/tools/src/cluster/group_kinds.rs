@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::{ClientError, check_with};
+
 use super::groups::Group;
 use super::nodes::{Cluster, Place};
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::{Client, ClientError, check, check_with};
+
 use super::nodes::{Cluster, Place};
 use super::routes::Key;
-use crate::net::client::{Client, ClientError, check, check_with};
 use crate::protocol::messages::offset_commit::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::leaders;
+
 use super::nodes::{Cluster, Partition, Place, Topic};
 use super::resource_settings::{Resource, describe_each};
 use super::roster::{Broker, Control};
 use super::sizes::Disk;
 use super::{CommandError, operate};
 use crate::metadata::topic_name::CLUSTER_METADATA;
-use crate::net::leaders;
 use crate::protocol::ErrorCode;
 
 #[derive(Debug)]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use clap::Args;
+use ringlog_client::{ClientError, check};
 
 use super::CommandError;
 use super::fetch::{each_batch, fetch_from};
@@ -12,7 +13,6 @@ use super::resource_settings::{Resource, Setting, describe, describe_visible};
 use super::routes::leaderless;
 use super::topic::delete_before;
 use crate::limits::STORED_INFLATED_BYTES_MAX;
-use crate::net::client::{ClientError, check};
 use crate::protocol::dead_letter::{DELIVERY_COUNT, GROUP, MESSAGE, OFFSET, PARTITION, TOPIC};
 use crate::protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use crate::protocol::records::{BatchView, Record};

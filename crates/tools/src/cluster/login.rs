@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use ringlog_http::provider;
+
 use crate::io::terminal;
 use crate::metadata::config::PeerSecurity;
-use crate::net::provider;
 use crate::net::settings::{Variables, client};
 
 /// How to log in and encrypt. With OAUTHBEARER, this fetches the first token.

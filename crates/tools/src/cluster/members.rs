@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::{Answer, Client, ClientError, check_with};
+
 use super::groups::Group;
 use super::nodes::{Cluster, Place};
 use crate::limits::{ASSIGNED_PARTITIONS_SHOWN_MAX, TOPIC_NAME_CHARS_MAX};
-use crate::net::client::{Answer, Client, ClientError, check_with};
 use crate::protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerProtocolAssignment,
     DescribeGroupsRequest, DescribeGroupsResponse, ShareGroupDescribeRequest,

@@ -65,11 +65,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use ringlog_client::ClientError;
 use thiserror::Error;
 
 use crate::io::terminal;
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::ClientError;
 use context::Context;
 use nodes::Cluster;
 use table::Table;

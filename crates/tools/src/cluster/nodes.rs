@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ringlog_client::leaders::{self, unknown_topic};
+use ringlog_client::{Client, ClientError};
+
 use crate::limits::CORE_NODE_ID_STEP;
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::{Client, ClientError};
-use crate::net::leaders::{self, unknown_topic};
-pub use crate::net::leaders::{EARLIEST, Isolation, LATEST, Partition, Place, Topic};
+pub use ringlog_client::leaders::{EARLIEST, Isolation, LATEST, Partition, Place, Topic};
 
 const CLIENT_ID: &str = "ringlog-cli";
 

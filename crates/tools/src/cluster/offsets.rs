@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringlog_client::ClientError;
+use ringlog_client::leaders;
+
 use super::nodes::{Cluster, EARLIEST, Isolation, LATEST, Place, Topic};
 use super::routes::{Reach, Refusals, accepts, partitions_of};
 use super::values::{Position, some};
-use crate::net::client::ClientError;
-use crate::net::leaders;
 use crate::protocol::ErrorCode;
 
 pub type Offsets = BTreeMap<Place, i64>;

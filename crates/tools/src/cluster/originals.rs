@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::ClientError;
+
 use super::CommandError;
 use super::letters::{Letter, READ_MEMORY_BYTES, Stored, is_refused_with, read};
 use super::nodes::{Cluster, EARLIEST, Place, Topic};
-use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 
 /// The most topics, and the most reads of partitions, that are remembered.

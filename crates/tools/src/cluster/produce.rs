@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
+use ringlog_client::ClientError;
 
 use super::nodes::{Cluster, Topic};
 use super::registry::with_stack;
@@ -24,7 +25,6 @@ use super::{CommandError, ServerArgs};
 use crate::base::{TimestampMs, text};
 use crate::io::terminal;
 use crate::limits::INPUT_NOTES_MAX;
-use crate::net::client::ClientError;
 use crate::progress::Bar;
 pub use crate::protocol::partitioner::partition_of;
 use crate::protocol::records::{BatchBuilder, Header};

@@ -6,11 +6,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
+use ringlog_client::{ClientError, check_with};
 
 use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, values};
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::alter_client_quotas::{EntityData, EntryData, OpData};
 use crate::protocol::messages::{

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use ringlog_client::{ClientError, check};
+
 use super::CommandError;
 use super::fetch::{Fetch, intact_batches};
 use super::nodes::{Cluster, EARLIEST, Isolation, Topic};
@@ -10,7 +12,6 @@ use super::routes::{Failures, leaderless};
 use crate::base::text::count;
 use crate::io::terminal;
 use crate::limits::STORED_INFLATED_BYTES_MAX;
-use crate::net::client::{ClientError, check};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::FetchResponse;
 use crate::protocol::messages::fetch::AbortedTransaction;

@@ -9,6 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::ClientError;
 
 use super::CommandError;
 use super::letters::{
@@ -21,7 +22,6 @@ use super::redriven::{Redriven, Scope};
 use super::values::now_ms;
 use super::writer::Writer;
 use crate::base::TimestampMs;
-use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, Codec, Header};
 

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_client::{ClientError, check_with};
+
 use super::CommandError;
 use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::values::{self, setting};
 use crate::metadata::config::unknown_setting;
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ringlog_client::{Client, ClientError, check_with};
+
 use super::nodes::{Cluster, Topic};
 use crate::base::TopicId;
 use crate::metadata::topic_name::CLUSTER_METADATA;
-use crate::net::client::{Client, ClientError, check_with};
 use crate::protocol::messages::describe_quorum::{AskedPartition, AskedTopic};
 use crate::protocol::messages::{
     DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumRequest, DescribeQuorumResponse,

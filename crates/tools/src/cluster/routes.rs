@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_client::leaders;
+use ringlog_client::{Answer, Client, ClientError, check_with};
+
 use super::nodes::{Cluster, Place, Topic};
 use crate::io::terminal;
-use crate::net::client::{Answer, Client, ClientError, check_with};
-use crate::net::leaders;
 use crate::protocol::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::protocol::{ApiKey, ErrorCode, Message};
 

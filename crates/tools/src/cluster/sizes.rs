@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::{ClientError, check_with};
+
 use super::nodes::{Cluster, Place, Topic};
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
 use crate::protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use crate::protocol::{ApiKey, ErrorCode};

@@ -1,9 +1,10 @@
 //! Finds addresses that lead to different clusters: those on the command line, and the controller addresses of the brokers.
 
+use ringlog_client::leaders::{self, Metadata};
+
 use super::nodes::Cluster;
 use super::resource_settings::{Resource, describe_visible};
 use crate::metadata::config::SPLIT_CLUSTER;
-use crate::net::leaders::{self, Metadata};
 
 /// The failures for `ringlog status`, as sentences. A node that does not answer proves nothing, and is reported elsewhere.
 pub(super) fn failures(cluster: &mut Cluster, servers: &str) -> Vec<String> {

@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Args;
+use ringlog_client::ClientError;
 use serde_json::Value;
 
 use super::health::{Health, State, hides_topics};
@@ -10,7 +11,6 @@ use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::net::client::ClientError;
 
 /// A disk with less free space needs attention.
 const FREE_PERCENT_MIN: u64 = 15;

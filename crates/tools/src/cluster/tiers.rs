@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringlog_client::ClientError;
+use ringlog_client::leaders::{COPIES_FAIL, COPY_LAG_BYTES, Isolation, REMOTE_BYTES, offsets};
+
 use super::nodes::{Cluster, Partition, Place, Topic};
 use super::offsets::places;
 use super::resource_settings::{Resource, Setting, describe_visible};
@@ -9,8 +12,6 @@ use super::values::some;
 use super::{CommandError, operate};
 use crate::base::{Offset, PartitionIndex, TopicPartition};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
-use crate::net::client::ClientError;
-use crate::net::leaders::{COPIES_FAIL, COPY_LAG_BYTES, Isolation, REMOTE_BYTES, offsets};
 use crate::protocol::ErrorCode;
 
 pub const ENABLE: &str = "remote.storage.enable";

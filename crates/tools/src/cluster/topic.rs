@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use ringlog_client::{ClientError, check_with};
 
 use super::groups::{Group, lag, lags_by_topic};
 use super::nodes::{Cluster, EARLIEST, Place, Topic};
@@ -14,7 +15,6 @@ use super::values::{self, Position};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, expiry, name_before_command, tiers};
 use crate::io::terminal;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::create_partitions::CreatePartitionsTopic;
 use crate::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use crate::protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsTopic};

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
+use ringlog_client::{ClientError, check_with};
+
 use super::nodes::Cluster;
 use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::access::{ALLOW, ANY, Acl, PREFIXED, names};
 use crate::limits::SCRAM_ITERATIONS_MIN;
-use crate::net::client::{ClientError, check_with};
 use crate::net::users::{NewUser, salted};
 use crate::protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, ScramCredentialDeletion,

@@ -1,11 +1,12 @@
 //! The tables of some commands, for the console.
 
+use ringlog_client::ClientError;
+
 use super::nodes::Cluster;
 pub use super::operate::{Versions, nodes, reassignments};
 pub use super::quota::all as quotas;
 pub use super::table::{Cell, Table};
 pub use super::txn::{Listed, all_hanging as hanging, chosen as transactions};
-use crate::net::client::ClientError;
 
 /// Without `has_rules`, it does not ask for them.
 pub fn users(cluster: &mut Cluster, has_rules: bool) -> Result<Table, ClientError> {

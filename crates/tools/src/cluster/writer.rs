@@ -6,12 +6,13 @@ pub mod offer;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use ringlog_client::{Client, ClientError, check, check_with};
+
 use super::CommandError;
 use super::nodes::{Cluster, Place, Topic};
 use super::routes::{Reach, Refusals};
 use crate::base::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use crate::limits::STORED_INFLATED_BYTES_MAX;
-use crate::net::client::{Client, ClientError, check, check_with};
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
 use crate::protocol::messages::{
     InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse,

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ringlog_client::ClientError;
+
 use super::broker::Figures;
 use super::{Headline, count, name, some};
 use crate::cluster::groups::{Committed, Group, ahead_by_topic};
@@ -11,7 +13,6 @@ use crate::cluster::nodes::{Cluster, Partition, Place, Topic};
 use crate::cluster::roster::Control;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::values;
-use crate::net::client::ClientError;
 
 /// A lag moves by about one commit of its group, even if the group keeps up. Clients commit every five seconds by default.
 const COMMIT_INTERVAL_S: f64 = 5.0;

@@ -12,9 +12,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::link::Link;
-use super::lock;
 use super::run::{Options, Phase, Run};
 use crate::admin::web::Launch;
+use crate::base::lock;
 use crate::io::executor::allowed_cores;
 use crate::io::interrupt::interrupt;
 use crate::io::volume::volume_of;

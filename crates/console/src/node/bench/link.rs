@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
+use ringlog_client::{ClientError, check_with};
 
 use crate::bench::cluster::delete;
 use crate::bench::dialer::Dialer;
@@ -12,7 +13,6 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::{
     ClientCertificates, ListenerSecurity, Logins, Place, SecurityProtocol, Tls, client_security,
 };
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };

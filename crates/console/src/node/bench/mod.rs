@@ -6,7 +6,7 @@ mod run;
 
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::extract::State;
@@ -17,6 +17,7 @@ use tokio::task::spawn_blocking;
 
 use super::Node;
 use crate::access::{CLUSTER, Operation, ResourceType};
+use crate::base::lock;
 use crate::http::{Answer, Body, Failure, Json};
 use crate::io::clock;
 use crate::limits::BENCH_RUNS_KEPT_MAX;
@@ -161,8 +162,4 @@ fn needs(image: &ClusterImage, options: Options) -> Vec<(ApiKey, Operation, Reso
 
 fn conflict(why: impl ToString) -> Failure {
     Failure::new(StatusCode::CONFLICT, why)
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -8,13 +8,14 @@ mod simulated;
 use std::io;
 use std::time::Duration;
 
+use ringlog_client::blocking::Patience;
+
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 pub(crate) use crate::metadata::is_ringlog;
-use crate::net::client::blocking::Patience;
-pub(crate) use crate::net::client::session::Answer;
 use crate::protocol::Message;
 #[cfg(not(feature = "sim"))]
 pub(crate) use real::Connection;
+pub(crate) use ringlog_client::session::Answer;
 #[cfg(feature = "sim")]
 pub(crate) use simulated::Connection;
 

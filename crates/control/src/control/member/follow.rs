@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
+use ringlog_client::blocking::Patience;
+
 use super::connection::{Connection, SOON};
 use super::link::Cluster;
 use super::position::PositionFile;
@@ -17,7 +19,6 @@ use crate::limits::{
     OUTDATED_RESPONSES_MAX,
 };
 use crate::metadata::topic_name::CLUSTER_METADATA;
-use crate::net::client::blocking::Patience;
 use crate::protocol::messages::fetch::FetchResponse;
 use crate::protocol::messages::fetch_snapshot::{
     FetchSnapshotRequest, FetchSnapshotResponse, SnapshotPartition, SnapshotToFetch, SnapshotTopic,

@@ -2,16 +2,17 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use ringlog_client::blocking::Patience;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
 use super::connection::{Answer, Connection, is_ringlog};
 use super::{MemberError, News, client_name};
 use crate::admin::vitals::Vitals;
-use crate::base::{NodeId, Offset, TopicId};
+use crate::base::{NodeId, Offset, TopicId, lock};
 use crate::io::worker::{sleep, within};
 use crate::kraft::BatchPosition;
 use crate::limits::{
@@ -19,7 +20,6 @@ use crate::limits::{
 };
 use crate::metadata::ApiRanges;
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
-use crate::net::client::blocking::Patience;
 use crate::protocol::messages::{
     ApiVersionsRequest, DescribeClusterRequest, DescribeClusterResponse, RinglogHelloRequest,
     RinglogHelloResponse,
@@ -131,12 +131,12 @@ impl Cluster {
 
     /// The versions of the active controller.
     pub fn versions(&self) -> MutexGuard<'_, ApiRanges> {
-        self.versions.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.versions)
     }
 
     /// The data directories that get no new partitions. `None` until that is known, and for controllers that are too old.
     pub fn cordoned(&self) -> MutexGuard<'_, Option<Vec<TopicId>>> {
-        self.cordoned.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.cordoned)
     }
 
     /// The epoch of this broker's registration, or -1.

@@ -4,6 +4,8 @@
 
 use std::sync::Arc;
 
+use ringlog_security::audit::{Audit, Decisions};
+
 use super::apis::Api;
 use super::shared::{Asked, Audited, Caller, Frame};
 use crate::access::{Access, CLUSTER, ResourceType};
@@ -12,7 +14,6 @@ use crate::audit::{Actor, Event};
 use crate::limits::REQUEST_DECODED_BYTES_SETTING_MAX;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::AuditKind;
-use crate::node::audit::{Audit, Decisions};
 use crate::protocol::ApiKey;
 
 impl Caller {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use ringlog_client::blocking::Patience;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
 use super::inquiry::Inquiry;
@@ -18,7 +19,6 @@ use crate::io::clock;
 use crate::io::worker::{knock, sleep, spawn};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::topic_name::CLUSTER_METADATA;
-use crate::net::client::blocking::Patience;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::begin_quorum_epoch::{
     BeginQuorumEpochRequest, BeginQuorumEpochResponse, EpochPartition, EpochTopic, LeaderEndpoint,

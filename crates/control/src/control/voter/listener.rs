@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use ringlog_http::limits::EXHAUSTED_PAUSE;
+use ringlog_security::audit::Audit;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Mutex;
@@ -25,7 +27,7 @@ use super::limits::{
 use super::local;
 use super::shared::{Asked, Audited, Caller, Event, Frame, Shared};
 use crate::access::{Operation, Principal};
-use crate::admin::web::{EXHAUSTED_PAUSE, runtime};
+use crate::admin::web::runtime;
 use crate::base::LogLimit;
 use crate::certificates::subject;
 use crate::io::clock;
@@ -38,7 +40,6 @@ use crate::limits::{
 use crate::metadata::ClusterImage;
 use crate::net::listeners::{Certificates, reload};
 use crate::net::logins::{Form, Session};
-use crate::node::audit::Audit;
 use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };

@@ -55,6 +55,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use ringlog_security::audit::Audit;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::{oneshot, watch};
 
@@ -70,7 +71,6 @@ use crate::kraft::Record;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::net::listeners::Certificates;
-use crate::node::audit::Audit;
 use limits::{FIRST_VOTE_MS_MAX, FIRST_VOTE_PAUSE_MS, HAND_OVER_MS_MAX};
 use machine::Machine;
 use shared::{Event, Shared, Status};

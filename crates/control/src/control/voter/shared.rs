@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use ringlog_security::audit::Audit;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{oneshot, watch};
 
@@ -16,7 +17,6 @@ use crate::kraft::{Record, SnapshotName, supported_features};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{ClusterImage, PLAINTEXT};
-use crate::node::audit::Audit;
 use crate::node::ids::fresh_id;
 use crate::protocol::messages::controller_registration::{
     ControllerLevels, ControllerListener, ControllerRegistrationRequest,

@@ -12,12 +12,13 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
 
 use super::event::{EventFd, EventWaiter};
 use super::threads::{Employer, Threads};
+use crate::base::lock;
 use crate::io::condition::Condition;
 use crate::limits::{BLOCKING_JOBS_MAX, STRANGERS_MAX};
 
@@ -125,13 +126,7 @@ pub fn side_by_side(threads: usize, work: impl Fn() + Sync) {
 async fn collect(pool: Rc<Pool>, waiter: EventWaiter) {
     loop {
         waiter.rung().await;
-        let jobs = std::mem::take(
-            &mut *pool
-                .ended
-                .jobs
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner),
-        );
+        let jobs = std::mem::take(&mut *lock(&pool.ended.jobs));
         pool.end_jobs(jobs.len());
         for id in jobs {
             let waiting = pool.waiting.borrow_mut().remove(&id);
@@ -313,18 +308,14 @@ async fn submit(pool: Rc<Pool>, job: Erased) -> io::Result<Output> {
     pool.threads.run(Box::new(move || {
         let returned = catch_unwind(AssertUnwindSafe(job))
             .unwrap_or_else(|_| Err(io::Error::other("a blocking job panicked")));
-        *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(returned);
+        *lock(&result) = Some(returned);
         // If the caller is gone, this frees the output here, and not on the core.
         drop(result);
-        ended
-            .jobs
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(id);
+        lock(&ended.jobs).push(id);
         ended.doorbell.ring();
     }));
     let result = poll_fn(|cx| {
-        let returned = slot.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let returned = lock(&slot).take();
         if let Some(returned) = returned {
             return Poll::Ready(returned);
         }

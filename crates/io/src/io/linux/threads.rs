@@ -6,12 +6,13 @@ use std::mem::size_of;
 use std::os::unix::thread::JoinHandleExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, Once, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, Once};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 use rlimit::Resource;
 
+use crate::base::lock;
 use crate::io::{cgroup, memory};
 
 /// A thread without work ends after this time, unless it is the last one.
@@ -167,7 +168,7 @@ impl Drop for Threads {
 
 impl Shared {
     fn queue(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.queue)
     }
 
     fn work(&self) {

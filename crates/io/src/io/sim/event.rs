@@ -3,8 +3,10 @@
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
+
+use crate::base::lock;
 
 #[derive(Debug)]
 pub struct EventFd(Arc<Bell>);
@@ -22,11 +24,7 @@ impl EventFd {
 
     pub fn ring(&self) {
         self.0.rung.store(true, Ordering::Relaxed);
-        let mut waiting = self
-            .0
-            .waiting
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = lock(&self.0.waiting);
         let waker = waiting.take();
         drop(waiting);
         waker.into_iter().for_each(Waker::wake);
@@ -58,11 +56,7 @@ impl EventWaiter {
         if self.0.rung.swap(false, Ordering::Relaxed) {
             return Poll::Ready(());
         }
-        let mut waiting = self
-            .0
-            .waiting
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = lock(&self.0.waiting);
         *waiting = Some(cx.waker().clone());
         Poll::Pending
     }

@@ -4,13 +4,15 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use bytes::{Bytes, BytesMut};
 
 use super::executor::{self, OUTSIDE};
 use super::{clock, random};
+
+use crate::base::lock;
 
 /// The maximum number of bytes that are in transit or unread.
 const WINDOW_BYTES: usize = 64 * 1024;
@@ -105,10 +107,6 @@ fn delay_us() -> u64 {
         1..5 => random::between(1_000, 40_000),
         _ => random::between(20, 400),
     }
-}
-
-fn lock(stream: &Arc<Mutex<Stream>>) -> MutexGuard<'_, Stream> {
-    stream.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Runs `event` on a stream after everything in transit has arrived.

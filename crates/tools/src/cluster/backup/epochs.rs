@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::ClientError;
+
 use crate::cluster::nodes::{Cluster, Topic};
 use crate::cluster::routes::{Reach, Refusals, accepts};
-use crate::net::client::ClientError;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -74,7 +75,7 @@ pub(super) fn log_ends(
     topic: &Topic,
 ) -> Result<BTreeMap<i32, i64>, ClientError> {
     let answer =
-        cluster.patiently(|it| crate::net::leaders::ask(it.any()?, Some(&[&topic.name])))?;
+        cluster.patiently(|it| ringlog_client::leaders::ask(it.any()?, Some(&[&topic.name])))?;
     let response: MetadataResponse<'_> = answer.read()?;
     let partitions = response.topics.iter().flat_map(|it| &it.partitions);
     let epochs = partitions

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::ClientError;
+
 use crate::cluster::CommandError;
 use crate::cluster::nodes::Cluster;
 use crate::io::terminal;
-use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 
 /// The reasons in the final error, so that it stays readable.

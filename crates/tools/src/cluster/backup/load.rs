@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use ringlog_client::ClientError;
+
 use super::bucket::Bucket;
 use super::epochs;
 use super::manifest::SavedTopic;
@@ -16,7 +18,6 @@ use crate::cluster::offsets::{Offsets, places};
 use crate::cluster::reader::Reader;
 use crate::cluster::topic::check_led;
 use crate::io::terminal;
-use crate::net::client::ClientError;
 use crate::protocol::records::{BatchView, Record};
 
 /// How often the records are offered again after the topic's limits were raised. A leader may learn of that late.

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::ClientError;
 
 use super::directory::{self, Folders};
 use super::draft::draft;
@@ -25,7 +26,6 @@ use crate::cluster::values::{date, now_ms, some};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::topic_name;
-use crate::net::client::ClientError;
 use crate::progress::Bar;
 use crate::protocol::records::BatchBuilder;
 

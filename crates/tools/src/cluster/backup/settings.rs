@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::ClientError;
+
 use super::manifest::SavedTopic;
 use crate::cluster::CommandError;
 use crate::cluster::defaults::{
@@ -13,7 +15,6 @@ use crate::cluster::tiers;
 use crate::cluster::topic::submit_creation;
 use crate::cluster::values::{self, now_ms};
 use crate::io::terminal;
-use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 
 /// An empty value is a value, as in `cleanup.policy=`, which keeps all records.

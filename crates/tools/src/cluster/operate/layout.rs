@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringlog_client::leaders::unknown_topic;
+
 use crate::base::NodeId;
 use crate::cluster::CommandError;
 use crate::cluster::nodes::{Cluster, Partition, Place, Topic};
@@ -10,7 +12,6 @@ use crate::cluster::tiers;
 use crate::cluster::topic::narrow;
 use crate::cluster::values::some;
 use crate::metadata::balance::{self, Broker, Obstacle, Plan, Rest, Wishes};
-use crate::net::leaders::unknown_topic;
 
 /// Each round of the planner improves a goal, so it ends much earlier.
 const ROUNDS_MAX: usize = 10_000;

@@ -1,8 +1,9 @@
 //! Asks the controller for elections.
 
+use ringlog_client::{ClientError, check_with};
+
 use crate::cluster::nodes::{Cluster, Partition, Place};
 use crate::cluster::routes::by_topic;
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::elect_leaders::TopicPartitions;
 use crate::protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use crate::protocol::{ApiKey, ErrorCode};

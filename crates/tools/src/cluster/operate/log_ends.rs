@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use ringlog_client::leaders::{LOG_END, LOG_IS_COMPARED, LOG_IS_DAMAGED, LOG_IS_INCOMPLETE};
+use ringlog_client::{Client, ClientError};
+
 use super::leadership::PARTITIONS_PER_REQUEST;
 use crate::cluster::nodes::{Cluster, LATEST, Place};
 use crate::cluster::routes::by_topic;
 use crate::metadata::LogEnd;
-use crate::net::client::{Client, ClientError};
-use crate::net::leaders::{LOG_END, LOG_IS_COMPARED, LOG_IS_DAMAGED, LOG_IS_INCOMPLETE};
 use crate::protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsTopic,
 };

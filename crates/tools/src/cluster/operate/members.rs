@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Subcommand;
+use ringlog_client::check_with;
 
 use crate::cluster::nodes::Cluster;
 use crate::cluster::roster::VOTERS_WITH_SPARE;
@@ -12,7 +13,6 @@ use crate::cluster::values::some;
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::config::Listener;
-use crate::net::client::check_with;
 use crate::protocol::messages::add_raft_voter::VoterListener;
 use crate::protocol::messages::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,

@@ -6,6 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::{ClientError, check_with};
 
 use super::layout::{Goal, Layout, Targets};
 use super::leadership::{self, PARTITIONS_PER_REQUEST};
@@ -18,7 +19,6 @@ use crate::cluster::values::{self, some};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::balance::pauses_writes;
-use crate::net::client::{ClientError, check_with};
 use crate::progress::Bar;
 use crate::protocol::messages::alter_partition_reassignments::{
     ReassignablePartition, ReassignableTopic,

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
+use ringlog_client::ClientError;
+
 use super::versions;
 use crate::cluster::health::Health;
 use crate::cluster::nodes::Cluster;
@@ -11,7 +13,6 @@ use crate::cluster::sizes::Disk;
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 
 pub(super) fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {

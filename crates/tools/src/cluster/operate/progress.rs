@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringlog_client::{ClientError, check_with};
+
 use crate::cluster::nodes::{Cluster, Place, Topic};
 use crate::cluster::table::{Cell, Table};
-use crate::net::client::{ClientError, check_with};
 use crate::protocol::messages::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
 };

@@ -12,6 +12,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::ClientError;
 
 use crate::base::Offset;
 use crate::cluster::backup::objects::{Objects, ask};
@@ -24,11 +25,11 @@ use crate::cluster::writer::{Batch, Queues, Writer};
 use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs, tiers};
 use crate::io::{clock, terminal};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
-use crate::net::client::ClientError;
 use crate::protocol::records::BatchBuilder;
 use crate::tier::event::{State, encode, ledger_partition};
 use crate::tier::keys::{split_id, topic_folder};
 use crate::tier::segment::RemoteSegment;
+
 pub(in crate::cluster) use survey::read_index;
 use survey::{PartitionPlan, survey};
 

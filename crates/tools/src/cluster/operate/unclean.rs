@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
+use ringlog_client::leaders::ACCEPT_LOSS;
+use ringlog_client::{ClientError, check};
+
 use super::leadership::elect;
 use super::log_ends::{ReplicaLog, read_logs};
 use super::moves::reassign;
@@ -15,8 +18,6 @@ use crate::cluster::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::most_complete;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
-use crate::net::client::{ClientError, check};
-use crate::net::leaders::ACCEPT_LOSS;
 use crate::protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic,
 };

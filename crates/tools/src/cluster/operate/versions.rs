@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::{Client, ClientError};
+
 use crate::cluster::health::Health;
 use crate::cluster::nodes::Cluster;
 use crate::cluster::resource_settings::Resource;
 use crate::cluster::table::Cell;
 use crate::kraft::{METADATA_VERSION, oldest_kafka};
-use crate::net::client::{Client, ClientError};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::describe_configs::DescribeConfigsResource;
 use crate::protocol::messages::{

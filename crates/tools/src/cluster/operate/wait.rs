@@ -4,6 +4,7 @@ use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_client::ClientError;
 use serde_json::json;
 
 use crate::cluster::health::{Health, State, are_down, hides_topics, min_in_sync};
@@ -12,7 +13,6 @@ use crate::cluster::roster::{Control, Follower, VOTERS_WITH_SPARE};
 use crate::cluster::values::some;
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 
 /// The pause between two looks. It is longer than a fetch of an idle voter.

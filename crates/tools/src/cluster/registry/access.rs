@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use ringlog_http::client::{Bytes, HttpError, Limits, Request, Response, Uri, header};
+use ringlog_http::provider;
+use ringlog_security::tls;
 
 use crate::admin::authorization;
 use crate::metadata::config::librdkafka::{self, Named};
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
 use crate::metadata::config::{PeerSecurity, PeerTls, client_security};
-use crate::net::http::{self, AnyError, Bytes, Limits, Request, Response, Uri, header};
 use crate::net::settings::{self, Given, Variables, client};
-use crate::net::{provider, tls};
 
 const DEFAULT_PORT: u16 = 8081;
 const PREFIX: &str = "schema.registry.";
@@ -21,7 +22,7 @@ const STORES: [&[&str]; 2] = [
     &["ssl.keystore.", "ssl.certificate.", "ssl.key."],
 ];
 
-type Sender = dyn Fn(Request<Bytes>, Limits) -> Result<Response<Bytes>, AnyError> + Sync;
+type Sender = dyn Fn(Request<Bytes>, Limits) -> Result<Response<Bytes>, HttpError> + Sync;
 
 /// `USER:PASSWORD`.
 type Account = Vec<u8>;
@@ -70,9 +71,12 @@ pub(super) fn doors(
             });
             if let Some(value) = value {
                 let headers = request.headers_mut();
-                headers.insert(header::AUTHORIZATION, value.parse()?);
+                headers.insert(
+                    header::AUTHORIZATION,
+                    value.parse().map_err(HttpError::invalid)?,
+                );
             }
-            http::send(request, tls.clone(), limits)
+            ringlog_http::client::request(request, tls.clone(), limits)
         };
         doors.push(Door {
             url,

@@ -8,14 +8,14 @@ use std::time::{Duration, Instant};
 use std::{env, fmt, panic, thread};
 
 use clap::Args;
+use ringlog_http::client::{
+    Bytes, HttpError, Limits, Method, Request, Response, header, percent_encoded,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::context::Context;
 use super::{CommandError, ServerArgs};
-use crate::net::http::{
-    AnyError, Bytes, Limits, Method, Request, Response, header, percent_encoded,
-};
 use crate::schemas::limits::{STACK_BYTES, WITH_REFERENCES_BYTES_MAX};
 use crate::schemas::wire::SchemaName;
 use crate::schemas::{Import, Origin, Schema, SchemaType};
@@ -150,7 +150,7 @@ impl Registry {
         method: &Method,
         path: &str,
         body: &Bytes,
-    ) -> Result<Response<Bytes>, AnyError> {
+    ) -> Result<Response<Bytes>, HttpError> {
         let request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", door.url))
@@ -161,7 +161,8 @@ impl Registry {
             answer: self.timeout,
             answer_bytes: ANSWER_BYTES_MAX,
         };
-        (door.send)(request.body(body.clone())?, limits)
+        let request = request.body(body.clone()).map_err(HttpError::invalid)?;
+        (door.send)(request, limits)
     }
 
     /// A version of a subject, by default the latest one.

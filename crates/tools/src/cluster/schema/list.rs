@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
+use ringlog_http::client::percent_encoded;
+
 use super::settings;
 use crate::cluster::registry::{Answer, Failure, Registry, Stored, for_each, optional, unexpected};
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::net::http::percent_encoded;
 
 /// No route lists the settings of subjects, so each takes a request.
 const WITH_SETTINGS_MAX: usize = 500;

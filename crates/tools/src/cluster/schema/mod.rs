@@ -10,6 +10,8 @@ use std::process::ExitCode;
 
 use clap::builder::NonEmptyStringValueParser as Name;
 use clap::{Args, Subcommand};
+use ringlog_http::client::Method;
+use ringlog_http::client::percent_encoded;
 use serde_json::{Value, json};
 
 use super::registry::{
@@ -21,8 +23,6 @@ use super::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::base::text::{self, escaped};
 use crate::diff;
 use crate::io::terminal;
-use crate::net::http::Method;
-use crate::net::http::percent_encoded;
 use crate::schemas::SchemaType;
 use crate::schemas::wire::SchemaName;
 

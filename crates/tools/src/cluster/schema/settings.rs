@@ -3,14 +3,14 @@
 use std::process::ExitCode;
 
 use clap::Args;
+use ringlog_http::client::Method;
+use ringlog_http::client::percent_encoded;
 use serde_json::{Value, json};
 
 use crate::cluster::registry::{Answer, Failure, Registry, optional};
 use crate::cluster::table::{Cell, Table};
 use crate::cluster::{CommandError, ServerArgs};
 use crate::io::terminal;
-use crate::net::http::Method;
-use crate::net::http::percent_encoded;
 
 pub(super) const NAMES: [&str; 3] = ["compatibility", "validation", "mode"];
 const LEVEL: usize = 0;

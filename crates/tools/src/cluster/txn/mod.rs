@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use ringlog_client::ClientError;
 
 use super::nodes::{Cluster, LATEST, Topic};
 use super::table::{Cell, Table};
@@ -16,7 +17,6 @@ use super::values::{self, now_ms};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::io::terminal;
 use crate::metadata::topic_name::TRANSACTION_STATE;
-use crate::net::client::ClientError;
 pub use requests::Listed;
 use requests::{Transaction, Unended};
 

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringlog_client::{Client, ClientError, check};
+
 use crate::cluster::nodes::{Cluster, Place, Topic};
 use crate::cluster::routes::{Key, Reach, Refusals, accepts, by_topic, partitions_of};
-use crate::net::client::{Client, ClientError, check};
 use crate::protocol::messages::describe_producers::TopicRequest;
 use crate::protocol::messages::write_txn_markers::{WritableTxnMarker, WritableTxnMarkerTopic};
 use crate::protocol::messages::{

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use ringlog_client::ClientError;
+
 use super::requests::{self, Unended};
 use crate::cluster::CommandError;
 use crate::cluster::nodes::{Cluster, Topic};
 use crate::cluster::resource_settings::of_any_node;
 use crate::cluster::values::{now_ms, some};
 use crate::metadata::topic_name::TRANSACTION_STATE;
-use crate::net::client::ClientError;
 
 /// Kafka's default of `transaction.max.timeout.ms`.
 const TIMEOUT_MAX_MS: i64 = 900_000;

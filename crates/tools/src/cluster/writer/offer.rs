@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use ringlog_client::ClientError;
+
 use super::{Batch, FORGOTTEN, TOO_LARGE, Writer, is_any, produce};
 use crate::cluster::nodes::{Cluster, Topic};
-use crate::net::client::ClientError;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::increment_sequence;
 

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use ringlog_client::blocking::{self, Patience, Stream, host_of};
+use ringlog_client::in_both_readings;
+use ringlog_client::session::{Fault, Session};
+
 use super::{Answer, SOON};
 use crate::io::dial::dial;
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::blocking::{self, Patience, Stream, host_of};
-use crate::net::client::in_both_readings;
-use crate::net::client::session::{Fault, Session};
 use crate::protocol::Message;
 
 pub struct Connection(blocking::Connection);

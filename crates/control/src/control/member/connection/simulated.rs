@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
+use ringlog_client::blocking::{Patience, host_of};
+use ringlog_client::session::Session;
+
 use super::{Answer, SOON};
 use crate::io::recv_buffer::RecvBuffer;
 use crate::io::send_queue::{Piece, SendQueue};
@@ -12,8 +15,6 @@ use crate::io::worker::within;
 use crate::io::{clock, connect};
 use crate::limits::CONTROLLER_CHECK_MS;
 use crate::metadata::config::PeerSecurity;
-use crate::net::client::blocking::{Patience, host_of};
-use crate::net::client::session::Session;
 use crate::protocol::Message;
 use crate::protocol::frame::{FrameSplitter, LENGTH_BYTES, frame_len};
 

@@ -4,6 +4,8 @@ use std::io;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
+use ringlog_client::blocking::Patience;
+
 use super::limits::{ALL_SIZES_MS_MAX, BROKER_SIZES_MS_MAX};
 use super::survey::{Answers, Report, Survey};
 use crate::base::{MonoMs, NodeId};
@@ -13,7 +15,6 @@ use crate::io::clock;
 use crate::io::worker::spawn;
 use crate::metadata::controller::cluster::steering::Sizes;
 use crate::metadata::{Broker, ClusterImage, PLAINTEXT};
-use crate::net::client::blocking::Patience;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 

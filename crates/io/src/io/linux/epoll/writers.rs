@@ -6,8 +6,9 @@
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, RawFd};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use crate::base::lock;
 use crate::io::linux::event_fd::EventFd;
 use crate::io::linux::operation::{FileCall, FileCallKind};
 use crate::io::linux::threads::{Employer, Threads};
@@ -137,7 +138,7 @@ impl Writers {
 
 impl Results {
     fn inbox(&self) -> MutexGuard<'_, Inbox> {
-        self.inbox.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.inbox)
     }
 
     fn deliver(&self, ended: Ended) {

@@ -1,0 +1,189 @@
+//! Drives a [`Session`] on a blocking socket, one request at a time. Every wait has a limit.
+
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::TcpStream;
+use std::time::{Duration, Instant};
+
+use ringlog_security::tls::client_session;
+use rustls::{ClientConnection, StreamOwned};
+
+use super::ANSWER_BYTES_MAX;
+use super::session::{Answer, Fault, Session};
+use crate::io::clock;
+use crate::io::tls::faults::explained;
+use crate::limits::CONTROLLER_CHECK_MS;
+use crate::metadata::config::PeerTls;
+use crate::protocol::Message;
+use crate::protocol::frame::LENGTH_BYTES;
+
+/// How long to wait for the other side.
+#[derive(Clone, Copy)]
+pub struct Patience<'a> {
+    /// The longest time without a byte.
+    pub silence: Duration,
+    /// An error ends the wait before that.
+    pub is_wanted: &'a dyn Fn() -> io::Result<()>,
+}
+
+impl Patience<'_> {
+    pub const fn of(silence: Duration) -> Patience<'static> {
+        Patience {
+            silence,
+            is_wanted: &|| Ok(()),
+        }
+    }
+
+    /// Passes over the end of a read's time limit, unless the last byte has arrived too long ago.
+    fn bear(&self, error: io::Error, heard: Instant) -> io::Result<()> {
+        if !matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) {
+            return Err(explained(error));
+        }
+        if heard.elapsed() >= self.silence {
+            let why = format!("no answer for {:?}", self.silence);
+            return Err(io::Error::new(ErrorKind::TimedOut, why));
+        }
+        (self.is_wanted)()
+    }
+}
+
+/// A socket, with or without TLS.
+#[derive(Debug)]
+pub enum Stream {
+    Plain(TcpStream),
+    Tls(Box<StreamOwned<ClientConnection, TcpStream>>),
+}
+
+impl Stream {
+    /// Completes the handshake, if `tls` asks for one.
+    pub fn new(
+        mut socket: TcpStream,
+        address: &str,
+        tls: Option<&PeerTls>,
+        patience: Patience<'_>,
+    ) -> io::Result<Stream> {
+        socket.set_nodelay(true)?;
+        // This limit only lets a reader check its patience.
+        socket.set_read_timeout(Some(Duration::from_millis(CONTROLLER_CHECK_MS)))?;
+        socket.set_write_timeout(Some(patience.silence))?;
+        let Some(tls) = tls else {
+            return Ok(Stream::Plain(socket));
+        };
+        let (mut session, begun) = (client_session(tls, host_of(address))?, Instant::now());
+        while session.is_handshaking() {
+            if let Err(error) = session.complete_io(&mut socket) {
+                patience.bear(error, begun)?;
+            }
+        }
+        Ok(Stream::Tls(Box::new(StreamOwned::new(session, socket))))
+    }
+
+    pub fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
+        match self {
+            Stream::Plain(socket) => socket.write_all(bytes),
+            Stream::Tls(tls) => tls
+                .write_all(bytes)
+                .and_then(|()| tls.flush())
+                .map_err(explained),
+        }
+    }
+
+    /// Reads so many bytes, or fewer if the connection ends. Memory follows the bytes that have arrived.
+    pub fn read_up_to(&mut self, len: u64, patience: Patience<'_>) -> io::Result<Vec<u8>> {
+        let (mut bytes, mut heard) = (Vec::new(), Instant::now());
+        loop {
+            let before = bytes.len();
+            let rest = len - before as u64;
+            let read = match self {
+                Stream::Plain(socket) => socket.take(rest).read_to_end(&mut bytes),
+                Stream::Tls(tls) => tls.take(rest).read_to_end(&mut bytes),
+            };
+            let Err(error) = read else {
+                return Ok(bytes);
+            };
+            if bytes.len() > before {
+                heard = Instant::now();
+            }
+            patience.bear(error, heard)?;
+        }
+    }
+
+    fn read_exactly(&mut self, len: usize, patience: Patience<'_>) -> io::Result<Vec<u8>> {
+        let bytes = self.read_up_to(len as u64, patience)?;
+        match bytes.len() == len {
+            true => Ok(bytes),
+            false => Err(ErrorKind::UnexpectedEof.into()),
+        }
+    }
+}
+
+pub fn host_of(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host)
+}
+
+#[derive(Debug)]
+pub struct Connection {
+    pub stream: Stream,
+    pub session: Session,
+}
+
+impl Connection {
+    /// Asks for the versions and logs in, as far as the session needs that.
+    pub fn prepare(&mut self, patience: Patience<'_>) -> Result<(), Fault> {
+        if self.session.is_ready(clock::now().mono) {
+            return Ok(());
+        }
+        let mut answer = None;
+        while let Some(frame) = self.session.prepare(answer.as_ref(), clock::now().mono)? {
+            answer = Some(self.exchange(&frame, patience)?);
+        }
+        Ok(())
+    }
+
+    /// Sends a request, and waits for its response.
+    pub fn call<'m, Q: Message<'m>>(
+        &mut self,
+        version: i16,
+        request: &Q,
+        patience: Patience<'_>,
+    ) -> Result<Answer, Fault> {
+        self.prepare(patience)?;
+        let frame = self.session.request(version, request)?;
+        self.exchange(&frame, patience)
+    }
+
+    fn exchange(&mut self, frame: &[u8], patience: Patience<'_>) -> Result<Answer, Fault> {
+        self.stream.send(frame)?;
+        let length = self.stream.read_exactly(LENGTH_BYTES, patience)?;
+        let claimed = length.try_into().map_or(-1, i32::from_be_bytes);
+        let Ok(len @ ..=ANSWER_BYTES_MAX) = usize::try_from(claimed) else {
+            let why = format!("a frame of {claimed} bytes: is it a Kafka broker?");
+            return Err(Fault::Protocol(why));
+        };
+        let frame = self.stream.read_exactly(len, patience)?;
+        self.session.answer(frame.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// A node that is frozen accepts connections, and does not answer.
+    #[test]
+    fn a_wait_ends_with_the_patience() {
+        let frozen = TcpListener::bind("127.0.0.1:0").unwrap();
+        let socket = TcpStream::connect(frozen.local_addr().unwrap()).unwrap();
+        let short = Patience::of(Duration::from_millis(300));
+        let unwanted = Patience {
+            silence: Duration::from_secs(3600),
+            is_wanted: &|| Err(io::Error::other("replaced")),
+        };
+        let mut stream = Stream::new(socket, "", None, short).unwrap();
+        for (patience, expected) in [(short, "no answer for 300ms"), (unwanted, "replaced")] {
+            let error = stream.read_up_to(1, patience).unwrap_err();
+            assert_eq!(error.to_string(), expected);
+        }
+    }
+}

@@ -1,0 +1,3 @@
+//! Released paths of items that have moved. Only other programs use them.
+
+pub use ringlog_http::{gate, route};

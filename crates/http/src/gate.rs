@@ -1,0 +1,565 @@
+//! Authentication and authorization of HTTP requests. Each port uses the certificate and the users of one Kafka listener. For the
+//! admin port, `ringlog.admin.listener.name` names that listener.
+//!
+//! A handler takes a [`Caller`] as an argument, and calls [`Caller::authorize`].
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+use axum::extract::{FromRequestParts, Request};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use ringlog_security::audit::{Audit, Decisions};
+use ringlog_security::tls::server_config;
+use rustls::ServerConfig;
+use tokio::net::TcpStream;
+use tokio::sync::{Semaphore, watch};
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+
+use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
+use crate::audit::{Actor, Event};
+use crate::base::lock;
+use crate::certificates::{Rules, subject};
+use crate::io::tls::faults::explained;
+use crate::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
+use crate::metadata::ClusterImage;
+use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
+use crate::protocol::ApiKey;
+use crate::provider;
+use crate::sasl::client::Account;
+use crate::sasl::http::{Authorization, Basic, token_account};
+use crate::sasl::{Mechanism, is_equal_secret, quoted};
+
+/// The name of the port in the audit log. The names of listeners are in upper case.
+const ADMIN: &str = "admin";
+
+/// The security settings of one port.
+pub struct Gate {
+    /// The name of the port.
+    name: &'static str,
+    /// The listener whose protection it has. It is empty if the port is open.
+    listener: String,
+    image: watch::Receiver<Arc<ClusterImage>>,
+    /// `None` if the port has no TLS.
+    certificate: Option<Arc<Certificate>>,
+    /// Only one password is checked at a time, because that uses a whole core.
+    derivations: Arc<Semaphore>,
+    last_logged: Mutex<Option<Instant>>,
+    audit: Option<Arc<Audit>>,
+}
+
+struct Certificate {
+    config: Mutex<Arc<ServerConfig>>,
+    /// The time of the last reading of the files. It is locked during the next one.
+    read_at: Arc<tokio::sync::Mutex<Instant>>,
+}
+
+/// The connection of a request. The server adds it to each one.
+#[derive(Clone)]
+pub struct Origin {
+    pub gate: Arc<Gate>,
+    pub address: SocketAddr,
+    pub is_encrypted: bool,
+    /// The client's certificate, if it has shown a trusted one.
+    pub certificate: Option<Arc<[u8]>>,
+    pub last_login: Arc<Mutex<Option<KnownPassword>>>,
+}
+
+/// A user, and the account with which it could log in at the listener.
+type Login = (Principal, Option<Account>);
+
+/// The last login on a connection. Only a login that differs from it goes to the audit log.
+pub struct KnownPassword {
+    /// Empty for a certificate.
+    header: HeaderValue,
+    /// A password is checked again after each change of the cluster's state. `None` for a token, which may expire at any time.
+    version: Option<i64>,
+    login: Login,
+}
+
+/// The client of a request, which has logged in if the port asks for that.
+#[derive(Clone)]
+pub struct Caller {
+    pub principal: Arc<Principal>,
+    /// The password or the token, as the listener takes it.
+    pub account: Option<Account>,
+    origin: Origin,
+    /// The cluster's state at the time of the request.
+    pub image: Arc<ClusterImage>,
+}
+
+/// The answer to a request that is not served.
+pub enum Denied {
+    /// The port has TLS, but the request came without.
+    Unencrypted,
+    /// The client has not logged in. It can do so with a password, with a token, or with both.
+    Unknown { passwords: bool, tokens: bool },
+    /// No ACL allows the request.
+    Forbidden(String),
+}
+
+/// Logs the address of the console, and a warning if the port is not safe there.
+pub fn announce(config: &BrokerConfig, mut address: SocketAddr) {
+    if let Some(warning) = warning(config, address) {
+        tracing::warn!(target: "ringlog::control::gate", "{warning}");
+    }
+    if address.ip().is_unspecified() {
+        address.set_ip(Ipv4Addr::LOCALHOST.into());
+    }
+    let has_tls = config.admin_security().is_some_and(|it| it.tls.is_some());
+    let scheme = if has_tls { "https" } else { "http" };
+    tracing::info!(target: "ringlog::control::gate", "the console is at {scheme}://{address}");
+}
+
+/// The reason why the port is not safe at this address, in one line.
+fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
+    let security = config.admin_security();
+    let tls = security.and_then(|it| it.tls.as_ref());
+    let has_login = security.is_some_and(|it| it.logins.is_some())
+        || tls.is_some_and(|tls| tls.client_certificates == ClientCertificates::Required);
+    let danger = match (tls.is_some(), has_login) {
+        _ if address.ip().to_canonical().is_loopback() => return None,
+        (true, true) => return None,
+        (false, true) => "has no TLS, so others in the network can read its passwords and tokens",
+        (_, false) => {
+            "has no authentication, so everyone who reaches it can read the metrics, and the console's topics, groups and settings"
+        }
+    };
+    Some(format!(
+        "the admin port {address} {danger}: set ringlog.admin.listener.name to a listener with SASL_SSL"
+    ))
+}
+
+impl Gate {
+    pub fn new(
+        image: watch::Receiver<Arc<ClusterImage>>,
+        audit: Option<Arc<Audit>>,
+    ) -> Result<Gate, String> {
+        let listener = image.borrow().settings().admin_listener();
+        Gate::of_service(ADMIN, &listener, image, audit)
+    }
+
+    /// The gate of another port, which has the protection of this listener. Its sockets decide on TLS.
+    #[doc(hidden)]
+    pub fn of_service(
+        name: &'static str,
+        listener: &str,
+        image: watch::Receiver<Arc<ClusterImage>>,
+        audit: Option<Arc<Audit>>,
+    ) -> Result<Gate, String> {
+        let tls = tls_of(&image.borrow(), listener);
+        let config = tls.as_ref().map(server_config).transpose()?;
+        let certificate = config.map(|config| Certificate {
+            config: Mutex::new(Arc::new(config)),
+            read_at: Arc::new(Instant::now().into()),
+        });
+        Ok(Gate {
+            name,
+            listener: listener.to_owned(),
+            image,
+            certificate: certificate.map(Arc::new),
+            derivations: Arc::new(Semaphore::new(1)),
+            last_logged: Mutex::default(),
+            audit,
+        })
+    }
+
+    /// The settings for a new connection with TLS. The files are read again if that is due, and if the disk is quick.
+    pub async fn tls(&self) -> Option<Arc<ServerConfig>> {
+        let certificate = self.certificate.as_ref()?;
+        if let Ok(mut read_at) = certificate.read_at.clone().try_lock_owned()
+            && read_at.elapsed() >= Duration::from_millis(CERTIFICATE_CHECK_MS)
+            && let Some(tls) = tls_of(&self.image(), &self.listener)
+        {
+            let certificate = certificate.clone();
+            let reading = spawn_blocking(move || {
+                // The listener has the same files, and reports their defects.
+                if let Ok(new) = server_config(&tls) {
+                    *lock(&certificate.config) = Arc::new(new);
+                }
+                *read_at = Instant::now();
+            });
+            let _ = timeout(Duration::from_millis(ADMIN_RELOAD_MS_MAX), reading).await;
+        }
+        Some(lock(&certificate.config).clone())
+    }
+
+    fn image(&self) -> Arc<ClusterImage> {
+        self.image.borrow().clone()
+    }
+
+    /// Checks the header of a request. The error is the reason for the log.
+    async fn log_in(
+        &self,
+        header: &HeaderValue,
+        logins: &Logins,
+        image: &Arc<ClusterImage>,
+    ) -> Result<Login, String> {
+        let parsed = Authorization::parse(header.as_bytes());
+        match parsed.ok_or("the header Authorization is malformed")? {
+            Authorization::Basic(basic) => match self.knows(&basic, logins, image).await {
+                Some(mechanism) => {
+                    Ok((Principal::user(&basic.user), Some(basic.account(mechanism))))
+                }
+                None => Err(format!(
+                    "the user {} or its password is wrong",
+                    quoted(&basic.user)
+                )),
+            },
+            Authorization::Bearer(token) => {
+                let tokens = logins.tokens.as_ref();
+                let tokens = tokens.ok_or("its listener does not offer OAUTHBEARER")?;
+                provider::await_key(tokens, &token.0, sleep).await;
+                let identity = provider::verify(tokens, &token.0);
+                let identity = identity.map_err(|why| format!("the token is not valid: {why}"))?;
+                let account = token_account(&identity.user, &token);
+                let principal = Principal::user(&identity.user).in_groups(identity.groups);
+                Ok((principal, Some(account)))
+            }
+        }
+    }
+
+    /// The first of the listener's mechanisms for which the password is right.
+    async fn knows(
+        &self,
+        basic: &Basic,
+        logins: &Logins,
+        image: &Arc<ClusterImage>,
+    ) -> Option<Mechanism> {
+        if basic.is_among(&logins.passwords) {
+            return Some(Mechanism::Plain);
+        }
+        let turn = self.derivations.clone().acquire_owned().await.ok()?;
+        let (basic, image, offered) = (basic.clone(), image.clone(), logins.mechanisms.clone());
+        let fits = spawn_blocking(move || {
+            let _turn = turn;
+            offered.iter().map(|it| it.0).find(|mechanism| {
+                let Mechanism::Scram(hash) = *mechanism else {
+                    return false;
+                };
+                let model = image.credentials().find(|it| it.mechanism == hash.code());
+                basic.fits(hash, image.credential(hash.code(), &basic.user), model)
+            })
+        });
+        fits.await.ok()?
+    }
+
+    /// Logs a failed login, but not so often that strangers can fill the log.
+    fn log_refusal(&self, host: IpAddr, why: &str) {
+        let mut last = lock(&self.last_logged);
+        let pause = Duration::from_millis(ADMIN_REFUSAL_LOG_MS_MIN);
+        if last.is_none_or(|last| last.elapsed() >= pause) {
+            *last = Some(Instant::now());
+            tracing::info!(target: "ringlog::control::gate", %host, "authentication on the {} port failed: {why}", self.name);
+        }
+    }
+}
+
+fn tls_of(image: &ClusterImage, listener: &str) -> Option<Tls> {
+    image.settings().security(listener)?.tls.clone()
+}
+
+impl Origin {
+    /// Completes the handshake of a new connection, and notes the client's certificate.
+    pub(crate) async fn shake_hands(
+        &mut self,
+        tls: Arc<ServerConfig>,
+        stream: TcpStream,
+    ) -> std::io::Result<TlsStream<TcpStream>> {
+        let stream = TlsAcceptor::from(tls)
+            .accept(stream)
+            .await
+            .map_err(explained);
+        let stream = stream.inspect_err(|why| self.audit_login("TLS", Err(&why.to_string())))?;
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        self.certificate = chain.first().map(|own| Arc::from(&own[..]));
+        self.is_encrypted = true;
+        Ok(stream)
+    }
+
+    async fn login(&self, headers: &HeaderMap, image: &Arc<ClusterImage>) -> Result<Login, Denied> {
+        let Some(security) = image.settings().security(&self.gate.listener) else {
+            return Ok((Principal::anonymous(), None));
+        };
+        if security.tls.is_some() && !self.is_encrypted && self.gate.name == ADMIN {
+            return Err(Denied::Unencrypted);
+        }
+        let Some(logins) = &security.logins else {
+            return self.certified(security.tls.as_ref());
+        };
+        let has_password =
+            |it: &(Mechanism, i64)| matches!(it.0, Mechanism::Plain | Mechanism::Scram(_));
+        let unknown = || Denied::Unknown {
+            passwords: logins.mechanisms.iter().any(has_password),
+            tokens: logins.tokens.is_some(),
+        };
+        let header = headers.get(header::AUTHORIZATION).ok_or_else(unknown)?;
+        if let Some(known) = &*self.last_login()
+            && known.version == Some(image.version())
+            && is_equal_secret(known.header.as_bytes(), header.as_bytes())
+        {
+            return Ok(known.login.clone());
+        }
+        let why = match self.gate.log_in(header, logins, image).await {
+            Ok(login) => {
+                let is_token = |it: &Account| it.mechanism == Mechanism::OAuthBearer;
+                let version = (!login.1.as_ref().is_some_and(is_token)).then(|| image.version());
+                return Ok(self.admit("HTTP", header.clone(), version, login));
+            }
+            Err(why) => why,
+        };
+        self.audit_login("HTTP", Err(&why));
+        self.gate.log_refusal(self.address.ip(), &why);
+        let delay_ms = image.settings().connection_failed_authentication_delay_ms;
+        sleep(Duration::from_millis(delay_ms.max(0).unsigned_abs())).await;
+        Err(unknown())
+    }
+
+    fn admit(
+        &self,
+        mechanism: &str,
+        header: HeaderValue,
+        version: Option<i64>,
+        login: Login,
+    ) -> Login {
+        let mut last = self.last_login();
+        if last
+            .as_ref()
+            .is_none_or(|it| it.header != header || it.login.0 != login.0)
+        {
+            self.audit_login(mechanism, Ok(&login.0));
+        }
+        last.insert(KnownPassword {
+            header,
+            version,
+            login,
+        })
+        .login
+        .clone()
+    }
+
+    fn last_login(&self) -> MutexGuard<'_, Option<KnownPassword>> {
+        lock(&self.last_login)
+    }
+
+    /// The user of the client's certificate, as on a listener with SSL.
+    fn certified(&self, tls: Option<&Tls>) -> Result<Login, Denied> {
+        let (Some(tls), Some(certificate)) = (tls, &self.certificate) else {
+            return Ok((Principal::anonymous(), None));
+        };
+        // As on a listener, the rules are those at the start of the connection.
+        if let Some(known) = &*self.last_login() {
+            return Ok(known.login.clone());
+        }
+        let subject = subject(certificate).unwrap_or_default();
+        let user = Rules::parse(&tls.rules)
+            .ok()
+            .and_then(|it| it.user(&subject));
+        let Some(user) = user else {
+            let why = format!("no rule of ssl.principal.mapping.rules fits {subject}");
+            self.audit_login("TLS", Err(&why));
+            return Err(Denied::Forbidden(why));
+        };
+        let login = (Principal::user(&user), None);
+        Ok(self.admit("TLS", HeaderValue::from_static(""), None, login))
+    }
+
+    /// Puts a login into the audit log, or the reason why it has failed.
+    pub fn audit_login(&self, mechanism: &str, login: Result<&Principal, &String>) {
+        if let Some(audit) = &self.gate.audit {
+            let actor = self.actor(login.ok().cloned().map(Arc::new));
+            let failure = login.err().map(String::as_str);
+            audit.record(&actor, &Event::login(mechanism, failure));
+        }
+    }
+
+    fn actor(&self, principal: Option<Arc<Principal>>) -> Actor {
+        Actor {
+            principal,
+            host: self.address.ip().to_canonical().to_string(),
+            port: self.address.port(),
+            listener: self.gate.name.into(),
+            client_id: None,
+        }
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Caller {
+    type Rejection = Denied;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Caller, Denied> {
+        Caller::of(parts).await
+    }
+}
+
+impl Caller {
+    /// Checks the login of a request.
+    pub(crate) async fn of(request: &Parts) -> Result<Caller, Denied> {
+        let origin = request.extensions.get::<Origin>().cloned();
+        let origin = origin.expect("the server adds it to each request");
+        let image = origin.gate.image();
+        let (principal, account) = origin.login(&request.headers, &image).await?;
+        Ok(Caller {
+            principal: Arc::new(principal),
+            account,
+            origin,
+            image,
+        })
+    }
+
+    /// Puts something that the caller did into the audit log.
+    #[doc(hidden)]
+    pub fn record(&self, event: &Event) {
+        if let Some(audit) = &self.origin.gate.audit {
+            audit.record(&self.origin.actor(Some(self.principal.clone())), event);
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn is_encrypted(&self) -> bool {
+        self.origin.is_encrypted
+    }
+
+    /// True if a password, a token or a certificate has shown who this is.
+    pub fn has_login(&self) -> bool {
+        *self.principal != Principal::anonymous()
+    }
+
+    pub fn host(&self) -> IpAddr {
+        self.origin.address.ip().to_canonical()
+    }
+
+    /// Checks the permission for pages about the whole broker. They are open unless the port has the protection of a
+    /// listener.
+    pub fn describes_cluster(&self) -> Result<(), Denied> {
+        if self.image.settings().admin_security().is_none() {
+            return Ok(());
+        }
+        let api = ApiKey::DescribeCluster;
+        self.authorize(api, Operation::Describe, ResourceType::Cluster, CLUSTER)
+    }
+
+    /// The caller's permissions. `api` is the request of Kafka's protocol that does the same, for the audit log.
+    pub fn access(&self, api: ApiKey) -> Access {
+        let (image, principal) = (&self.image, self.principal.clone());
+        let authorizer = image.settings().authorizer.as_ref();
+        let host = self.origin.address.ip();
+        let mut client = authorizer.map(|it| Client::new(it, image.acls(), principal, host));
+        if let (Some(client), Some(audit)) = (&mut client, &self.origin.gate.audit) {
+            client.watch(Box::new(Decisions {
+                audit: audit.clone(),
+                actor: self.origin.actor(Some(self.principal.clone())),
+                is_broker: false,
+                recent: Mutex::default(),
+            }));
+        }
+        Access::new(client.map(Arc::new), api)
+    }
+
+    /// Checks an operation by the same ACLs as on the listeners.
+    pub fn authorize(
+        &self,
+        api: ApiKey,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> Result<(), Denied> {
+        let checked = self.access(api).check(operation, resource, name);
+        checked.map_err(|_| {
+            let principal = &self.principal;
+            Denied::Forbidden(format!(
+                "{principal} lacks the permission {operation:?} on {resource:?} {name}"
+            ))
+        })
+    }
+}
+
+/// A layer for pages about the whole broker.
+pub async fn describes_cluster(
+    caller: Caller,
+    request: Request,
+    next: Next,
+) -> Result<Response, Denied> {
+    caller.describes_cluster()?;
+    Ok(next.run(request).await)
+}
+
+impl IntoResponse for Denied {
+    fn into_response(self) -> Response {
+        match self {
+            Denied::Unencrypted => {
+                (StatusCode::FORBIDDEN, "this page needs https\n").into_response()
+            }
+            Denied::Forbidden(why) => (StatusCode::FORBIDDEN, why + "\n").into_response(),
+            Denied::Unknown { passwords, tokens } => {
+                let headers = challenges(passwords, tokens);
+                (
+                    StatusCode::UNAUTHORIZED,
+                    headers,
+                    "this page requires authentication\n",
+                )
+                    .into_response()
+            }
+        }
+    }
+}
+
+/// The headers that ask for a login.
+pub fn challenges(passwords: bool, tokens: bool) -> HeaderMap {
+    let mut headers = HeaderMap::new();
+    for (is_offered, challenge) in [
+        (passwords, r#"Basic realm="ringlog", charset="UTF-8""#),
+        (tokens, r#"Bearer realm="ringlog""#),
+    ] {
+        if is_offered {
+            headers.append(
+                header::WWW_AUTHENTICATE,
+                HeaderValue::from_static(challenge),
+            );
+        }
+    }
+    headers
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_port_beyond_loopback_says_what_it_lacks() {
+        for (listener, address, expected) in [
+            ("", "127.0.0.1:1", None),
+            ("", "[::1]:1", None),
+            ("", "0.0.0.0:1", Some("has no authentication")),
+            ("ssl", "10.0.0.1:1", Some("has no authentication")),
+            ("SASL_PLAINTEXT", "[::]:1", Some("has no TLS")),
+            ("SASL_SSL", "0.0.0.0:1", None),
+        ] {
+            let pairs = [
+                ("listeners", "SSL://:1,SASL_PLAINTEXT://:2,SASL_SSL://:3"),
+                ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+                ("ssl.keystore.location", "k"),
+                ("ringlog.admin.listener.name", listener),
+            ];
+            let (config, _) = BrokerConfig::parse(&pairs).unwrap();
+            let said = warning(&config, address.parse().unwrap());
+            assert_eq!(said.is_some(), expected.is_some(), "{listener} {address}");
+            assert!(
+                said.unwrap_or_default()
+                    .contains(expected.unwrap_or_default())
+            );
+        }
+        let missing = BrokerConfig::parse(&[("ringlog.admin.listener.name", "OTHER")]);
+        assert!(
+            missing.unwrap_err()[0]
+                .message
+                .contains("not one of listeners")
+        );
+    }
+}

@@ -1,0 +1,110 @@
+//! A page of any site can make a browser send requests to a port that only the browser reaches. Other clients are not affected.
+
+use hyper::Uri;
+use hyper::http::request::Parts;
+use percent_encoding::percent_decode_str;
+
+use crate::gate::Caller;
+
+/// The reason to refuse a request.
+pub(super) fn objection(head: &Parts, caller: &Caller) -> Option<&'static str> {
+    if !is_of_browser(head) {
+        return None;
+    }
+    let advertised = caller.image.settings().proxy_advertised_url();
+    let advertised = advertised.and_then(|it| it.parse::<Uri>().ok());
+    // No stranger has a name without a dot, such as that of a container.
+    let is_own = |host: &str| {
+        let names = advertised.as_ref().and_then(Uri::host);
+        !host.contains('.') || names.is_some_and(|it| it.eq_ignore_ascii_case(host))
+    };
+    if is_from_other_site(head) {
+        Some(
+            "Pages of other sites may not use this port. Others must send each POST and each poll with a Content-Type of JSON",
+        )
+    } else if !caller.has_login() && !caller.names_own_host(&head.headers, &is_own) {
+        Some(
+            "Without authentication, a browser must name this port by an IP address, by a host without dots, or by one of advertised.listeners",
+        )
+    } else {
+        None
+    }
+}
+
+fn header<'a>(head: &'a Parts, name: &str) -> Option<&'a str> {
+    head.headers
+        .get(name)
+        .map(|it| it.to_str().unwrap_or_default())
+}
+
+/// A page can remove none of these. PowerShell calls itself Mozilla, too, and Node names a language.
+fn is_of_browser(head: &Parts) -> bool {
+    let has = |name| header(head, name).is_some();
+    has("origin")
+        || has("sec-fetch-site")
+        || has("accept-language")
+            && header(head, "user-agent").is_some_and(|it| it.starts_with("Mozilla/"))
+}
+
+fn is_from_other_site(head: &Parts) -> bool {
+    // To follow a link is harmless, unless it is the poll of a consumer.
+    let path = percent_decode_str(head.uri.path()).decode_utf8_lossy();
+    let is_poll = path.trim_end_matches('/').ends_with("/records");
+    let is_harmless = head.method.is_safe() && !is_poll;
+    if let Some(site) = header(head, "sec-fetch-site") {
+        let is_link = header(head, "sec-fetch-mode") == Some("navigate") && is_harmless;
+        return !matches!(site, "same-origin" | "none") && !is_link;
+    }
+    // Browsers send those headers only with https, or to localhost. Elsewhere, they ask before a request with a body of JSON, and
+    // get no permission. But forms and images go out at once.
+    let content_type = header(head, "content-type").and_then(|it| it.split(';').next());
+    let is_json = content_type.is_some_and(|it| it.trim().ends_with("json"));
+    !is_json && (head.method == "POST" || head.method.is_safe() && is_poll)
+}
+
+#[test]
+fn forms_images_and_frames_of_other_sites_are_known() {
+    for (line, headers, expected) in [
+        (
+            "POST /consumers/g",
+            &[("content-type", "application/x-www-form-urlencoded")][..],
+            true,
+        ),
+        (
+            "POST /consumers/g",
+            &[("content-type", "text/plain; a=json")],
+            true,
+        ),
+        (
+            "POST /consumers/g",
+            &[("content-type", "application/json")],
+            false,
+        ),
+        ("GET /c/records", &[("accept", "image/*")], true),
+        ("GET /c/record%73", &[("accept", "application/json")], true),
+        (
+            "GET /c/records",
+            &[
+                ("sec-fetch-site", "cross-site"),
+                ("sec-fetch-mode", "navigate"),
+            ],
+            true,
+        ),
+        (
+            "GET /subjects",
+            &[
+                ("sec-fetch-site", "cross-site"),
+                ("sec-fetch-mode", "navigate"),
+            ],
+            false,
+        ),
+    ] {
+        let (method, path) = line.split_once(' ').unwrap();
+        let request = hyper::Request::builder().method(method).uri(path);
+        let request = headers
+            .iter()
+            .fold(request, |request, it| request.header(it.0, it.1));
+        let head = request.body(()).unwrap().into_parts().0;
+        assert_eq!(is_from_other_site(&head), expected, "{line} {headers:?}");
+    }
+}

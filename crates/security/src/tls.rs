@@ -1,0 +1,156 @@
+//! Turns the settings `ssl.*` into those of rustls, for listeners and for connections to other nodes. This reads files.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | where keystores and truststores are | [`stores`] |
+//! | which key a handshake uses | [`identities`] |
+//! | whom a truststore lets in, and what a refusal says | [`trust`], [`refusal`] |
+//! | versions, cipher suites and signatures | [`offer`], [`secp521r1`] |
+
+mod identities;
+mod offer;
+mod refusal;
+mod secp521r1;
+mod stores;
+mod trust;
+
+use std::io;
+use std::sync::Arc;
+
+use rustls::pki_types::ServerName;
+use rustls::server::NoServerSessionStorage;
+use rustls::{ClientConfig, ClientConnection, Connection, ServerConfig, ServerConnection};
+
+use crate::io::kernel_tls;
+use crate::io::tls::faults::Fault;
+use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Tls};
+use identities::Identities;
+use offer::Offer;
+use trust::{Clients, Servers, Trust};
+
+pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
+    let identities = Identities::read(&settings.identity)?;
+    let offer = Offer::new(&settings.versions, &settings.suites)?;
+    let builder = ServerConfig::builder_with_provider(offer.provider.clone());
+    let builder = builder.with_protocol_versions(&offer.versions);
+    let builder = builder.map_err(|why| Fault(why).to_string())?;
+    let builder = match verifying(settings) {
+        None => builder.with_no_client_auth(),
+        Some(store) => builder.with_client_cert_verifier(Arc::new(Clients {
+            trust: Trust::new(stores::trusted(store)?)?,
+            is_required: settings.client_certificates == ClientCertificates::Required,
+        })),
+    };
+    let mut config = builder.with_cert_resolver(Arc::new(identities.of_server(offer.provider)));
+    // Clients stay connected, so a short second handshake is not worth a table that all cores share.
+    config.session_storage = Arc::new(NoServerSessionStorage {});
+    config.send_tls13_tickets = 0;
+    config.enable_secret_extraction = settings.allows_kernel && kernel_tls::is_usable();
+    Ok(config)
+}
+
+/// The truststore of a listener, if it asks for certificates.
+fn verifying(settings: &Tls) -> Option<&Keystore> {
+    let is_wanted = settings.client_certificates != ClientCertificates::Ignored;
+    settings.authorities.as_ref().filter(|_| is_wanted)
+}
+
+/// The points in which a listener does something else than its settings seem to say.
+#[doc(hidden)]
+pub fn listener_warnings(settings: &Tls) -> Vec<String> {
+    let offer = Offer::new(&settings.versions, &settings.suites);
+    let of_trust = verifying(settings).and_then(stores::default_warning);
+    offer
+        .into_iter()
+        .flat_map(|it| it.warnings)
+        .chain(of_trust)
+        .collect()
+}
+
+/// The same for connections to other nodes.
+#[doc(hidden)]
+pub fn peer_warnings(settings: &PeerTls) -> Vec<String> {
+    let offer = Offer::new(&settings.versions, &settings.suites);
+    offer.map(|it| it.warnings).unwrap_or_default()
+}
+
+/// A session with another node. Such connections are few and last long, so each one reads the newest files.
+pub fn client_session(settings: &PeerTls, host: &str) -> io::Result<ClientConnection> {
+    let config = client_config(settings).map_err(io::Error::other)?;
+    Ok(ClientConnection::new(Arc::new(config), server_name(host)?).map_err(Fault)?)
+}
+
+/// The name that the server's certificate must have.
+#[doc(hidden)]
+pub fn server_name(host: &str) -> io::Result<ServerName<'static>> {
+    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
+    name.map_err(|_| {
+        io::Error::other(format!(
+            "TLS needs a host's name or an IP address, not {host}"
+        ))
+    })
+}
+
+pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
+    let offer = Offer::new(&settings.versions, &settings.suites)?;
+    let builder = ClientConfig::builder_with_provider(offer.provider);
+    let builder = builder.with_protocol_versions(&offer.versions);
+    let builder = builder.map_err(|why| Fault(why).to_string())?;
+    let own = settings
+        .own
+        .as_ref()
+        .map(stores::certificates)
+        .transpose()?;
+    let own = own.unwrap_or_default();
+    let mut trusted = stores::trusted(&settings.authorities)?;
+    trusted.entries.extend(own.iter().cloned());
+    if trusted.entries.is_empty() {
+        return Err(
+            "this host has no CA certificates: install them, or set ssl.truststore.location"
+                .to_owned(),
+        );
+    }
+    let verifier = Arc::new(Servers {
+        trust: Trust::new(trusted)?,
+        own: own.into_iter().next(),
+        checks_host: settings.checks_host,
+    });
+    let builder = builder
+        .dangerous()
+        .with_custom_certificate_verifier(verifier);
+    Ok(match &settings.identity {
+        Some(store) => builder.with_client_cert_resolver(Arc::new(Identities::read(store)?)),
+        None => builder.with_no_client_auth(),
+    })
+}
+
+/// Tries in memory whether a node with these settings could connect to a listener on this host.
+pub fn shake_hands(client: &PeerTls, host: &str, server: Arc<ServerConfig>) -> io::Result<()> {
+    exchange(client_session(client, host)?, server)
+}
+
+/// Passes the messages of a handshake back and forth.
+fn exchange(client: ClientConnection, server: Arc<ServerConfig>) -> io::Result<()> {
+    let mut from = Connection::from(client);
+    let mut to = Connection::from(ServerConnection::new(server).map_err(Fault)?);
+    while from.wants_write() || to.wants_write() {
+        let mut bytes = Vec::new();
+        while from.wants_write() {
+            from.write_tls(&mut bytes)?;
+        }
+        let mut rest = &bytes[..];
+        while !rest.is_empty() && to.read_tls(&mut rest)? > 0 {
+            to.process_new_packets().map_err(Fault)?;
+        }
+        std::mem::swap(&mut from, &mut to);
+    }
+    Ok(())
+}
+
+/// The certificate that belongs to the first usable key of a keystore.
+pub fn own_certificate(store: &Keystore) -> Result<Vec<u8>, String> {
+    Ok(Identities::read(store)?.first_certificate())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,145 @@
+//! Reads keystores and truststores. Each error names its file.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use crate::certificates::{self, Store};
+use crate::limits::KEYSTORE_BYTES_MAX;
+use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
+use crate::metadata::config::{Keystore, Place};
+use crate::sasl::Secret;
+use crate::variables::Variables;
+
+/// The files in which Debian, Red Hat, SUSE and Alpine keep their CA certificates.
+const SYSTEM_FILES: [&str; 4] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+];
+
+/// The certificates of a truststore.
+pub(super) struct Trusted {
+    /// Where they are, for messages.
+    pub name: String,
+    pub entries: Vec<Vec<u8>>,
+}
+
+/// The keys of a keystore, each with its chain.
+pub(super) fn identities(store: &Keystore) -> Result<Vec<Store>, String> {
+    let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
+    open(store, KEYS, |bytes| {
+        certificates::read_identities(bytes, &store.password.0, key_password)
+    })
+}
+
+/// All certificates of a keystore, beginning with that of its first key.
+pub(super) fn certificates(store: &Keystore) -> Result<Vec<Vec<u8>>, String> {
+    let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
+    let read = open(store, KEYS, |bytes| {
+        certificates::read(bytes, &store.password.0, key_password)
+    });
+    Ok(read?.certificates)
+}
+
+/// The entries are empty only for the default of a host without CA certificates.
+pub(super) fn trusted(store: &Keystore) -> Result<Trusted, String> {
+    let store = if is_default(store) {
+        default()
+    } else {
+        Some(store.clone())
+    };
+    let Some(store) = store else {
+        return Ok(Trusted {
+            name: "this host, which has no CA certificates".to_owned(),
+            entries: Vec::new(),
+        });
+    };
+    let entries = open(&store, TRUST, |bytes| {
+        let entries = Some(certificates::read_trusted(bytes, &store.password.0)?);
+        let entries = entries.filter(|it| !it.is_empty());
+        entries.ok_or_else(|| "it has no certificate: add the certificate of your CA".to_owned())
+    })?;
+    Ok(Trusted {
+        name: name(&store, TRUST),
+        entries,
+    })
+}
+
+/// Says whom a listener lets in if its settings name no truststore.
+pub(super) fn default_warning(store: &Keystore) -> Option<String> {
+    let who = || match default() {
+        Some(store) => format!(
+            "every client with a certificate from an authority in {} gets in",
+            name(&store, TRUST)
+        ),
+        None => "every certificate is refused".to_owned(),
+    };
+    is_default(store).then(|| {
+        format!(
+            "ssl.client.auth has no truststore, so {}: set ssl.truststore.location",
+            who()
+        )
+    })
+}
+
+fn is_default(store: &Keystore) -> bool {
+    matches!(&store.place, Place::File(path) if path == SYSTEM_AUTHORITIES)
+}
+
+/// The truststore where the settings name none: the one that Kafka's JVM would get, or else that of the operating system.
+fn default() -> Option<Keystore> {
+    let variables = Variables::of_process();
+    let java = variables.java();
+    let store = |path: &str, password: &str| Keystore {
+        place: Place::File(path.to_owned()),
+        password: Secret(password.to_owned()),
+        key_password: None,
+    };
+    if let Some(path) = java.get("javax.net.ssl.trustStore") {
+        return Some(store(
+            path,
+            java.get("javax.net.ssl.trustStorePassword")
+                .unwrap_or_default(),
+        ));
+    }
+    let usual = SYSTEM_FILES
+        .into_iter()
+        .find(|file| Path::new(file).exists());
+    Some(store(variables.get("SSL_CERT_FILE").or(usual)?, ""))
+}
+
+/// The settings with the PEM of a keystore, and of a truststore.
+pub(super) const KEYS: &str = "ssl.keystore.key and ssl.keystore.certificate.chain";
+const TRUST: &str = "ssl.truststore.certificates";
+
+/// The file of a store, or else these settings.
+pub(super) fn name(store: &Keystore, settings: &str) -> String {
+    match &store.place {
+        Place::File(path) => path.clone(),
+        Place::Text(_) => format!("the PEM in {settings}"),
+    }
+}
+
+fn open<T>(
+    store: &Keystore,
+    settings: &str,
+    read: impl Fn(&[u8]) -> Result<T, String>,
+) -> Result<T, String> {
+    let mut bytes = Vec::new();
+    match &store.place {
+        Place::Text(text) => bytes.extend(text.0.as_bytes()),
+        Place::File(path) => {
+            // One more byte shows that the file is too large.
+            let file = File::open(path).map(|it| it.take(KEYSTORE_BYTES_MAX as u64 + 1));
+            file.and_then(|mut it| it.read_to_end(&mut bytes))
+                .map_err(|why| {
+                    format!(
+                        "cannot read {path}: {why}; check the path, and the rights of this user"
+                    )
+                })?;
+        }
+    }
+    read(&bytes).map_err(|why| format!("{}: {why}", name(store, settings)))
+}
