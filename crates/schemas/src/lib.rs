@@ -196,14 +196,6 @@ impl Schema {
         Ok(in_all)
     }
 
-    /// Builds the codec that the first record would build. An error is kept for that record.
-    #[doc(hidden)]
-    pub fn prepare_codec(&self) {
-        if let Parsed::Avro(schema) = &self.parsed {
-            schema.prepare_codec();
-        }
-    }
-
     /// The bytes of memory that it keeps alive, also after its first records. It is a rough upper estimate, and walks the schema.
     pub fn weight(&self) -> usize {
         size_of::<Schema>()

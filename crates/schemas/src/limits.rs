@@ -20,7 +20,7 @@ pub const ALL_NAMES_BYTES_MAX: usize = 16 << 20;
 /// The stack that a thread needs for schemas and values of that depth, also in a build without optimization.
 pub const STACK_BYTES: usize = 16 << 20;
 
-/// The memory for one decoded value. An item takes about 60 bytes, even if it has none in the record.
+/// The memory for one decoded Protobuf message or one encoded Avro record. Empty items and defaults make both larger than their input.
 pub const VALUE_BYTES_MAX: usize = 64 << 20;
 
 /// The statements of a Protobuf schema and its references. Each takes some kilobytes while it is read.

@@ -83,7 +83,7 @@ impl Job {
             Job::Convert(schema, format) => encode(&schema.parse()?.in_format(format)?),
             Job::Name(schema) => encode(&schema.parse()?.name()),
             Job::Compare(comparison) => encode(&comparison.run()?),
-            Job::Compile(schema) => encode(&schema.parse().map(|it| it.prepare_codec())),
+            Job::Compile(schema) => encode(&schema.parse().map(drop)),
         }
     }
 }

@@ -1,51 +1,80 @@
-//! Turns a record into JSON, or only checks it.
+//! Turns a record into JSON, or only validates it. Neither builds the values in memory.
 
+use std::collections::BTreeMap;
 use std::fmt::{Debug, Write};
 
-use apache_avro::types::Value;
-
-use super::codec::Codec;
+use super::binary::Reader;
 use super::print::special;
 use super::{Avro, Kind, TypeId};
 use crate::json::{Json, write_comma, write_key, write_string};
-use crate::limits::{Budget, beyond_room};
-use crate::{Result, Style, hex, invalid};
+use crate::limits::{Budget, beyond_room, deeper};
+use crate::{Result, Style, hex};
+
+const BRANCHES: &str = "union branches";
+const SYMBOLS: &str = "enum symbols";
 
 impl Avro {
     pub(crate) fn decode(&self, bytes: &[u8], style: Style, room: usize) -> Result<String> {
-        let codec = self.codec()?;
         let mut printer = Printer {
             schema: self,
-            codec,
             style,
             room,
             out: String::new(),
             trials: Budget::for_values(bytes.len()),
         };
-        printer.value(self.root, &codec.read(bytes)?)?;
+        let mut reader = Reader(bytes);
+        printer.value(self.root, &mut reader, 0)?;
+        reader.finish()?;
         Ok(printer.out)
     }
 
     pub(crate) fn check(&self, bytes: &[u8], budget: &mut Budget) -> Result<()> {
-        budget.spend(bytes.len() / 256 + count(&self.codec()?.read(bytes)?))
+        budget.spend(bytes.len() / 256)?;
+        let mut reader = Reader(bytes);
+        self.skip(self.root, &mut reader, budget, 0)?;
+        reader.finish()
     }
-}
 
-/// The work that a value has been, which its bytes do not tell.
-fn count(value: &Value) -> usize {
-    1 + match value {
-        Value::Array(items) => items.iter().map(count).sum(),
-        Value::Map(entries) => entries.values().map(count).sum(),
-        Value::Record(fields) => fields.iter().map(|it| count(&it.1)).sum(),
-        Value::Union(_, value) => count(value),
-        _ => 0,
+    fn skip(
+        &self,
+        id: TypeId,
+        reader: &mut Reader<'_>,
+        budget: &mut Budget,
+        depth: usize,
+    ) -> Result<()> {
+        budget.spend(1)?;
+        let depth = deeper(depth)?;
+        match &self.types[id].kind {
+            Kind::Null => Ok(()),
+            Kind::Boolean => reader.boolean().map(drop),
+            Kind::Int => reader.int().map(drop),
+            Kind::Long => reader.long().map(drop),
+            Kind::Float => reader.fixed(size_of::<f32>()).map(drop),
+            Kind::Double => reader.fixed(size_of::<f64>()).map(drop),
+            Kind::Bytes => reader.bytes().map(drop),
+            Kind::String => reader.string().map(drop),
+            Kind::Fixed(size) => reader.fixed(*size).map(drop),
+            Kind::Enum { symbols, .. } => reader.index(symbols.len(), SYMBOLS).map(drop),
+            Kind::Array(of) => reader.items(|reader| self.skip(*of, reader, budget, depth)),
+            Kind::Map(of) => reader.items(|reader| {
+                reader.string()?;
+                self.skip(*of, reader, budget, depth)
+            }),
+            Kind::Union(branches) => {
+                let branch = branches[reader.index(branches.len(), BRANCHES)?];
+                self.skip(branch, reader, budget, depth)
+            }
+            Kind::Record { fields, .. } => fields
+                .values()
+                .try_for_each(|field| self.skip(field.of, reader, budget, depth)),
+        }
     }
 }
 
 struct Printer<'a> {
     schema: &'a Avro,
-    codec: &'a Codec,
     style: Style,
+    /// The limit of the output. Each value prints something, so this also limits the work.
     room: usize,
     out: String,
     /// For finding out which unions can do without the name of their branch. After that, all get it.
@@ -53,71 +82,45 @@ struct Printer<'a> {
 }
 
 impl Printer<'_> {
-    /// The reader has bounded the depth.
-    fn value(&mut self, id: TypeId, value: &Value) -> Result<()> {
-        match (&self.schema.types[id].kind, value) {
-            (Kind::Array(of), Value::Array(items)) => {
-                self.out.push('[');
-                for item in items {
-                    write_comma(&mut self.out);
-                    self.value(*of, item)?;
-                }
-                self.out.push(']');
+    fn value(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
+        let depth = deeper(depth)?;
+        match &self.schema.types[id].kind {
+            Kind::Null => self.out.push_str("null"),
+            Kind::Boolean => _ = write!(self.out, "{}", reader.boolean()?),
+            Kind::Int => self.whole(id, reader.int()?.into()),
+            Kind::Long => self.whole(id, reader.long()?),
+            Kind::Float => {
+                let number = f32::from_le_bytes(reader.array()?);
+                self.float(number.into(), &number);
             }
-            (Kind::Map(of), Value::Map(entries)) => {
-                let mut entries = Vec::from_iter(
-                    entries
-                        .iter()
-                        .map(|(key, value)| (key.as_str(), *of, value)),
-                );
-                entries.sort_unstable_by_key(|it| it.0);
-                self.object(&mut entries.into_iter())?;
+            Kind::Double => {
+                let number = f64::from_le_bytes(reader.array()?);
+                self.float(number, &number);
             }
-            (Kind::Record { fields, .. }, Value::Record(values)) => {
-                self.object(
-                    &mut fields
-                        .iter()
-                        .zip(values)
-                        .map(|((name, field), value)| (name.as_str(), field.of, &value.1)),
-                )?;
-            }
-            (Kind::Union(branches), Value::Union(at, value))
-                if let Some(&branch) = branches.get(*at as usize) =>
-            {
-                let label = self.schema.types[branch].label();
-                if matches!(**value, Value::Null) {
-                    self.value(branch, value)?;
-                } else if self.style == Style::Standard {
-                    self.object(&mut [(label, branch, &**value)].into_iter())?;
-                } else {
-                    let begin = self.out.len();
-                    self.value(branch, value)?;
-                    if self.schema.has_rivals(branches) && !self.chooses(id, *at, begin) {
-                        let mut key = "{".to_owned();
-                        write_key(label, &mut key);
-                        self.out.insert_str(begin, &key);
-                        self.out.push('}');
-                    }
-                }
-            }
-            (Kind::Enum { symbols, .. }, Value::Enum(at, _))
-                if let Some(symbol) = symbols.get_index(*at as usize) =>
-            {
+            Kind::Bytes => self.bytes(id, reader.bytes()?),
+            Kind::String => write_string(reader.string()?, &mut self.out),
+            Kind::Fixed(size) => self.bytes(id, reader.fixed(*size)?),
+            Kind::Enum { symbols, .. } => {
+                let symbol = &symbols[reader.index(symbols.len(), SYMBOLS)?];
                 write_string(symbol, &mut self.out);
             }
-            (_, Value::Null) => self.out.push_str("null"),
-            (_, Value::Boolean(value)) => _ = write!(self.out, "{value}"),
-            (_, Value::Int(number)) => self.whole(id, (*number).into()),
-            (_, Value::Long(number)) => self.whole(id, *number),
-            (_, Value::Float(number)) => self.float((*number).into(), number),
-            (_, Value::Double(number)) => self.float(*number, number),
-            (_, Value::String(text)) => write_string(text, &mut self.out),
-            (_, Value::Bytes(bytes) | Value::Fixed(_, bytes)) => self.bytes(id, bytes),
-            _ => {
-                return Err(invalid(format_args!(
-                    "a value does not fit the type {}",
-                    self.schema.describe(id)
-                )));
+            Kind::Array(of) => {
+                self.out.push('[');
+                reader.items(|reader| {
+                    write_comma(&mut self.out);
+                    self.value(*of, reader, depth)
+                })?;
+                self.out.push(']');
+            }
+            Kind::Map(of) => self.map(*of, reader, depth)?,
+            Kind::Union(branches) => self.union(id, branches, reader, depth)?,
+            Kind::Record { fields, .. } => {
+                self.out.push('{');
+                for (name, field) in fields {
+                    write_key(name, &mut self.out);
+                    self.value(field.of, reader, depth)?;
+                }
+                self.out.push('}');
             }
         }
         if self.out.len() > self.room {
@@ -126,29 +129,70 @@ impl Printer<'_> {
         Ok(())
     }
 
-    /// True if the text from `begin` on would be encoded as this branch of the union.
-    fn chooses(&mut self, union: TypeId, branch: u32, begin: usize) -> bool {
-        let text = &self.out[begin..];
-        if self.trials.spend(1 + text.len() / 16).is_err() {
-            return false;
-        }
-        let datum = Json::parse(text)
-            .and_then(|it| self.schema.datum(union, &it, self.style, &mut self.trials));
-        matches!(datum, Ok(Value::Union(at, _)) if at == branch)
-    }
-
-    fn object(&mut self, members: &mut dyn Iterator<Item = (&str, TypeId, &Value)>) -> Result<()> {
+    /// Prints the entries sorted by key. As in Java, the last value of a repeated key wins.
+    fn map(&mut self, of: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
+        let begin = self.out.len();
+        let mut entries = BTreeMap::new();
         self.out.push('{');
-        for (key, id, value) in members {
+        reader.items(|reader| {
+            let key = reader.string()?;
             write_key(key, &mut self.out);
-            self.value(id, value)?;
+            let value_begin = self.out.len();
+            self.value(of, reader, depth)?;
+            entries.insert(key, value_begin - begin..self.out.len() - begin);
+            Ok(())
+        })?;
+        let unsorted = self.out.split_off(begin);
+        self.out.push('{');
+        for (key, value) in entries {
+            write_key(key, &mut self.out);
+            self.out.push_str(&unsorted[value]);
         }
         self.out.push('}');
         Ok(())
     }
 
+    fn union(
+        &mut self,
+        id: TypeId,
+        branches: &[TypeId],
+        reader: &mut Reader<'_>,
+        depth: usize,
+    ) -> Result<()> {
+        let index = reader.index(branches.len(), BRANCHES)?;
+        let branch = &self.schema.types[branches[index]];
+        let begin = self.out.len();
+        self.value(branches[index], reader, depth)?;
+        let needs_label = branch.kind != Kind::Null
+            && (self.style == Style::Standard
+                || self.schema.has_rivals(branches) && !self.chooses(id, index, begin));
+        if needs_label {
+            let mut key = "{".to_owned();
+            write_key(branch.label(), &mut key);
+            self.out.insert_str(begin, &key);
+            self.out.push('}');
+        }
+        Ok(())
+    }
+
+    /// True if the text from `begin` on would be encoded as this branch of the union.
+    fn chooses(&mut self, union: TypeId, branch: usize, begin: usize) -> bool {
+        let text = &self.out[begin..];
+        if self.trials.spend(1 + text.len() / 16).is_err() {
+            return false;
+        }
+        let mut encoded = Vec::new();
+        let is_valid = Json::parse(text)
+            .and_then(|it| {
+                self.schema
+                    .encode_as(union, &it, self.style, &mut self.trials, &mut encoded)
+            })
+            .is_ok();
+        is_valid && Reader(&encoded).long() == Ok(branch as i64)
+    }
+
     fn whole(&mut self, id: TypeId, number: i64) {
-        let logical = self.codec.logical[id].filter(|_| self.style == Style::Readable);
+        let logical = self.schema.logical[id].filter(|_| self.style == Style::Readable);
         match logical.and_then(|it| it.of_number(number)) {
             Some(text) => write_string(&text, &mut self.out),
             None => _ = write!(self.out, "{number}"),
@@ -165,7 +209,7 @@ impl Printer<'_> {
 
     fn bytes(&mut self, id: TypeId, bytes: &[u8]) {
         let text = match self.style {
-            Style::Readable => self.codec.logical[id]
+            Style::Readable => self.schema.logical[id]
                 .and_then(|it| it.of_bytes(bytes))
                 .unwrap_or_else(|| hex(bytes)),
             Style::Standard => bytes.iter().copied().map(char::from).collect(),

@@ -1,8 +1,6 @@
 //! Turns JSON into a record. A union takes its value bare or with the name of its branch, and missing fields get their defaults.
 
-use apache_avro::types::Value;
-
-use super::codec::{Codec, field_name, symbol_name};
+use super::binary::{write_bytes, write_len, write_long};
 use super::logical::Logical;
 use super::print::java_double;
 use super::{Avro, Kind, TypeId, split};
@@ -18,26 +16,28 @@ impl Avro {
         budget: &mut Budget,
         bytes: &mut Vec<u8>,
     ) -> Result<()> {
-        let datum = self.datum(self.root, value, style, budget)?;
-        self.codec()?.write(&datum, bytes)
+        self.encode_as(self.root, value, style, budget, bytes)
     }
 
-    pub(super) fn datum(
+    pub(super) fn encode_as(
         &self,
         id: TypeId,
         value: &Json,
         style: Style,
         budget: &mut Budget,
-    ) -> Result<Value> {
-        Encoder {
+        out: &mut Vec<u8>,
+    ) -> Result<()> {
+        let begin = out.len();
+        let mut encoder = Encoder {
             schema: self,
-            codec: self.codec()?,
             style,
             is_default: false,
-            weight: 0,
             budget,
-        }
-        .datum(id, value, 0)
+            out,
+        };
+        encoder
+            .datum(id, value, 0)
+            .inspect_err(|_| out.truncate(begin))
     }
 
     /// True if a union has several branches besides null. Only then can a value need the name of its branch.
@@ -49,63 +49,63 @@ impl Avro {
     }
 }
 
-/// The memory for the name of a field or a key, without its text.
-const NAME_BYTES: usize = 56;
-
 struct Encoder<'a, 'b> {
     schema: &'a Avro,
-    codec: &'a Codec,
     style: Style,
     /// True within the default of a field.
     is_default: bool,
-    /// The memory of the values so far. Defaults take it without any bytes in the JSON.
-    weight: usize,
     budget: &'b mut Budget,
+    out: &'b mut Vec<u8>,
 }
 
 impl<'a> Encoder<'a, '_> {
-    fn datum(&mut self, id: TypeId, value: &'a Json, depth: usize) -> Result<Value> {
+    fn datum(&mut self, id: TypeId, value: &'a Json, depth: usize) -> Result<()> {
         let len = value.as_str().map_or(0, str::len);
         self.budget
-            .spend(1 + len / 16 + self.codec.logical[id].map_or(0, |it| it.steps(len)))?;
-        self.weight += size_of::<Value>() + len;
-        if self.weight > VALUE_BYTES_MAX {
+            .spend(1 + len / 16 + self.schema.logical[id].map_or(0, |it| it.steps(len)))?;
+        // Defaults add to the output without any bytes in the JSON.
+        if self.out.len() + len > VALUE_BYTES_MAX {
             return Err(beyond_memory());
         }
         let depth = deeper(depth)?;
-        let datum = match (&self.schema.types[id].kind, value) {
-            (Kind::Union(branches), _) => return self.branch(id, branches, value, depth),
+        match (&self.schema.types[id].kind, value) {
+            (Kind::Union(branches), _) => self.branch(id, branches, value, depth),
             (Kind::Array(of), Json::Array(items)) => {
-                let item = |(at, it)| {
-                    self.datum(*of, it, depth)
+                self.block(items.iter().enumerate(), |this, (at, item)| {
+                    this.datum(*of, item, depth)
                         .map_err(|why| why.within(format_args!("item {at}")))
-                };
-                Some(Value::Array(
-                    items.iter().enumerate().map(item).collect::<Result<_>>()?,
-                ))
+                })
             }
             (Kind::Map(of), Json::Object(entries)) => {
-                let entry = |(key, it): (&'a String, _)| {
-                    self.budget.spend(key.len() / 16)?;
-                    self.weight += NAME_BYTES + key.len();
-                    Ok((
-                        key.clone(),
-                        self.datum(*of, it, depth)
-                            .map_err(|why| why.within(short(key)))?,
-                    ))
-                };
-                Some(Value::Map(
-                    entries.iter().map(entry).collect::<Result<_>>()?,
-                ))
+                self.block(entries.iter(), |this, (key, entry)| {
+                    this.budget.spend(key.len() / 16)?;
+                    write_bytes(key.as_bytes(), this.out);
+                    this.datum(*of, entry, depth)
+                        .map_err(|why| why.within(short(key)))
+                })
             }
-            (Kind::Record { .. }, Json::Object(given)) => Some(self.record(id, given, depth)?),
-            _ => self.scalar(id, value),
-        };
-        datum.ok_or_else(|| self.misfit(id, value))
+            (Kind::Record { .. }, Json::Object(given)) => self.record(id, given, depth),
+            _ => self.scalar(id, value).ok_or_else(|| self.misfit(id, value)),
+        }
     }
 
-    fn scalar(&self, id: TypeId, value: &'a Json) -> Option<Value> {
-        let (kind, logical) = (&self.schema.types[id].kind, self.codec.logical[id]);
+    /// Writes the items of an array or a map as one block, followed by the empty block that ends the collection.
+    fn block<T>(
+        &mut self,
+        mut items: impl ExactSizeIterator<Item = T>,
+        mut write: impl FnMut(&mut Self, T) -> Result<()>,
+    ) -> Result<()> {
+        if items.len() > 0 {
+            write_len(items.len(), self.out);
+        }
+        items.try_for_each(|item| write(self, item))?;
+        write_len(0, self.out);
+        Ok(())
+    }
+
+    /// Returns `None` if the value does not fit the type.
+    fn scalar(&mut self, id: TypeId, value: &'a Json) -> Option<()> {
+        let logical = self.schema.logical[id];
         let whole = || {
             value
                 .number::<i64>()
@@ -119,31 +119,33 @@ impl<'a> Encoder<'a, '_> {
             Json::String(text) if text.ends_with(char::is_alphabetic) => java_double(text),
             _ => None,
         };
-        Some(match (kind, value) {
-            (Kind::Null, Json::Null) => Value::Null,
-            (Kind::Boolean, Json::Bool(value)) => Value::Boolean(*value),
-            (Kind::Int, _) => Value::Int(whole()?.try_into().ok()?),
-            (Kind::Long, _) => Value::Long(whole()?),
-            (Kind::Float, _) => Value::Float(float(value.number::<f32>().map(f64::from))? as f32),
-            (Kind::Double, _) => Value::Double(float(value.number())?),
-            (Kind::String, Json::String(text)) => Value::String(text.clone()),
-            (Kind::Enum { symbols, .. }, Json::String(text)) => {
-                let at = symbols.get_index_of(text)?;
-                Value::Enum(at as u32, symbol_name(at))
+        match (&self.schema.types[id].kind, value) {
+            (Kind::Null, Json::Null) => {}
+            (Kind::Boolean, Json::Bool(value)) => self.out.push(u8::from(*value)),
+            (Kind::Int, _) => write_long(i32::try_from(whole()?).ok()?.into(), self.out),
+            (Kind::Long, _) => write_long(whole()?, self.out),
+            (Kind::Float, _) => {
+                let number = float(value.number::<f32>().map(f64::from))? as f32;
+                self.out.extend(number.to_le_bytes());
             }
-            (Kind::Bytes, _) => Value::Bytes(self.bytes(id, value, None)?),
-            (Kind::Fixed(size), _) => Value::Fixed(
-                *size,
-                self.bytes(id, value, Some(*size))
-                    .filter(|it| it.len() == *size)?,
-            ),
+            (Kind::Double, _) => self.out.extend(float(value.number())?.to_le_bytes()),
+            (Kind::String, Json::String(text)) => write_bytes(text.as_bytes(), self.out),
+            (Kind::Enum { symbols, .. }, Json::String(text)) => {
+                write_len(symbols.get_index_of(text)?, self.out)
+            }
+            (Kind::Bytes, _) => write_bytes(&self.bytes(id, value, None)?, self.out),
+            (Kind::Fixed(size), _) => {
+                let bytes = self.bytes(id, value, Some(*size));
+                self.out.extend(bytes.filter(|it| it.len() == *size)?);
+            }
             _ => return None,
-        })
+        }
+        Some(())
     }
 
     fn bytes(&self, id: TypeId, value: &Json, size: Option<usize>) -> Option<Vec<u8>> {
         match (
-            self.codec.logical[id].filter(|it| it.has_bytes()),
+            self.schema.logical[id].filter(|it| it.has_bytes()),
             value,
             self.style,
         ) {
@@ -159,7 +161,7 @@ impl<'a> Encoder<'a, '_> {
         }
     }
 
-    fn record(&mut self, id: TypeId, given: &'a Object, depth: usize) -> Result<Value> {
+    fn record(&mut self, id: TypeId, given: &'a Object, depth: usize) -> Result<()> {
         let record = &self.schema.types[id];
         let Kind::Record { fields, .. } = &record.kind else {
             return Err(invalid("not a record"));
@@ -173,10 +175,8 @@ impl<'a> Encoder<'a, '_> {
                 short(unknown)
             )));
         }
-        let mut entries = Vec::with_capacity(given.len());
         for (name, field) in fields {
             self.budget.spend(1 + name.len() / 64)?;
-            self.weight += NAME_BYTES;
             let datum = match (given.get(name), &field.default) {
                 (Some(value), _) => self.datum(field.of, value, depth),
                 (None, Some(default)) => {
@@ -189,12 +189,9 @@ impl<'a> Encoder<'a, '_> {
                 }
                 (None, None) => Err(invalid("the field is missing, and has no default")),
             };
-            entries.push((
-                field_name(entries.len()),
-                datum.map_err(|why| why.within(name))?,
-            ));
+            datum.map_err(|why| why.within(name))?;
         }
-        Ok(Value::Record(entries))
+        Ok(())
     }
 
     fn branch(
@@ -203,7 +200,7 @@ impl<'a> Encoder<'a, '_> {
         branches: &[TypeId],
         value: &'a Json,
         depth: usize,
-    ) -> Result<Value> {
+    ) -> Result<()> {
         self.budget.spend(branches.len() / 4)?;
         let types = &self.schema.types;
         let wrapped = value
@@ -234,15 +231,17 @@ impl<'a> Encoder<'a, '_> {
         } else {
             (None, named)
         };
-        let (mut failure, weight) = (None, self.weight);
+        let mut failure = None;
+        let begin = self.out.len();
         for (at, value) in first
             .into_iter()
             .chain(bare.into_iter().map(|at| (at, value)))
             .chain(last)
         {
-            self.weight = weight;
+            self.out.truncate(begin);
+            write_len(at, self.out);
             match self.datum(branches[at], value, depth) {
-                Ok(datum) => return Ok(Value::Union(at as u32, Box::new(datum))),
+                Ok(()) => return Ok(()),
                 Err(limit @ Error::TooLarge(_)) => return Err(limit),
                 Err(why) if matches!(value, Json::Array(_) | Json::Object(_)) => {
                     failure = failure.or(Some(why))
@@ -255,7 +254,7 @@ impl<'a> Encoder<'a, '_> {
 
     fn misfit(&self, id: TypeId, value: &Json) -> Error {
         let it = &self.schema.types[id];
-        let form = match (&it.kind, self.codec.logical[id]) {
+        let form = match (&it.kind, self.schema.logical[id]) {
             (_, Some(Logical::Decimal { .. })) if self.style == Style::Standard => {
                 ", a decimal within its precision and scale: write it as a number, because text stands for its bytes"
             }

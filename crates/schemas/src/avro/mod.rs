@@ -1,8 +1,8 @@
 //! Avro 1.12, as its Java library reads, prints and compares it. Registries identify a schema by that library's text.
 //!
-//! The crates for Avro drop properties and reorder keys, so they only get the records ([`codec`]).
+//! The crates for Avro drop properties, reorder keys, and reject some schemas that registries hold. So none of them is used.
 
-mod codec;
+mod binary;
 mod compare;
 mod decode;
 mod encode;
@@ -12,11 +12,8 @@ mod print;
 #[cfg(test)]
 mod tests;
 
-use std::sync::OnceLock;
-
 use indexmap::{IndexMap, IndexSet};
 
-use crate::Result;
 use crate::json::{Json, Object, weight_of_members};
 
 pub(crate) struct Avro {
@@ -24,7 +21,8 @@ pub(crate) struct Avro {
     root: TypeId,
     /// The types before this one come from references.
     own_from: TypeId,
-    codec: OnceLock<Result<codec::Codec>>,
+    /// The logical type of each type.
+    logical: Vec<Option<logical::Logical>>,
 }
 
 /// An index into [`Avro::types`].
@@ -142,15 +140,14 @@ impl Avro {
     }
 
     pub(crate) fn weight(&self) -> usize {
-        // Each with its allocations, and with its twin in the codec.
+        // Upper estimates, each including its allocations.
         const TYPE_BYTES: usize = 512;
         const NAMED_BYTES: usize = 1536;
         const FIELD_BYTES: usize = 768;
         const TEXT_BYTES: usize = 160;
-        const CODEC_BYTES: usize = 2048;
         let text = |it: &String| TEXT_BYTES + it.len();
         let texts = |all: &IndexSet<String>| all.iter().map(text).sum::<usize>();
-        let mut bytes = CODEC_BYTES;
+        let mut bytes = 0;
         for it in &self.types {
             bytes += TYPE_BYTES + 2 * weight_of_members(&it.properties);
             if let Some(name) = &it.name {

@@ -4,10 +4,10 @@
 //! need further versions.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::OnceLock;
 
 use indexmap::{IndexMap, IndexSet};
 
+use super::logical::Logical;
 use super::{Avro, Field, Kind, Name, Type, TypeId, split};
 use crate::json::{Json, Object};
 use crate::limits::{ALL_NAMES_BYTES_MAX, check_name_length};
@@ -40,10 +40,10 @@ impl Avro {
         parser.own_from = own_from;
         let root = parser.document(text)?;
         Ok(Avro {
+            logical: parser.types.iter().map(Logical::of).collect(),
             types: parser.types,
             root,
             own_from,
-            codec: OnceLock::new(),
         })
     }
 }

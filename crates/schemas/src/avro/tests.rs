@@ -199,6 +199,68 @@ fn values_have_two_styles() {
 }
 
 #[test]
+fn collections_may_have_several_blocks_and_maps_are_sorted() {
+    let numbers = Avro.of("{'type':'array','items':'int'}");
+    assert_eq!(
+        numbers
+            .read(b"\x02\x02\x03\x04\x04\x06\0", Readable)
+            .unwrap(),
+        "[1,2,3]"
+    );
+    assert_eq!(numbers.write("[]", Readable).unwrap(), [0]);
+    let maps = Avro.of("{'type':'map','values':{'type':'map','values':'int'}}");
+    let repeated = b"\x06\x02b\0\x02a\0\x02b\x04\x02y\x02\x02x\x04\0\0";
+    assert_eq!(
+        maps.read(repeated, Readable).unwrap(),
+        "{'a':{},'b':{'x':2,'y':1}}"
+    );
+}
+
+#[test]
+fn malformed_records_name_their_defect() {
+    for (kind, bytes, reason) in [
+        ("'boolean'", &b"\x02"[..], "2 does not fit the type boolean"),
+        (
+            "'int'",
+            b"\x80\x80\x80\x80\x10",
+            "2147483648 does not fit the type int",
+        ),
+        (
+            "'long'",
+            b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01",
+            "more than 64 bits",
+        ),
+        ("'double'", b"\0\0\0\0", "the bytes end early"),
+        ("'bytes'", b"\x01", "a length is negative"),
+        ("'bytes'", b"\xfe\xff\xff\xff\x7fa", "the bytes end early"),
+        ("'string'", b"\x02\xff", "not UTF-8"),
+        (
+            "{'type':'map','values':'null'}",
+            b"\x02\x02\xff\0",
+            "not UTF-8",
+        ),
+        (
+            "{'type':'array','items':'null'}",
+            b"\x02",
+            "the bytes end early",
+        ),
+        (
+            "['null','int']",
+            b"\x04",
+            "the index 2 is not one of 2 union branches",
+        ),
+        (
+            "{'type':'enum','name':'E','symbols':['A']}",
+            b"\x01",
+            "the index -1 is not one of 1 enum symbols",
+        ),
+        (&field("['null','R']"), &[2; 200], "levels deep"),
+    ] {
+        assert_refused(Avro.of(kind).read(bytes, Readable), reason);
+    }
+}
+
+#[test]
 fn a_union_keeps_its_value_and_its_branch() {
     let named = |name: &str| field("'int'").replace('R', name);
     let events = format!("[{},{}]", named("Created"), named("Deleted"));
@@ -272,10 +334,7 @@ fn defaults_count_as_memory_but_not_against_the_record() {
 #[test]
 fn small_inputs_cannot_ask_for_endless_work() {
     let nulls = Avro.of("{'type':'array','items':'null'}");
-    assert_refused(
-        nulls.read(b"\xfe\xff\xff\x7f\0", Readable),
-        "bytes of memory",
-    );
+    assert_refused(nulls.read(b"\xfe\xff\xff\x7f\0", Readable), "steps");
     assert_refused(nulls.read(b"\xfe\xff\x0f\0", Readable), "steps");
     assert_refused(
         nulls.read(b"\xfe\x0f\0", Readable),
