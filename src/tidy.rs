@@ -6,6 +6,7 @@ mod circles;
 mod documents;
 mod scripts;
 mod source;
+mod tooling;
 
 use source::{Named, Source};
 

@@ -4,18 +4,21 @@ on:
   pull_request:
   push:
     branches: [main]
+  # Once a week, also run the long trials, the other configurations and the instruction counts.
+  schedule:
+    - cron: "17 2 * * 6"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   checks:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 120 }}
     steps:
       - uses: actions/checkout@v4
       - name: Install Rust
@@ -27,4 +30,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       # The tests of full disks and power cuts mount file systems, which needs root.
       - name: Run the checks
-        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run
+        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }}
