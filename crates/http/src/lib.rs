@@ -7,11 +7,12 @@
 //! | connections, TLS and connection limits | [`server`] |
 //! | authentication and authorization of a request | [`gate`], [`hosts`] |
 //! | how a service reaches the brokers with its caller's credentials | [`route`] |
-//! | bodies, errors and the memory budget of the registry and the proxy | [`rest`] |
+//! | the requests and errors of the registry and the proxy | [`rest`], [`fault`] |
 #![doc(hidden)]
 #![forbid(unsafe_code)]
 
 pub mod client;
+pub mod fault;
 pub mod gate;
 pub mod health;
 mod hosts;

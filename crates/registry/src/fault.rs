@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-pub use ringlog_http::rest::fault::*;
+pub use ringlog_http::fault::*;
 
 use crate::schemas::short;
 

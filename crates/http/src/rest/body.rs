@@ -13,10 +13,10 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::{Budget, Charge, Purpose};
+use crate::fault::{self, Fault, Result};
 use crate::limits::{
     ARRIVAL_MAX, FREE_BODY_BYTES, MEMORY_WAIT_MAX, SHORTAGE_ARRIVAL_MAX, SHORTAGE_STALL_MAX,
 };
-use crate::rest::fault::{self, Fault, Result};
 
 pub struct Arriving {
     body: Incoming,

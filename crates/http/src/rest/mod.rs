@@ -3,7 +3,6 @@
 
 mod body;
 mod browsers;
-pub mod fault;
 pub mod pool;
 
 use std::convert::Infallible;
@@ -23,12 +22,12 @@ use ringlog_metadata::metrics::figure::Figure;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle};
 
+use crate::fault::{self, Fault, Result};
 use crate::gate::{Caller, Denied, Gate, challenges};
 use crate::limits::{HEAD_BYTES_MAX, HELD_BYTES_MAX};
 pub use crate::server::budget::{Budget, Charge, Purpose};
 use crate::server::{self, ConnectionLimits, HttpServer, OpenConnections, TlsMode};
 pub use body::{Arriving, Payload};
-use fault::{Fault, Result};
 
 /// Other values of `Content-Encoding` are ignored: some clients name their character set there.
 const COMPRESSIONS: [&str; 4] = ["br", "deflate", "gzip", "zstd"];

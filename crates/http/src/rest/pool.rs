@@ -5,7 +5,7 @@ use std::io;
 use tokio::runtime::{Builder, Handle};
 use tokio::task::AbortHandle;
 
-use crate::rest::fault::{self, Fault, Result};
+use crate::fault::{self, Fault, Result};
 use crate::server::runtime;
 
 /// Its threads start when they are needed, and stay. Jobs beyond their number wait in order.

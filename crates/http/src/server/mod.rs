@@ -1,5 +1,5 @@
 //! The HTTP server. It accepts connections, performs TLS handshakes, enforces the connection limits, and passes each request
-//! to a service. The admin port uses an axum router as its service, and the registry and the proxy use [`rest`](crate::rest).
+//! to a service. The admin port uses an axum router as its service, and the registry and the proxy use the module `rest`.
 //!
 //! The server adds an [`Origin`] to each request, from which the service authenticates the [`Caller`](crate::gate::Caller).
 
@@ -26,10 +26,10 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::client::AnyError;
+use crate::fault::{self, Fault};
 use crate::gate::{Gate, Origin};
 use crate::io::memory;
 use crate::limits::{ARRIVAL_MAX, EXHAUSTED_PAUSE, IDLE_MAX, STALL_MAX};
-use crate::rest::fault::{self, Fault};
 use budget::Budget;
 use connections::Activity;
 pub use connections::OpenConnections;
