@@ -11,11 +11,12 @@ mod tooling;
 use source::{Named, Source};
 
 /// The crates of bytes and state machines.
-const PURE: [&str; 10] = [
+const PURE: [&str; 11] = [
     "base",
     "protocol",
     "log",
     "auth",
+    "config",
     "metadata",
     "quorum",
     "coordinator",

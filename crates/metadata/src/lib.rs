@@ -2,7 +2,7 @@
 //!
 //! | content | module |
 //! | --- | --- |
-//! | the state, its changes, all settings | [`metadata`], [`metadata::controller`], [`metadata::config`] |
+//! | the state and its changes | [`metadata`], [`metadata::controller`] |
 //! | the records and files of Kafka's metadata log | [`kraft`] |
 //! | quotas and budgets, and what clients have used of them | [`quota`] |
 //! | who did what, from where, and with what result | [`audit`] |

@@ -1,23 +1,6 @@
 //! The bounds of this crate, and those of the crates that it uses. Each has its reason, and relations between them are checked at compile time.
 
-pub use ringlog_auth::limits::*;
-pub use ringlog_log::limits::*;
-
-/// The distance between the node ids of two cores of a broker, if cores are advertised as nodes. The broker's own id
-/// must be below it, so that cores of different brokers never share an id.
-pub const CORE_NODE_ID_STEP: i32 = 10_000;
-
-const _: () = assert!((SHARDS_MAX as i64) * (CORE_NODE_ID_STEP as i64) < i32::MAX as i64);
-
-/// The highest value of that setting. The response to such a request still fits into a frame.
-#[doc(hidden)]
-pub const REQUEST_DECODED_BYTES_SETTING_MAX: usize = 16 * REQUEST_DECODED_BYTES_MAX;
-
-/// Partitions that one request may create. A larger request is refused as a whole, before any partition is placed.
-pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
-
-/// The highest default number of partitions. One topic with its settings must fit in one metadata change.
-pub const DEFAULT_PARTITIONS_MAX: usize = PARTITIONS_PER_REQUEST_MAX - 100;
+pub use ringlog_config::limits::*;
 
 /// Producer ids in one block of the metadata log. A restart loses the rest of a block.
 pub const PRODUCER_ID_BLOCK: i64 = 1000;
@@ -107,15 +90,6 @@ pub const AUDIT_TEXT_CHARS_MAX: usize = 256;
 pub const AUDIT_REPEAT_MS: i64 = 60_000;
 pub const AUDIT_RECENT_MAX: usize = 10_000;
 
-/// The highest value of that setting. The commands read batches up to it.
-#[doc(hidden)]
-pub const STORED_INFLATED_BYTES_MAX: usize = 1 << 30;
-
-/// The largest decompressed size of a batch that a shard checks on its own core. A batch of Java's default size fits, and
-/// needs less time than the way to a blocking thread and back.
-#[doc(hidden)]
-pub const INFLATED_ON_CORE_BYTES_MAX: usize = 256 << 10;
-
 /// A budget keeps this part of its core's share, whatever the others use. Otherwise a start with too many transactional ids
 /// would leave no room for any member of a group.
 pub(crate) const BUDGET_FLOOR_DIVISOR: usize = 20;
@@ -141,9 +115,6 @@ pub const SHARE_PARTITIONS_BUDGET_BYTES: usize = 1 << 30;
 #[doc(hidden)]
 pub const RESPONSE_BYTES_DEFAULT: usize = 512 << 20;
 
-/// The highest value of that setting. The sizes are estimates, and a frame has at most 2 GiB.
-pub(crate) const RESPONSE_BYTES_MAX: usize = 1 << 30;
-
 /// A principal must leave this part of what the others have left. It is small, because all clients of a broker without logins
 /// are one principal.
 pub(crate) const BUDGET_RESERVE_DIVISOR: usize = 10;
@@ -153,18 +124,6 @@ pub(crate) const BUDGET_OVERDRAFT_FACTOR: usize = 2;
 
 /// Kafka does not start with less memory for the keys of each thread that compacts.
 pub const CLEANER_BUFFER_BYTES_MIN: i64 = 1 << 20;
-
-/// Records in one fetch of a follower, whatever `replica.fetch.response.max.bytes` is. Each core has one for each leader.
-pub const FOLLOWER_FETCH_BYTES_MAX: i32 = 64 << 20;
-
-/// How long a leader waits for new records, whatever `replica.fetch.wait.max.ms` is. This is its default.
-pub const FOLLOWER_WAIT_MS_MAX: i32 = 500;
-
-/// The time between heartbeats while the broker starts or shuts down, and waits for the controller.
-pub const HEARTBEAT_MS_IN_CHANGE: u64 = 50;
-
-/// The time limit for a connection to the provider, and for its answer, unless `sasl.login.*.timeout.ms` is set.
-pub const PROVIDER_ANSWER_MS_DEFAULT: u64 = 10_000;
 
 /// Topics on the metrics page, with five series each. Beyond that, it shows the largest ones.
 pub const METRICS_TOPICS_MAX: usize = 2_000;
@@ -219,10 +178,6 @@ pub const INPUT_WITHOUT_LINE_FEED_BYTES_MAX: usize = 4 << 20;
 #[doc(hidden)]
 pub const INPUT_NOTES_MAX: usize = 100;
 
-/// The words between the dots in the name of a listener. Nearly all names have one. Each costs a search for the setting in a name
-/// with the listener's prefix, and clients choose such names.
-pub(crate) const LISTENER_NAME_WORDS_MAX: usize = 8;
-
 /// The references to `config.providers` in one file, and the bytes of all their values. Real files have one for each password or
 /// certificate. Each reference may read a file.
 #[doc(hidden)]
@@ -234,17 +189,6 @@ pub const PROVIDED_BYTES_MAX: usize = 64 << 20;
 /// for each visitor with such a password.
 #[doc(hidden)]
 pub const REREAD_ACCOUNTS_MAX: usize = 256;
-
-/// The voters of a quorum. Each change waits for half of them, so three or five are usual.
-#[doc(hidden)]
-pub const VOTERS_MAX: usize = 15;
-
-/// The time between the heartbeats of a Ringlog broker to a Ringlog controller, and its session. A silent host is replaced within
-/// three seconds, and a few late heartbeats cost nothing.
-#[doc(hidden)]
-pub const QUICK_HEARTBEAT_MS: u64 = 250;
-#[doc(hidden)]
-pub const QUICK_SESSION_MS: i64 = 2_000;
 
 /// The listeners, the features and the data directories of one node's registration, each. Decisions compare them in pairs.
 pub(crate) const REGISTERED_ITEMS_MAX: usize = 1_000;
@@ -289,6 +233,3 @@ pub(crate) const COUNT_TOLERANCE_DIVISOR: usize = 20;
 
 /// A new preferred leader needs no copy, so this many count as one move.
 pub(crate) const LEADERS_PER_MOVE: usize = 10;
-
-/// The partitions that automatic moves copy at a time. All their throttled replicas must fit into one setting of a topic.
-pub(crate) const MOVES_MAX: i64 = 500;

@@ -8,7 +8,6 @@ mod apply;
 #[doc(hidden)]
 pub mod balance;
 mod carried;
-pub mod config;
 pub mod controller;
 mod deleted_topics;
 mod directories;
@@ -29,8 +28,6 @@ mod snapshot;
 mod spread;
 mod tokens;
 mod topic;
-#[doc(hidden)]
-pub mod topic_name;
 mod topics;
 mod update;
 #[doc(hidden)]
@@ -41,6 +38,11 @@ pub mod upgrade;
 pub mod testing;
 #[cfg(test)]
 mod tests;
+
+/// The settings of topics, groups and the broker.
+pub mod config {
+    pub use ringlog_config::*;
+}
 
 pub use apply::ApplyError;
 pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
@@ -57,6 +59,8 @@ pub use membership::{
 };
 pub use nodes::{Node, Place};
 pub use reconcile::{Change, Step, plan};
+#[doc(hidden)]
+pub use ringlog_config::topic_name;
 pub use route::{Elsewhere, Route};
 pub use tokens::{Token, Tokens, split_principal};
 pub use topic::{PartitionInfo, Standing, Topic};

@@ -81,15 +81,6 @@ pub fn remove_topic(topic_id: TopicId) -> Record {
     Record::RemoveTopic(RemoveTopicRecord { topic_id })
 }
 
-/// The settings of all these lists, which must cause no warning, or their first problem.
-#[cfg(test)]
-pub(crate) fn parse_settings(lists: &[&[(&str, &str)]]) -> Result<BrokerConfig, String> {
-    let parsed = BrokerConfig::parse(&lists.concat());
-    let (config, warnings) = parsed.map_err(|problems| problems[0].message.clone())?;
-    assert_eq!(warnings, []);
-    Ok(config)
-}
-
 #[cfg(test)]
 pub(crate) fn overrides(pairs: &[(&str, &str)]) -> std::collections::BTreeMap<String, String> {
     let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());

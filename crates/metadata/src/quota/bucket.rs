@@ -2,19 +2,10 @@
 
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 
+use super::Rate;
+
 const NS_PER_SECOND: f64 = 1e9;
 const NS_PER_MS: i64 = 1_000_000;
-
-/// How fast a bucket fills, and how much it holds.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Rate {
-    /// Tokens per second: bytes, percent of a core, partitions or connections.
-    pub per_second: f64,
-    /// The capacity of the bucket, as the time in which it fills.
-    pub burst_seconds: f64,
-    /// The content of a new bucket, in the same unit.
-    pub initial_seconds: f64,
-}
 
 /// A token bucket. Taking more tokens than it has is possible, and leaves a debt that new tokens must pay off first.
 ///

@@ -4,20 +4,12 @@ use core::net::IpAddr;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use super::{Bucket, Quota, Rate};
+use super::{Bucket, Copies, Quota, Rate};
 use crate::base::lock;
 use crate::limits::{QUOTA_BUCKET_IDLE_MS, QUOTA_BUCKETS_UNUSED_BYTES_MAX};
 
 /// The memory of a bucket, without the names in its key.
 const BUCKET_BYTES: usize = 200;
-
-/// The ways in which a broker copies partitions. Each has a limit of its own.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Copies {
-    ToFollowers,
-    FromLeaders,
-    BetweenDirectories,
-}
 
 /// Those who share a bucket.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -6,60 +6,11 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use thiserror::Error;
 
+use super::ConnectionLimits;
 use super::budget::{Budget, Charge, Payer, with_reserve};
 use super::limit::Usage;
 
 use crate::base::lock;
-
-/// The limits of the broker, or of one listener.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Limits {
-    /// `max.connections`.
-    pub open: usize,
-    /// `max.connection.creation.rate`.
-    pub new_per_second: usize,
-}
-
-impl Default for Limits {
-    /// No limits, as Kafka writes them.
-    fn default() -> Limits {
-        Limits {
-            open: i32::MAX as usize,
-            new_per_second: i32::MAX as usize,
-        }
-    }
-}
-
-/// All settings that limit connections.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct ConnectionLimits {
-    pub broker: Limits,
-    /// By the listener's name, in capitals.
-    pub listeners: BTreeMap<String, Limits>,
-    /// The listener for other brokers, unless it is the only one. Clients must not be able to stop replication.
-    pub protected: Option<String>,
-    /// `max.connections.per.ip`.
-    pub per_address: usize,
-    /// The addresses in `max.connections.per.ip.overrides`.
-    pub addresses: BTreeMap<IpAddr, usize>,
-    /// The host names in that setting.
-    pub hosts: Arc<[(String, usize)]>,
-}
-
-impl ConnectionLimits {
-    /// The limits of the broker, as they apply to the connections of a listener.
-    pub fn of_broker(&self, listener: &str) -> Limits {
-        match self.protected.as_deref() == Some(listener) {
-            true => Limits::default(),
-            false => self.broker,
-        }
-    }
-
-    /// The limits of a listener.
-    pub fn of_listener(&self, listener: &str) -> Limits {
-        self.listeners.get(listener).copied().unwrap_or_default()
-    }
-}
 
 /// The limit that a new connection would exceed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
@@ -190,6 +141,7 @@ fn count_down<K: Ord>(counts: &mut BTreeMap<K, usize>, key: &K) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::quota::Limits;
 
     fn address(text: &str) -> IpAddr {
         text.parse().unwrap()

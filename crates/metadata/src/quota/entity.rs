@@ -4,7 +4,7 @@ use core::net::IpAddr;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::BucketKey;
+use super::{BucketKey, Quota};
 use crate::base::CollectMap;
 use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::{ClientQuotaRecord, EntityData};
@@ -15,43 +15,6 @@ pub const USER: &str = "user";
 pub const CLIENT_ID: &str = "client-id";
 /// The entity type of addresses.
 pub const IP: &str = "ip";
-
-/// The quantity that a quota limits.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Quota {
-    /// Bytes of Produce requests.
-    Produce,
-    /// Bytes of Fetch responses.
-    Fetch,
-    /// The time that cores work for requests (KIP-124).
-    RequestTime,
-    /// Partitions created and deleted (KIP-599).
-    Mutations,
-    /// New connections (KIP-612).
-    Connections,
-}
-
-impl Quota {
-    /// All of them.
-    pub const ALL: [Quota; 5] = [
-        Quota::Produce,
-        Quota::Fetch,
-        Quota::RequestTime,
-        Quota::Mutations,
-        Quota::Connections,
-    ];
-
-    /// The name in Kafka's tools.
-    pub fn name(self) -> &'static str {
-        match self {
-            Quota::Produce => "producer_byte_rate",
-            Quota::Fetch => "consumer_byte_rate",
-            Quota::RequestTime => "request_percentage",
-            Quota::Mutations => "controller_mutation_rate",
-            Quota::Connections => "connection_creation_rate",
-        }
-    }
-}
 
 /// Whom a quota is for: a name for each entity type. No name means all that have no quota of their own.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]

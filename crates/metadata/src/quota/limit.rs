@@ -1,89 +1,6 @@
 //! The limits that clients can use up. Each has metrics and a warning.
 
-macro_rules! limits {
-    ($($limit:ident $label:literal, $setting:expr, $effect:literal;)*) => {
-        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-        pub enum Limit {
-            $($limit,)*
-        }
-
-        impl Limit {
-            pub const ALL: &'static [Limit] = &[$(Limit::$limit,)*];
-
-            /// Its name in metrics and in the log.
-            pub fn label(self) -> &'static str {
-                match self {
-                    $(Limit::$limit => $label,)*
-                }
-            }
-
-            /// The setting that raises it.
-            pub fn setting(self) -> Option<&'static str> {
-                match self {
-                    $(Limit::$limit => $setting,)*
-                }
-            }
-
-            /// The consequence for clients once it is reached.
-            pub fn effect(self) -> &'static str {
-                match self {
-                    $(Limit::$limit => $effect,)*
-                }
-            }
-        }
-    };
-}
-
-limits! {
-    Memory "memory", None,
-        "the kernel ends the process";
-    State "state", Some("ringlog.state.max.bytes"),
-        "new transactional ids, members and offsets are rejected";
-    TransactionalIds "transactional_ids", Some("ringlog.transactional.ids.max.bytes"),
-        "new transactional ids are rejected";
-    GroupMembers "group_members", Some("ringlog.group.members.max.bytes"),
-        "new members of groups are rejected";
-    GroupSize "group_size", Some("ringlog.group.members.max.bytes"),
-        "a large group takes no more members";
-    GroupRecord "group_record", Some("max.message.bytes of __consumer_offsets"),
-        "large subscriptions, assignments or commits are rejected";
-    GroupOffsets "group_offsets", Some("ringlog.group.offsets.max.bytes"),
-        "commits for further partitions are rejected";
-    SharePartitions "share_partitions", Some("ringlog.share.partitions.max.bytes"),
-        "share groups get no further partitions";
-    ShareSessions "share_sessions", Some("group.share.max.share.sessions"),
-        "new share consumers get no records";
-    FetchSessions "fetch_sessions", Some("max.incremental.fetch.session.cache.slots"),
-        "new consumers must name all their partitions in each fetch";
-    FetchSessionMemory "fetch_session_memory", Some("ringlog.fetch.sessions.max.bytes"),
-        "new consumers must name all their partitions in each fetch";
-    Producers "producers", Some("ringlog.partition.producers.max"),
-        "the partition forgets idle producers of the principal with the most, and stores their retries twice";
-    ProducerMemory "producer_memory", Some("ringlog.producers.max.bytes"),
-        "the fullest partitions forget their longest idle producers, whose retries can be stored twice or out of order";
-    RemoteSegments "remote_segments", Some("ringlog.remote.segments.max"),
-        "segments stay on the local disk instead of moving to remote storage";
-    Connections "connections", None,
-        "new connections are closed";
-    MaxConnections "max_connections", Some("max.connections"),
-        "new connections are closed";
-    Logins "logins", Some("ringlog.unfinished.logins.max"),
-        "the oldest unauthenticated connections of the address with the most such connections are closed";
-    LargeLogins "large_logins", None,
-        "the oldest unauthenticated connections of the address with the most bytes are closed";
-    DelayedRecords "delayed_records", Some("max.message.bytes of __share_group_state"),
-        "later records are not delivered until delayed ones are finished";
-    DelegationTokens "delegation_tokens", Some("ringlog.delegation.tokens.max"),
-        "new delegation tokens are rejected";
-    Subscriptions "client_metrics_subscriptions", Some("ringlog.client.metrics.subscriptions.max"),
-        "new subscriptions to the metrics of clients are rejected";
-    Request "request", Some("ringlog.request.decoded.max.bytes"),
-        "requests that name very many things are rejected";
-    DecompressedBatch "decompressed_batch", Some("ringlog.batch.decompressed.max.bytes"),
-        "batches that decompress to very many bytes are rejected";
-    Response "response", Some("ringlog.response.max.bytes"),
-        "large groups, offsets or transactions cannot be described";
-}
+pub use ringlog_config::limit::Limit;
 
 /// One reading of a limit.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
@@ -96,4 +13,33 @@ pub struct Usage {
     pub refusals: u64,
     /// The principal or the partition that was refused last.
     pub refused: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use ringlog_config::BrokerConfig;
+
+    use super::*;
+    use crate::limits::*;
+
+    #[test]
+    fn the_defaults_are_those_with_the_reasons() {
+        let config = BrokerConfig::default();
+        for (limit, expected) in [
+            (Limit::TransactionalIds, TRANSACTIONAL_IDS_BUDGET_BYTES),
+            (Limit::GroupMembers, GROUP_MEMBERS_BUDGET_BYTES),
+            (Limit::GroupOffsets, GROUP_OFFSETS_BUDGET_BYTES),
+            (Limit::SharePartitions, SHARE_PARTITIONS_BUDGET_BYTES),
+            (Limit::ShareSessions, config.share_sessions_max()),
+            (Limit::FetchSessionMemory, FETCH_SESSIONS_BYTES_MAX),
+            (Limit::DelegationTokens, DELEGATION_TOKENS_MAX),
+            (Limit::Subscriptions, SUBSCRIPTIONS_MAX),
+            (Limit::Logins, STRANGERS_MAX),
+            (Limit::Request, REQUEST_DECODED_BYTES_MAX),
+            (Limit::DecompressedBatch, INFLATED_BATCH_BYTES_MAX),
+            (Limit::Response, RESPONSE_BYTES_DEFAULT),
+        ] {
+            assert_eq!(config.limit(limit), expected, "{limit:?}");
+        }
+    }
 }

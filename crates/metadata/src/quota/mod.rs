@@ -15,8 +15,10 @@ pub mod limit;
 pub mod peak;
 mod strangers;
 
-pub use bucket::{Bucket, Rate};
-pub use buckets::{BucketKey, Buckets, Copies};
-pub use connections::{ConnectionCounts, ConnectionLimits, Counted, Excess, Limits};
-pub use entity::{CLIENT_ID, ClientQuotas, Entity, Filter, IP, NameFilter, Quota, USER};
+pub use bucket::Bucket;
+pub use buckets::{BucketKey, Buckets};
+pub use connections::{ConnectionCounts, Counted, Excess};
+pub use entity::{CLIENT_ID, ClientQuotas, Entity, Filter, IP, NameFilter, USER};
+pub use ringlog_config::connections::{ConnectionLimits, Limits};
+pub use ringlog_config::quota::{Copies, Quota, Rate};
 pub use strangers::Strangers;

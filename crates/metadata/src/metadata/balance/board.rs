@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use super::Wishes;
 use super::types::{
-    Broker, Goal, Move, Obstacle, Partition, Place, Plan, Rest, Topic, Wishes, pauses_writes,
+    Broker, Goal, Move, Obstacle, Partition, Place, Plan, Rest, Topic, pauses_writes,
 };
 use crate::base::{NodeId, PartitionIndex};
 use crate::limits::{DISK_SHARE_MAX, DISK_SHARE_STEP};

@@ -11,9 +11,8 @@ mod tests;
 mod types;
 
 use board::Board;
-pub use types::{
-    Broker, Goal, Move, Obstacle, Partition, Place, Plan, Rest, Topic, Wishes, pauses_writes,
-};
+pub use ringlog_config::reassign::Wishes;
+pub use types::{Broker, Goal, Move, Obstacle, Partition, Place, Plan, Rest, Topic, pauses_writes};
 
 /// The next moves. A replica on a broker that is not in `brokers` counts as one on a cordoned broker that is down.
 pub fn plan(brokers: &[Broker], topics: &[Topic<'_>], wishes: Wishes) -> Plan {

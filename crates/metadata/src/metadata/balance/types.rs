@@ -38,19 +38,6 @@ pub struct Partition<'a> {
     pub bytes: Option<u64>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Wishes {
-    /// True if replicas leave cordoned brokers.
-    pub drains: bool,
-    /// True for the goals from [`Goal::Racks`] on.
-    pub balances: bool,
-    pub replicas_min: usize,
-    /// The partitions that are copied at a time.
-    pub moves_max: usize,
-    /// The most bytes that a round copies if its moves [pause writes](pauses_writes). Such a round has no other moves.
-    pub pausing_bytes_max: u64,
-}
-
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Plan {
     /// At most one for each partition.

@@ -1,0 +1,128 @@
+//! The settings of the audit log: `ringlog.audit.*`.
+
+use super::broker::{BrokerConfig, broker_config_def};
+use super::broker_table::run_time_config_def;
+use super::group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
+use super::security::without_prefixes;
+use super::topic_table::topic_config_def;
+use crate::topic_name;
+
+const FILE: &str = "ringlog.audit.file";
+const TOPIC: &str = "ringlog.audit.topic";
+const EVENTS: &str = "ringlog.audit.events";
+
+/// The kinds of events in the audit log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum AuditKind {
+    Login,
+    Denial,
+    /// An administrative change.
+    Change,
+    Read,
+    Write,
+}
+
+impl AuditKind {
+    const ALL: [AuditKind; 5] = [
+        AuditKind::Login,
+        AuditKind::Denial,
+        AuditKind::Change,
+        AuditKind::Read,
+        AuditKind::Write,
+    ];
+
+    /// The name in lines and in the setting.
+    pub const fn name(self) -> &'static str {
+        match self {
+            AuditKind::Login => "login",
+            AuditKind::Denial => "denial",
+            AuditKind::Change => "change",
+            AuditKind::Read => "read",
+            AuditKind::Write => "write",
+        }
+    }
+}
+
+/// Which events are written, and where.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct AuditSettings {
+    pub file: Option<String>,
+    pub file_bytes_max: u64,
+    pub topic: Option<String>,
+    pub kinds: Vec<AuditKind>,
+}
+
+impl BrokerConfig {
+    /// The settings of the audit log, if it has a file or a topic.
+    ///
+    /// # Errors
+    /// If the log would have less than the settings ask for.
+    pub fn audit(&self) -> Result<Option<AuditSettings>, String> {
+        let text = |name| Some(self.text(name).to_owned()).filter(|text| !text.is_empty());
+        let (file, topic) = (text(FILE), text(TOPIC));
+        if file.is_none() && topic.is_none() {
+            return match self.is_given(EVENTS) {
+                true => Err(format!("{EVENTS} needs {FILE} or {TOPIC}")),
+                false => Ok(None),
+            };
+        }
+        if let Some(topic) = &topic {
+            topic_name::validate(topic).map_err(|why| format!("{TOPIC}: {why}"))?;
+            if topic_name::is_internal(topic) || topic == topic_name::CLUSTER_METADATA {
+                return Err(format!("{TOPIC}: {topic} is an internal topic"));
+            }
+        }
+        let names = self.values.items(EVENTS);
+        let kind = |name: &String| match AuditKind::ALL.into_iter().find(|it| it.name() == name) {
+            Some(AuditKind::Read | AuditKind::Write) if self.authorizer.is_none() => Err(format!(
+                "{EVENTS} has {name}, which only the authorizer sees: set authorizer.class.name"
+            )),
+            Some(kind) => Ok(kind),
+            None => {
+                let known = AuditKind::ALL.map(AuditKind::name).join(", ");
+                Err(format!("{EVENTS} has {name}: choose from {known}"))
+            }
+        };
+        let bytes_max = self.number("ringlog.audit.file.max.bytes");
+        Ok(Some(AuditSettings {
+            file,
+            file_bytes_max: bytes_max.unwrap_or(i64::MAX).unsigned_abs(),
+            topic,
+            kinds: names.iter().map(kind).collect::<Result<_, _>>()?,
+        }))
+    }
+}
+
+/// True for a known setting whose value is no secret.
+pub fn is_public(name: &str) -> bool {
+    let name = without_prefixes(name).unwrap_or(name);
+    let mut others = GROUP_CONFIGS.iter().chain(CLIENT_METRICS_CONFIGS);
+    let def = topic_config_def(name)
+        .or_else(|| broker_config_def(name))
+        .or_else(|| run_time_config_def(name))
+        .or_else(|| others.find(|def| def.name == name));
+    def.is_some_and(|def| !def.is_sensitive())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_audit_log_that_would_miss_events_is_refused() {
+        let audit = |pairs: &[(&str, &str)]| BrokerConfig::parse(pairs).unwrap().0.audit();
+        assert_eq!(audit(&[]), Ok(None));
+        let kinds = audit(&[(FILE, "a")]).unwrap().unwrap().kinds;
+        assert_eq!(kinds, AuditKind::ALL[..3]);
+        for (pairs, part) in [
+            (&[(EVENTS, "login")][..], "needs ringlog.audit.file"),
+            (&[(FILE, "a"), (EVENTS, "read")], "authorizer.class.name"),
+            (&[(FILE, "a"), (EVENTS, "logins")], "choose from login, "),
+            (&[(TOPIC, "a/b")], "Topic name is invalid"),
+            (&[(TOPIC, "__consumer_offsets")], "internal topic"),
+        ] {
+            let error = audit(pairs).unwrap_err();
+            assert!(error.contains(part), "{error}");
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! The settings of topics and of the broker: tables, parsing, typed values and DescribeConfigs.
+//!
+//! A value comes from the first of three sources: the topic's own setting, the broker's settings (`server.properties`
+//! and flags), or the default. The tables follow Kafka's `LogConfig`, `AbstractKafkaConfig` and
+//! `ServerTopicConfigSynonyms`, but the descriptions are Ringlog's own.
+#![doc(hidden)]
+#![forbid(unsafe_code)]
+
+mod admin;
+mod audit;
+mod authorizer;
+mod broker;
+mod broker_table;
+mod changed;
+mod client;
+mod cluster;
+#[doc(hidden)]
+pub mod connections;
+mod cordon;
+mod def;
+mod describe;
+mod dynamic;
+mod encryption;
+#[cfg(any(test, fuzzing))]
+#[doc(hidden)]
+pub mod fuzz;
+mod group_settings;
+mod group_table;
+#[doc(hidden)]
+pub mod guards;
+mod host;
+mod identity;
+#[doc(hidden)]
+pub mod java;
+mod kerberos;
+#[doc(hidden)]
+pub mod librdkafka;
+#[doc(hidden)]
+pub mod limit;
+#[doc(hidden)]
+pub mod limits;
+mod listener;
+#[doc(hidden)]
+pub mod near_misses;
+mod not_yet_table;
+mod oauth;
+mod peers;
+#[doc(hidden)]
+pub mod properties;
+pub mod provider;
+mod quorum;
+#[doc(hidden)]
+pub mod quota;
+#[doc(hidden)]
+pub mod reassign;
+#[doc(hidden)]
+pub mod references;
+#[doc(hidden)]
+pub mod remote;
+mod remote_table;
+mod secrets;
+mod security;
+mod services;
+mod share_settings;
+mod tiers;
+mod tls;
+mod tokens;
+mod topic;
+#[doc(hidden)]
+pub mod topic_name;
+mod topic_table;
+#[doc(hidden)]
+pub mod unknown;
+mod values;
+mod voter;
+
+#[cfg(test)]
+mod testing;
+#[cfg(test)]
+mod tests;
+
+pub use audit::{AuditKind, AuditSettings, is_public};
+#[doc(hidden)]
+pub use authorizer::AUTHORIZER;
+pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def};
+pub use broker_table::run_time_config_def;
+pub use changed::{READ_AT_START, is_of_store, store_def};
+pub use client::client_security;
+pub use cluster::FetchLimits;
+#[doc(hidden)]
+pub use cluster::JmxNaming;
+pub use connections::listener_limit_def;
+pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
+#[doc(hidden)]
+pub use describe::describe_created_topic;
+pub use describe::{
+    ConfigEntry, ConfigSource, ConfigSynonym, describe_broker_config, describe_broker_defaults,
+    describe_client_metrics_config, describe_group_config, describe_topic_config,
+};
+pub use dynamic::DynamicConfigs;
+#[doc(hidden)]
+pub use dynamic::THROTTLED_RATES;
+pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
+#[doc(hidden)]
+pub use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
+#[doc(hidden)]
+pub use identity::{CLUSTER_ID, is_cluster_id};
+#[doc(hidden)]
+pub use listener::listener_names;
+pub use listener::{Listener, security_protocol};
+pub use peers::{PeerSecurity, Peers};
+#[doc(hidden)]
+pub use quorum::SPLIT_CLUSTER;
+pub use security::{ListenerSecurity, Logins, SecurityProtocol};
+pub use share_settings::{
+    DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, ShareGroupSettings, ShareOffsetReset,
+    ShareStateSettings,
+};
+#[doc(hidden)]
+pub use tiers::RemoteLimits;
+pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
+pub use tokens::TokenSettings;
+#[doc(hidden)]
+pub use topic::tiered::{check_still_tiered, tier_of};
+pub use topic::{ThrottledReplicas, TopicConfig};
+pub use topic_table::{TOPIC_CONFIGS, topic_config_def};
+pub use unknown::unknown_setting;
+#[doc(hidden)]
+pub use voter::VoterConfig;
+
+use ringlog_auth::{access, sasl};
+use ringlog_base as base;
+use ringlog_log::log;
+use ringlog_protocol as protocol;

@@ -1,0 +1,237 @@
+//! The settings of the registry and of the proxy: `ringlog.registry.*` and `ringlog.proxy.*`.
+
+use super::broker::BrokerConfig;
+use super::listener::Listener;
+use super::security::ListenerSecurity;
+use super::tls::ClientCertificates;
+use crate::sasl::Mechanism;
+use crate::topic_name;
+
+const ADVERTISED_URL: &str = "ringlog.proxy.advertised.url";
+
+/// The addresses of a service, and its protection.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ServicePort {
+    /// Their names are `HTTP` and `HTTPS`.
+    pub addresses: Vec<Listener>,
+    /// The listener whose certificate and users the service has.
+    pub listener: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RegistrySettings {
+    pub topic: String,
+    pub group: String,
+    pub level: String,
+}
+
+impl BrokerConfig {
+    /// `service` is `registry` or `proxy`. `None` if it is off.
+    #[doc(hidden)]
+    pub fn service_port(&self, service: &str) -> Result<Option<ServicePort>, String> {
+        let (setting, of_listener) = (
+            format!("ringlog.{service}.listeners"),
+            format!("ringlog.{service}.listener.name"),
+        );
+        let parse = |text: &String| {
+            let found = Listener::parse(text.trim_end_matches('/'))
+                .ok()
+                .filter(|it| matches!(&*it.name, "HTTP" | "HTTPS"));
+            found.ok_or_else(|| {
+                format!("{setting} has {text}: write http://HOST:PORT or https://HOST:PORT")
+            })
+        };
+        let addresses = self
+            .values
+            .items(&setting)
+            .iter()
+            .map(parse)
+            .collect::<Result<Vec<_>, _>>()?;
+        // The nodes of a cluster may share one file, in which only the roles differ.
+        if addresses.is_empty() || self.listeners.is_empty() {
+            return Ok(None);
+        }
+        let listener = Some(self.text(&of_listener).to_ascii_uppercase())
+            .filter(|it| !it.is_empty())
+            .unwrap_or_else(|| self.strictest_listener());
+        let security = self
+            .security(&listener)
+            .filter(|_| self.listeners.iter().any(|it| it.name == listener));
+        let security =
+            security.ok_or_else(|| format!("{of_listener}: {listener} is not one of listeners"))?;
+        let has = |scheme: &str| addresses.iter().any(|it| it.name == scheme);
+        if has("HTTPS") && security.tls.is_none() {
+            return Err(format!(
+                "{setting} has https, but the listener {listener} has no certificate: set {of_listener} to one with TLS"
+            ));
+        }
+        if has("HTTP") && needs_certificates(security) {
+            return Err(format!(
+                "{setting} has http, but the listener {listener} needs the certificates of its clients: use https, or set {of_listener}"
+            ));
+        }
+        let is_for_http = |it: &(Mechanism, i64)| it.0 != Mechanism::Gssapi;
+        if security
+            .logins
+            .as_ref()
+            .is_some_and(|it| !it.mechanisms.iter().any(is_for_http))
+        {
+            return Err(format!(
+                "{setting} needs passwords or tokens, but the listener {listener} has only GSSAPI: set {of_listener} to another one"
+            ));
+        }
+        Ok(Some(ServicePort {
+            addresses,
+            listener,
+        }))
+    }
+
+    /// That of the admin port, or else the first one with the most protection. A service must not open what the listeners protect.
+    fn strictest_listener(&self) -> String {
+        let strictness = |it: &&Listener| {
+            let security = self.security(&it.name);
+            (
+                it.name == self.admin_listener(),
+                security.map(|it| {
+                    (
+                        it.logins.is_some() || needs_certificates(it),
+                        it.tls.is_some(),
+                    )
+                }),
+            )
+        };
+        self.listeners
+            .iter()
+            .rev()
+            .max_by_key(strictness)
+            .map(|it| it.name.clone())
+            .unwrap_or_default()
+    }
+
+    #[doc(hidden)]
+    pub fn registry(&self) -> RegistrySettings {
+        let text = |name: &str| self.text(&format!("ringlog.registry.{name}")).to_owned();
+        RegistrySettings {
+            topic: text("topic"),
+            group: text("group.id"),
+            level: text("compatibility.level"),
+        }
+    }
+
+    /// The time after which the proxy closes a consumer that gets no requests.
+    #[doc(hidden)]
+    pub fn proxy_consumer_idle_ms(&self) -> u64 {
+        self.values
+            .number("ringlog.proxy.consumer.idle.ms")
+            .unsigned_abs()
+    }
+
+    #[doc(hidden)]
+    pub fn proxy_advertised_url(&self) -> Option<&str> {
+        Some(self.text(ADVERTISED_URL).trim_end_matches('/')).filter(|it| !it.is_empty())
+    }
+
+    pub(super) fn check_services(&self) -> Result<(), String> {
+        if let Some(url) = self
+            .proxy_advertised_url()
+            .filter(|it| !it.starts_with("http://") && !it.starts_with("https://"))
+        {
+            return Err(format!(
+                "{ADVERTISED_URL} is {url}: write http://HOST:PORT or https://HOST:PORT"
+            ));
+        }
+        let has_registry = self.service_port("registry")?.is_some();
+        self.service_port("proxy")?;
+        let topic = self.registry().topic;
+        topic_name::validate(&topic).map_err(|why| format!("ringlog.registry.topic: {why}"))?;
+        if topic_name::is_internal(&topic) || topic == topic_name::CLUSTER_METADATA {
+            return Err(format!(
+                "ringlog.registry.topic: {topic} is an internal topic"
+            ));
+        }
+        if has_registry && self.text("ringlog.audit.topic") == topic {
+            return Err(format!(
+                "ringlog.audit.topic: {topic} is the topic of the registry"
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn needs_certificates(security: &ListenerSecurity) -> bool {
+    security
+        .tls
+        .as_ref()
+        .is_some_and(|it| it.client_certificates == ClientCertificates::Required)
+}
+
+#[test]
+fn a_service_has_the_strictest_listener_unless_one_is_named() {
+    let port = |more: &[(&str, &str)]| {
+        let listeners = ("listeners", "PLAINTEXT://:1,SSL://:2,SASL_PLAINTEXT://:3");
+        let base = [
+            listeners,
+            ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+            ("ssl.keystore.location", "k"),
+            ("ssl.truststore.location", "t"),
+        ];
+        let config = crate::testing::parse_settings(&[&base, more])?;
+        Ok::<_, String>(config.service_port("proxy")?.map(|it| it.listener))
+    };
+    let (http, https, named) = (
+        ("ringlog.proxy.listeners", "http://:8082/"),
+        ("ringlog.proxy.listeners", "https://[::1]:1"),
+        "ringlog.proxy.listener.name",
+    );
+    assert_eq!(port(&[]), Ok(None));
+    assert_eq!(port(&[http]), Ok(Some("SASL_PLAINTEXT".to_owned())));
+    assert_eq!(
+        port(&[http, ("ringlog.admin.listener.name", "ssl")]),
+        Ok(Some("SSL".to_owned()))
+    );
+    assert_eq!(
+        port(&[http, (named, "plaintext")]),
+        Ok(Some("PLAINTEXT".to_owned()))
+    );
+    for (settings, part) in [
+        (
+            &[("ringlog.proxy.listeners", "localhost:8082")][..],
+            "write http://HOST:PORT",
+        ),
+        (&[https], "has no certificate"),
+        (&[http, (named, "OTHER")], "not one of listeners"),
+        (
+            &[http, ("ssl.client.auth", "required")],
+            "needs the certificates of its clients",
+        ),
+        (
+            &[("ringlog.registry.topic", "__consumer_offsets")],
+            "internal topic",
+        ),
+        (
+            &[
+                ("ringlog.registry.listeners", "http://:1"),
+                ("ringlog.audit.topic", "_schemas"),
+            ],
+            "the topic of the registry",
+        ),
+        (
+            &[
+                http,
+                (
+                    "listener.name.sasl_plaintext.sasl.enabled.mechanisms",
+                    "GSSAPI",
+                ),
+                ("sasl.kerberos.service.name", "kafka"),
+                (
+                    "listener.name.sasl_plaintext.gssapi.sasl.jaas.config",
+                    r#"com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="k" principal="kafka/h@R";"#,
+                ),
+            ],
+            "has only GSSAPI",
+        ),
+    ] {
+        let error = port(settings).unwrap_err();
+        assert!(error.contains(part), "{error}");
+    }
+}
