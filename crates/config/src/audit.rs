@@ -1,10 +1,8 @@
 //! The settings of the audit log: `ringlog.audit.*`.
 
-use super::broker::{BrokerConfig, broker_config_def};
-use super::broker_table::run_time_config_def;
-use super::group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
+use super::broker::BrokerConfig;
 use super::security::without_prefixes;
-use super::topic_table::topic_config_def;
+use super::table::{broker_setting, client_metrics_settings, group_settings, topic_settings};
 use crate::topic_name;
 
 const FILE: &str = "ringlog.audit.file";
@@ -96,12 +94,11 @@ impl BrokerConfig {
 /// True for a known setting whose value is no secret.
 pub fn is_public(name: &str) -> bool {
     let name = without_prefixes(name).unwrap_or(name);
-    let mut others = GROUP_CONFIGS.iter().chain(CLIENT_METRICS_CONFIGS);
-    let def = topic_config_def(name)
-        .or_else(|| broker_config_def(name))
-        .or_else(|| run_time_config_def(name))
-        .or_else(|| others.find(|def| def.name == name));
-    def.is_some_and(|def| !def.is_sensitive())
+    let mut others = topic_settings()
+        .chain(group_settings())
+        .chain(client_metrics_settings());
+    let setting = broker_setting(name).or_else(|| others.find(|it| it.def.name == name));
+    setting.is_some_and(|it| !it.def.is_sensitive())
 }
 
 #[cfg(test)]

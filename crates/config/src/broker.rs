@@ -11,41 +11,19 @@ use super::dynamic::DynamicConfigs;
 use super::guards;
 use super::listener::{self, Listener};
 use super::near_misses;
+use super::node::NodeSettings;
 use super::peers::{self, Peers};
 use super::remote::{MetadataTopic, RemoteSettings};
-use super::security::OF_LISTENER;
-use super::security::{self, ListenerSecurity};
-use super::topic_table::{TOPIC_CONFIGS, Unit};
+use super::security::{self, ListenerSecurity, OF_LISTENER};
+use super::setting::Unit;
+use super::table::broker::with_broker_fields;
+use super::table::{broker_config_def, broker_setting};
 use super::unknown::{self, setting_def};
-use super::values::{Values, all_defs};
+use super::values::{Values, non_empty, non_negative};
 use super::voter::VoterConfig;
 use crate::access::Authorizer;
 use crate::base::{CollectMap, NodeId};
 use crate::limits::CORE_NODE_ID_STEP;
-
-/// Settings that ask for more than one replica, and their effect on a single node.
-const REPLICAS: [(&str, &str); 5] = [
-    (
-        "default.replication.factor",
-        "topics get 1 replica, and requests for more are rejected",
-    ),
-    (
-        "offsets.topic.replication.factor",
-        "__consumer_offsets gets 1 replica",
-    ),
-    (
-        "transaction.state.log.replication.factor",
-        "__transaction_state gets 1 replica",
-    ),
-    (
-        "share.coordinator.state.topic.replication.factor",
-        "__share_group_state gets 1 replica",
-    ),
-    (
-        "min.insync.replicas",
-        "acks=all waits only for this node's disk",
-    ),
-];
 
 /// The way in which records reach the socket (`fetch.zero.copy`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,108 +45,58 @@ pub struct ConfigWarning {
     pub instead: Option<String>,
 }
 
-/// The broker's settings that take effect, with their types. Times are in milliseconds and sizes in bytes, as the names
-/// say.
-#[derive(Clone)]
-pub struct BrokerConfig {
-    pub node_id: NodeId,
-    is_controller: bool,
-    pub(super) voter: Option<VoterConfig>,
-    pub broker_rack: Option<String>,
-    /// The addresses to listen on, without those of controllers.
-    pub listeners: Vec<Listener>,
-    /// The addresses for clients, of listeners with a different advertised address.
-    pub advertised_listeners: Vec<Listener>,
-    /// The protection of each listener, by its name.
-    security: BTreeMap<String, Arc<ListenerSecurity>>,
-    peers: Peers,
-    /// The settings of the start for single listeners, as text.
-    pub(super) of_listeners: BTreeMap<String, String>,
-    /// The controllers that `controller.quorum.voters` names.
-    pub controllers: Vec<NodeId>,
-    /// The addresses at which this broker asks for the cluster's controllers, as `host:port`.
-    pub bootstrap_controllers: Vec<String>,
-    /// The listener for connections between brokers.
-    pub inter_broker_listener: String,
-    /// The address of this node's controller. A single node does not listen there.
-    pub controller_listener: Listener,
-    /// The data directories (`log.dirs`, else `log.dir`).
-    pub log_dirs: Vec<String>,
-    /// The directory of the metadata log, unless that is the first of `log_dirs`.
-    pub metadata_log_dir: Option<String>,
-    pub num_partitions: i32,
-    pub default_replication_factor: i32,
-    pub auto_create_topics_enable: bool,
-    pub delete_topic_enable: bool,
-    pub log_retention_check_interval_ms: i64,
-    pub log_initial_task_delay_ms: i64,
-    pub log_cleaner_enable: bool,
-    pub log_cleaner_backoff_ms: i64,
-    pub log_cleaner_dedupe_buffer_size: i64,
-    pub log_cleaner_io_max_bytes_per_second: f64,
-    pub group_initial_rebalance_delay_ms: i32,
-    pub group_min_session_timeout_ms: i32,
-    pub group_max_session_timeout_ms: i32,
-    pub group_max_size: i32,
-    pub offset_metadata_max_bytes: i32,
-    pub offsets_retention_ms: i64,
-    pub offsets_retention_check_interval_ms: i64,
-    pub offsets_topic_num_partitions: i32,
-    pub offsets_topic_replication_factor: i16,
-    pub offsets_topic_segment_bytes: i32,
-    pub transaction_state_log_num_partitions: i32,
-    pub transaction_state_log_replication_factor: i16,
-    pub transaction_state_log_min_isr: i32,
-    pub transaction_state_log_segment_bytes: i32,
-    pub transaction_max_timeout_ms: i32,
-    pub transaction_two_phase_commit_enable: bool,
-    pub unstable_api_versions_enable: bool,
-    pub transaction_partition_verification_enable: bool,
-    pub transaction_abort_check_interval_ms: i64,
-    pub transaction_expiry_check_interval_ms: i64,
-    pub transactional_id_expiration_ms: i64,
-    pub connection_failed_authentication_delay_ms: i64,
-    /// `None` if idle connections stay open.
-    pub connections_max_idle_ms: Option<i64>,
-    pub connection_limits: ConnectionLimits,
-    pub socket_request_max_bytes: i32,
-    /// None for the system's default.
-    pub socket_send_buffer_bytes: Option<i32>,
-    /// None for the system's default.
-    pub socket_receive_buffer_bytes: Option<i32>,
-    pub socket_listen_backlog_size: i32,
-    pub fetch_max_bytes: i32,
-    pub max_incremental_fetch_session_cache_slots: i32,
-    pub max_request_partition_size_limit: i32,
-    pub producer_id_expiration_check_interval_ms: i64,
-    pub producer_id_expiration_ms: i64,
-    pub replica_lag_time_max_ms: i64,
-    /// True if consumers read from a replica in their rack (`replica.selector.class`).
-    pub reads_from_closest: bool,
-    pub quota_window_num: i32,
-    pub quota_window_size_seconds: i32,
-    pub controller_quota_window_num: i32,
-    pub controller_quota_window_size_seconds: i32,
-    pub telemetry_max_bytes: i32,
-    /// The settings of access control, if `authorizer.class.name` is set.
-    pub authorizer: Option<Arc<Authorizer>>,
-    /// True if clients see each core as a node (`ringlog.advertise`).
-    pub advertise_per_core: bool,
-    pub fetch_zero_copy: FetchZeroCopy,
-    pub scrub_interval_ms: i64,
-    pub scrub_max_bytes_per_second: i64,
-    /// Set on a broker with tiered storage.
-    pub(super) remote: Option<Arc<RemoteSettings>>,
-    pub(super) remote_topic: Option<MetadataTopic>,
-    /// The settings given at the start as text, by name. DescribeConfigs returns them with the source "static broker".
-    pub(super) given: BTreeMap<&'static str, String>,
-    /// The settings changed at run time. They are in effect if Ringlog supports them.
-    pub(super) dynamic: DynamicConfigs,
-    /// The value of every setting, given or default. `None` if it is unset.
-    pub(super) values: Values,
-    /// The values for topics without an override, in the order of [`TOPIC_CONFIGS`].
-    pub(super) topic_defaults: Vec<Option<Value>>,
-}
+with_broker_fields!({
+    /// The broker's settings that take effect, with their types. Times are in milliseconds and sizes in bytes, as the names
+    /// say. A timeout of `None` never expires, and a buffer size of `None` is the system's default.
+    #[derive(Clone)]
+    pub struct BrokerConfig {
+        pub node_id: NodeId = node.id,
+        is_controller: bool = values.has_role("controller"),
+        pub(super) voter: Option<VoterConfig> = node.voter,
+        /// The addresses to listen on, without those of controllers.
+        pub listeners: Vec<Listener> = node.listeners,
+        /// The addresses for clients, of listeners with a different advertised address.
+        pub advertised_listeners: Vec<Listener> = node.advertised_listeners,
+        /// The controllers that `controller.quorum.voters` names.
+        pub controllers: Vec<NodeId> = node.controllers,
+        /// The address of this node's controller. A single node does not listen there.
+        pub controller_listener: Listener = node.controller_listener,
+        /// The addresses at which this broker asks for the cluster's controllers, as `host:port`.
+        pub bootstrap_controllers: Vec<String> =
+            listener::bootstrap(values.items("controller.quorum.bootstrap.servers"), values.items("controller.quorum.voters")),
+        /// The listener for connections between brokers.
+        pub inter_broker_listener: String = values.inter_broker_listener(),
+        /// The data directories (`log.dirs`, else `log.dir`).
+        pub log_dirs: Vec<String> = values.log_dirs(),
+        /// True if consumers read from a replica in their rack (`replica.selector.class`).
+        pub reads_from_closest: bool = values.get("replica.selector.class").is_some(),
+        /// True if clients see each core as a node (`ringlog.advertise`).
+        pub advertise_per_core: bool = values.is("ringlog.advertise", "per-core"),
+        /// The settings given at the start as text, by name. DescribeConfigs returns them with the source "static broker".
+        pub(super) given: BTreeMap<&'static str, String> = given,
+        /// The value of every setting, given or default.
+        pub(super) values: Values = values.clone(),
+        /// The values for topics without an override.
+        pub(super) topic_defaults: Values = values.topic_defaults(),
+        /// The settings changed at run time. They are in effect if Ringlog supports them.
+        pub(super) dynamic: DynamicConfigs = DynamicConfigs::default(),
+
+        // `parse` sets the rest, because it also depends on names with a prefix, which have no rows.
+        /// The security settings of each listener, by its name.
+        security: BTreeMap<String, Arc<ListenerSecurity>> = BTreeMap::new(),
+        peers: Peers = Peers::default(),
+        /// The settings of the start for single listeners, as text.
+        pub(super) of_listeners: BTreeMap<String, String> = BTreeMap::new(),
+        pub connection_limits: ConnectionLimits = ConnectionLimits::default(),
+        /// The settings of access control, if `authorizer.class.name` is set.
+        pub authorizer: Option<Arc<Authorizer>> = None,
+        /// Set on a broker with tiered storage.
+        pub(super) remote: Option<Arc<RemoteSettings>> = None,
+        pub(super) remote_topic: Option<MetadataTopic> = None,
+    }
+
+    fn new(values: &Values, node: NodeSettings, given: BTreeMap<&'static str, String>);
+});
 
 impl fmt::Debug for BrokerConfig {
     /// Some settings are secrets, so this shows none.
@@ -182,11 +110,6 @@ impl Default for BrokerConfig {
         let (config, _) = BrokerConfig::parse(&[]).expect("the defaults are valid");
         config
     }
-}
-
-/// The broker's setting with this name.
-pub fn broker_config_def(name: &str) -> Option<&'static ConfigDef> {
-    all_defs().find(|def| def.name == name)
 }
 
 impl BrokerConfig {
@@ -212,8 +135,9 @@ impl BrokerConfig {
                 message,
             }]
         };
-        let mut config =
-            BrokerConfig::typed(Values::new(given.values), given.texts).map_err(problem)?;
+        let values = Values::of_broker(given.values);
+        let node = NodeSettings::read(&values).map_err(problem)?;
+        let mut config = BrokerConfig::new(&values, node, given.texts);
         config.authorizer = authorizer.unwrap_or_default();
         let protocols = config.text("listener.security.protocol.map").to_owned();
         let security = security::of_listeners(config.with_unmapped(), &protocols, pairs);
@@ -250,11 +174,9 @@ impl BrokerConfig {
         given.warnings.retain(|it| !used.contains(&it.pair));
         if !config.is_alone() {
             // In a cluster, topics have their replicas.
-            let is_met = |warning: &ConfigWarning| {
-                let name = pairs[warning.pair].0;
-                REPLICAS.iter().any(|(known, _)| *known == name)
-            };
-            given.warnings.retain(|warning| !is_met(warning));
+            given
+                .warnings
+                .retain(|it| on_single_node(pairs[it.pair].0).is_none());
         }
         Ok((config, given.warnings))
     }
@@ -298,131 +220,27 @@ impl BrokerConfig {
     }
 
     /// True if the node has the role of a controller, alone or in a quorum.
+    #[inline]
     pub fn is_controller(&self) -> bool {
         self.is_controller
-    }
-
-    fn typed(v: Values, given: BTreeMap<&'static str, String>) -> Result<BrokerConfig, String> {
-        let (listeners, advertised_listeners) = v.listeners()?;
-        Ok(BrokerConfig {
-            node_id: v.node_id()?,
-            is_controller: v.has_role("controller"),
-            voter: VoterConfig::read(&v)?,
-            broker_rack: v.text("broker.rack"),
-            listeners,
-            advertised_listeners,
-            security: BTreeMap::new(),
-            peers: Peers::default(),
-            of_listeners: BTreeMap::new(),
-            controllers: listener::voters(v.items("controller.quorum.voters"))?,
-            bootstrap_controllers: listener::bootstrap(
-                v.items("controller.quorum.bootstrap.servers"),
-                v.items("controller.quorum.voters"),
-            ),
-            inter_broker_listener: v
-                .text("inter.broker.listener.name")
-                .or_else(|| v.text("security.inter.broker.protocol"))
-                .unwrap_or_else(|| "PLAINTEXT".to_owned())
-                .to_ascii_uppercase(),
-            controller_listener: listener::of_controller(
-                v.items("listeners"),
-                v.items("controller.listener.names"),
-            )?,
-            log_dirs: v.log_dirs(),
-            metadata_log_dir: v.text("metadata.log.dir").filter(|dir| !dir.is_empty()),
-            num_partitions: v.int("num.partitions"),
-            default_replication_factor: v.int("default.replication.factor"),
-            auto_create_topics_enable: v.flag("auto.create.topics.enable"),
-            delete_topic_enable: v.flag("delete.topic.enable"),
-            log_retention_check_interval_ms: v.number("log.retention.check.interval.ms"),
-            log_initial_task_delay_ms: v.number("log.initial.task.delay.ms"),
-            log_cleaner_enable: v.flag("log.cleaner.enable"),
-            log_cleaner_backoff_ms: v.number("log.cleaner.backoff.ms"),
-            log_cleaner_dedupe_buffer_size: v.number("log.cleaner.dedupe.buffer.size"),
-            log_cleaner_io_max_bytes_per_second: v.double("log.cleaner.io.max.bytes.per.second"),
-            group_initial_rebalance_delay_ms: v.int("group.initial.rebalance.delay.ms"),
-            group_min_session_timeout_ms: v.int("group.min.session.timeout.ms"),
-            group_max_session_timeout_ms: v.int("group.max.session.timeout.ms"),
-            group_max_size: v.int("group.max.size"),
-            offset_metadata_max_bytes: v.int("offset.metadata.max.bytes"),
-            offsets_retention_ms: Unit::Minutes.to_ms(v.number("offsets.retention.minutes")),
-            offsets_retention_check_interval_ms: v.number("offsets.retention.check.interval.ms"),
-            offsets_topic_num_partitions: v.int("offsets.topic.num.partitions"),
-            offsets_topic_replication_factor: v.short("offsets.topic.replication.factor"),
-            offsets_topic_segment_bytes: v.int("offsets.topic.segment.bytes"),
-            transaction_state_log_num_partitions: v.int("transaction.state.log.num.partitions"),
-            transaction_state_log_replication_factor: v
-                .short("transaction.state.log.replication.factor"),
-            transaction_state_log_min_isr: v.int("transaction.state.log.min.isr"),
-            transaction_state_log_segment_bytes: v.int("transaction.state.log.segment.bytes"),
-            transaction_max_timeout_ms: v.int("transaction.max.timeout.ms"),
-            transaction_two_phase_commit_enable: v.flag("transaction.two.phase.commit.enable"),
-            unstable_api_versions_enable: v.flag("unstable.api.versions.enable"),
-            transaction_partition_verification_enable: v
-                .flag("transaction.partition.verification.enable"),
-            transaction_abort_check_interval_ms: v
-                .number("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
-            transaction_expiry_check_interval_ms: v
-                .number("transaction.remove.expired.transaction.cleanup.interval.ms"),
-            transactional_id_expiration_ms: v.number("transactional.id.expiration.ms"),
-            connection_failed_authentication_delay_ms: v
-                .number("connection.failed.authentication.delay.ms"),
-            connections_max_idle_ms: v.not_negative("connections.max.idle.ms"),
-            connection_limits: ConnectionLimits::default(),
-            socket_request_max_bytes: v.int("socket.request.max.bytes"),
-            socket_send_buffer_bytes: v.buffer_bytes("socket.send.buffer.bytes"),
-            socket_receive_buffer_bytes: v.buffer_bytes("socket.receive.buffer.bytes"),
-            socket_listen_backlog_size: v.int("socket.listen.backlog.size"),
-            fetch_max_bytes: v.int("fetch.max.bytes"),
-            max_incremental_fetch_session_cache_slots: v
-                .int("max.incremental.fetch.session.cache.slots"),
-            max_request_partition_size_limit: v.int("max.request.partition.size.limit"),
-            producer_id_expiration_check_interval_ms: v
-                .number("producer.id.expiration.check.interval.ms"),
-            producer_id_expiration_ms: v.number("producer.id.expiration.ms"),
-            replica_lag_time_max_ms: v.number("replica.lag.time.max.ms"),
-            reads_from_closest: v.text("replica.selector.class").is_some(),
-            quota_window_num: v.int("quota.window.num"),
-            quota_window_size_seconds: v.int("quota.window.size.seconds"),
-            controller_quota_window_num: v.int("controller.quota.window.num"),
-            controller_quota_window_size_seconds: v.int("controller.quota.window.size.seconds"),
-            telemetry_max_bytes: v.int("telemetry.max.bytes"),
-            authorizer: None,
-            advertise_per_core: v.text("ringlog.advertise").as_deref() == Some("per-core"),
-            scrub_interval_ms: v.number("ringlog.scrub.interval.ms"),
-            scrub_max_bytes_per_second: v.number("ringlog.scrub.max.bytes.per.second"),
-            fetch_zero_copy: match v.text("fetch.zero.copy").as_deref() {
-                Some("always") => FetchZeroCopy::Always,
-                Some("never") => FetchZeroCopy::Never,
-                _ => FetchZeroCopy::Auto,
-            },
-            remote: None,
-            remote_topic: None,
-            topic_defaults: v.topic_defaults(),
-            values: v,
-            given,
-            dynamic: DynamicConfigs::default(),
-        })
     }
 
     /// The size of all journals of a core.
     #[doc(hidden)]
     pub fn journal_bytes(&self) -> u64 {
-        self.values.number("ringlog.journal.bytes").unsigned_abs()
+        self.values.read("ringlog.journal.bytes")
     }
 
     /// The time from the start of a journal's write until which lingering records may wait for others.
     #[doc(hidden)]
     pub fn journal_interval_us(&self) -> u64 {
-        let us = self.values.number("ringlog.journal.interval.us");
-        us.unsigned_abs()
+        self.values.read("ringlog.journal.interval.us")
     }
 
     /// The difference in load from which partitions move between cores. 0 if they never do.
     #[doc(hidden)]
     pub fn balance_bytes_per_second(&self) -> u64 {
-        let bytes = self.values.number("ringlog.balance.bytes.per.second");
-        bytes.unsigned_abs()
+        self.values.read("ringlog.balance.bytes.per.second")
     }
 
     /// Checks the rules for several settings together (`KafkaConfig.validateValues`).
@@ -437,10 +255,7 @@ impl BrokerConfig {
         if self.log_cleaner_enable && self.number("log.cleaner.threads") == Some(0) {
             return Err("log.cleaner.threads must be at least 1.".to_owned());
         }
-        let topic_ms = |name| match self.topic_default(name) {
-            Some(Value::Number(n)) => *n,
-            other => unreachable!("{name} is a number, not {other:?}"),
-        };
+        let topic_ms = |name| self.topic_defaults.number(name);
         if topic_ms("segment.ms") < 1 {
             return Err("log.roll.ms must be greater than or equal to 1".to_owned());
         }
@@ -487,8 +302,7 @@ impl BrokerConfig {
 
     /// The value of `name` for a topic without an override.
     pub fn topic_default(&self, name: &str) -> Option<&Value> {
-        let at = TOPIC_CONFIGS.iter().position(|def| def.name == name)?;
-        self.topic_defaults[at].as_ref()
+        self.topic_defaults.get(name)
     }
 }
 
@@ -564,8 +378,7 @@ impl Given {
     /// Warns about settings that ask for replicas. Files for a cluster have them, and must still work for a single
     /// node.
     fn warn_of_replicas(&mut self, pair: usize, name: &str, value: &Value) {
-        let known = REPLICAS.iter().find(|(known, _)| *known == name);
-        if let (Some((_, instead)), Value::Number(2..)) = (known, value) {
+        if let (Some(instead), Value::Number(2..)) = (on_single_node(name), value) {
             let instead = format!("{name} is {value}, but there is one node: {instead}");
             self.warn(pair, Some(instead));
         }
@@ -576,9 +389,29 @@ impl Given {
     }
 }
 
+fn on_single_node(name: &str) -> Option<&'static str> {
+    broker_setting(name)?.on_single_node
+}
+
 /// True for the names outside of the table that have an effect.
 fn has_effect(name: &str) -> bool {
     setting_def(name).is_some_and(|def| def.status == Status::InEffect)
         || OF_AUTHORIZER.contains(&name)
         || name.starts_with("config.providers.")
+}
+
+fn minutes_to_ms(minutes: i64) -> i64 {
+    Unit::Minutes.to_ms(minutes)
+}
+
+fn positive(bytes: i32) -> Option<i32> {
+    (bytes > 0).then_some(bytes)
+}
+
+fn zero_copy(text: String) -> FetchZeroCopy {
+    match &*text {
+        "always" => FetchZeroCopy::Always,
+        "never" => FetchZeroCopy::Never,
+        _ => FetchZeroCopy::Auto,
+    }
 }

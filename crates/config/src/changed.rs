@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::broker::{BrokerConfig, broker_config_def};
+use super::broker::BrokerConfig;
 use super::connections::listener_limit_def;
 use super::def::{ConfigDef, InvalidValue, Status};
-use super::dynamic::{DynamicConfigs, family};
+use super::dynamic::DynamicConfigs;
 use super::guards;
 use super::remote;
 use super::security::{OF_LISTENER, without_prefixes};
+use super::table::{broker_config_def, family};
 use super::unknown::is_ignored;
 
 /// Settings that Kafka can change at run time, but Ringlog reads only at the start.
@@ -67,9 +68,9 @@ impl BrokerConfig {
         config.authorizer.clone_from(&self.authorizer);
         config.remote.clone_from(&self.remote);
         config.remote_topic = self.remote_topic;
-        config
-            .values
-            .copy(&self.values, [remote::SYSTEM_ENABLE, remote::URL]);
+        for name in [remote::SYSTEM_ENABLE, remote::URL] {
+            config.values.set(name, self.values.get(name).cloned());
+        }
         config.dynamic = dynamic;
         Ok(config)
     }

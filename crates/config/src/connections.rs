@@ -7,7 +7,8 @@ use std::sync::Arc;
 use super::def::{ConfigDef, ConfigProblem};
 use super::listener::Listener;
 use super::security::{OF_LISTENER, Settings};
-use super::values::{Values, all_defs};
+use super::table::broker_config_def;
+use super::values::Values;
 
 const OPEN: &str = "max.connections";
 const RATE: &str = "max.connection.creation.rate";
@@ -70,7 +71,7 @@ pub fn listener_limit_def(name: &str) -> Option<&'static ConfigDef> {
     let (_, setting) = name.strip_prefix(OF_LISTENER)?.split_once('.')?;
     [OPEN, RATE]
         .contains(&setting)
-        .then(|| all_defs().find(|def| def.name == setting))?
+        .then(|| broker_config_def(setting))?
 }
 
 /// As in Kafka, a listener without limits of its own has those of the broker.

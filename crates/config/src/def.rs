@@ -110,99 +110,7 @@ pub struct ConfigDef {
     pub doc: &'static str,
 }
 
-macro_rules! constructors {
-    ($($name:ident => $kind:ident,)*) => {
-        $(pub(super) const fn $name(name: &'static str) -> ConfigDef {
-            ConfigDef::new(name, ConfigType::$kind)
-        })*
-    };
-}
-
-constructors! {
-    boolean => Boolean,
-    string => String,
-    int => Int,
-    short => Short,
-    long => Long,
-    double => Double,
-    list => List,
-    class => Class,
-    password => Password,
-}
-
 impl ConfigDef {
-    const fn new(name: &'static str, kind: ConfigType) -> ConfigDef {
-        ConfigDef {
-            name,
-            kind,
-            default: None,
-            check: Check::Any,
-            status: Status::NotYet,
-            dynamic: false,
-            internal: false,
-            doc: "",
-        }
-    }
-
-    pub(super) const fn default(mut self, text: &'static str) -> ConfigDef {
-        self.default = Some(text);
-        self
-    }
-
-    pub(super) const fn check(mut self, check: Check) -> ConfigDef {
-        self.check = check;
-        self
-    }
-
-    pub(super) const fn at_least(self, min: i64) -> ConfigDef {
-        self.check(Check::AtLeast(min))
-    }
-
-    pub(super) const fn between(self, min: i64, max: i64) -> ConfigDef {
-        self.check(Check::Between(min, max))
-    }
-
-    pub(super) const fn one_of(self, texts: &'static [&'static str]) -> ConfigDef {
-        self.check(Check::OneOf(texts))
-    }
-
-    /// A list without duplicates, which may be empty.
-    pub(super) const fn distinct(self) -> ConfigDef {
-        self.check(Check::Distinct {
-            of: &[],
-            empty: true,
-        })
-    }
-
-    /// A list without duplicates, which may not be empty.
-    pub(super) const fn distinct_some(self) -> ConfigDef {
-        self.check(Check::Distinct {
-            of: &[],
-            empty: false,
-        })
-    }
-
-    pub(super) const fn dynamic(mut self) -> ConfigDef {
-        self.dynamic = true;
-        self
-    }
-
-    pub(super) const fn internal(mut self) -> ConfigDef {
-        self.internal = true;
-        self
-    }
-
-    pub(super) const fn in_effect(mut self, doc: &'static str) -> ConfigDef {
-        self.status = Status::InEffect;
-        self.doc = doc;
-        self
-    }
-
-    pub(super) const fn not_yet(mut self, doc: &'static str) -> ConfigDef {
-        self.doc = doc;
-        self
-    }
-
     /// True if DescribeConfigs must not return the value.
     pub const fn is_sensitive(&self) -> bool {
         matches!(self.kind, ConfigType::Password)
@@ -244,7 +152,8 @@ impl ConfigDef {
         )
     }
 
-    fn read(&self, text: &str) -> Result<Value, InvalidValue> {
+    /// Parses `text` as a value of this type, without the check.
+    pub(super) fn read(&self, text: &str) -> Result<Value, InvalidValue> {
         let trimmed = text.trim_matches(|c: char| c <= ' ');
         let number = |parsed: Option<i64>| match parsed {
             Some(n) => Ok(Value::Number(n)),
@@ -464,12 +373,3 @@ fn java_double(n: f64) -> String {
         _ => text,
     }
 }
-
-/// A table of settings: `type "name" = "default", check, flag;` with the default and the rest optional.
-macro_rules! defs {
-    ($($kind:ident $name:literal $(= $default:literal)?
-        $(, $method:ident $(($($arg:expr),* $(,)?))?)* ;)*) => {
-        &[$($kind($name)$(.default($default))?$(.$method($($($arg),*)?))*),*]
-    };
-}
-pub(super) use defs;

@@ -3,15 +3,15 @@
 use std::borrow::{Borrow, Cow};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use super::broker::{BrokerConfig, broker_config_def};
-use super::broker_table::{RUN_TIME_ONLY, run_time_config_def};
+use super::broker::BrokerConfig;
 use super::changed::store_def;
 use super::connections::listener_limit_def;
 use super::def::{ConfigDef, ConfigType, Value};
-use super::dynamic::family;
-use super::group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
-use super::topic_table::{TOPIC_CONFIGS, Unit, synonyms};
-use super::values::all_defs;
+use super::setting::{Setting, Unit};
+use super::table::{
+    broker_config_def, broker_setting, broker_settings, client_metrics_settings, family,
+    group_settings, topic_settings,
+};
 
 /// The source of a value. The numbers are those of DescribeConfigs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -75,23 +75,24 @@ pub fn describe_topic_config(
     broker: &BrokerConfig,
     only: Option<&[&str]>,
 ) -> Vec<ConfigEntry> {
-    let shown = |def: &&ConfigDef| !def.internal || overrides.contains_key(def.name);
-    let entries = TOPIC_CONFIGS
-        .iter()
-        .filter(shown)
-        .filter(wanted(only))
-        .map(|def| topic_entry(def, overrides, broker))
-        .collect();
-    sorted(entries)
+    describe_resource(topic_settings(), overrides, only, |setting| {
+        topic_entry(setting, overrides, broker)
+    })
 }
 
 /// Every setting of the broker, by name, or only those in `only`.
 pub fn describe_broker_config(broker: &BrokerConfig, only: Option<&[&str]>) -> Vec<ConfigEntry> {
-    let shown = |def: &&ConfigDef| !def.internal || broker.is_given(def.name);
-    let is_set = |def: &&ConfigDef| !given_texts(&[def.name], broker).is_empty();
-    let entries = all_defs()
-        .filter(shown)
-        .chain(RUN_TIME_ONLY.iter().filter(is_set))
+    let is_shown = |setting: &&Setting| {
+        let name = setting.def.name;
+        if setting.is_run_time_only {
+            !given_texts(&[name], broker).is_empty()
+        } else {
+            !setting.def.internal || broker.is_given(name)
+        }
+    };
+    let entries = broker_settings()
+        .filter(is_shown)
+        .map(|setting| &setting.def)
         .filter(wanted(only))
         .map(|def| broker_entry(def, broker))
         .chain(listener_limits(broker, only))
@@ -102,8 +103,7 @@ pub fn describe_broker_config(broker: &BrokerConfig, only: Option<&[&str]>) -> V
 /// The settings that were changed at run time for all brokers, by name, or only those in `only`.
 pub fn describe_broker_defaults(broker: &BrokerConfig, only: Option<&[&str]>) -> Vec<ConfigEntry> {
     let changed = broker.dynamic.of_all.iter();
-    let def = |name: &String| broker_config_def(name).or_else(|| run_time_config_def(name));
-    let known = changed.filter_map(|(name, text)| Some((def(name)?, text)));
+    let known = changed.filter_map(|(name, text)| Some((&broker_setting(name)?.def, text)));
     let wanted = wanted(only);
     let is_of_all = |synonym: &ConfigSynonym| synonym.source == ConfigSource::DynamicDefaultBroker;
     let limits = listener_limits(broker, only).into_iter();
@@ -166,17 +166,9 @@ pub fn describe_group_config(
     broker: &BrokerConfig,
     only: Option<&[&str]>,
 ) -> Vec<ConfigEntry> {
-    let mut entries = by_name(GROUP_CONFIGS, only, |def| {
-        let entry = group_entry(def, broker);
-        overridden(entry, overrides, ConfigSource::Group)
-    });
-    let is_internal = |name: &str| {
-        GROUP_CONFIGS
-            .iter()
-            .any(|def| def.name == name && def.internal)
-    };
-    entries.retain(|entry| !is_internal(&entry.name) || overrides.contains_key(&*entry.name));
-    entries
+    describe_resource(group_settings(), overrides, only, |setting| {
+        overridden(group_entry(setting, broker), overrides, ConfigSource::Group)
+    })
 }
 
 /// Every setting of a client metrics subscription with these overrides, by name; those of `only` when it is given.
@@ -185,7 +177,8 @@ pub fn describe_client_metrics_config(
     overrides: &BTreeMap<String, String>,
     only: Option<&[&str]>,
 ) -> Vec<ConfigEntry> {
-    by_name(CLIENT_METRICS_CONFIGS, only, |def| {
+    describe_resource(client_metrics_settings(), overrides, only, |setting| {
+        let def = &setting.def;
         let value = def.default_value().map(|value| value.to_string());
         let entry = entry(def, value, false, Vec::new());
         overridden(entry, overrides, ConfigSource::ClientMetrics)
@@ -211,13 +204,17 @@ fn overridden(
     entry
 }
 
-fn by_name(
-    defs: &'static [ConfigDef],
+/// Describes the settings in `only`, sorted by name. An internal setting is shown only if it is overridden.
+fn describe_resource(
+    settings: impl Iterator<Item = &'static Setting>,
+    overrides: &BTreeMap<String, String>,
     only: Option<&[&str]>,
-    describe: impl Fn(&'static ConfigDef) -> ConfigEntry,
+    describe: impl Fn(&'static Setting) -> ConfigEntry,
 ) -> Vec<ConfigEntry> {
-    let entries = defs.iter().filter(wanted(only)).map(describe).collect();
-    sorted(entries)
+    let is_wanted = wanted(only);
+    let is_shown = |def: &ConfigDef| !def.internal || overrides.contains_key(def.name);
+    let shown = settings.filter(|&it| is_wanted(&&it.def) && is_shown(&it.def));
+    sorted(shown.map(describe).collect())
 }
 
 /// Every setting of a topic with these overrides, by name, for the CreateTopics response.
@@ -229,18 +226,18 @@ pub fn describe_created_topic(
     overrides: &BTreeMap<String, String>,
     broker: &BrokerConfig,
 ) -> Vec<ConfigEntry> {
-    let given = |def: &ConfigDef| {
-        let names = synonyms(def.name);
-        let of_broker: Vec<&'static str> = names.iter().map(|(name, _)| *name).collect();
-        let (name, text, source) = given_texts(&of_broker, broker).into_iter().next()?;
-        let (_, unit) = names.iter().find(|(known, _)| *known == name)?;
-        let number = text.trim().parse().ok().filter(|_| *unit != Unit::Same);
+    let given = |setting: &Setting| {
+        let synonyms = setting.synonyms;
+        let names: Vec<&'static str> = synonyms.iter().map(|it| it.def.name).collect();
+        let (name, text, source) = given_texts(&names, broker).into_iter().next()?;
+        let unit = synonyms.iter().find(|it| it.def.name == name)?.unit;
+        let number = text.trim().parse().ok().filter(|_| unit != Unit::Same);
         let text = number.map_or_else(|| text.to_owned(), |n| unit.to_ms(n).to_string());
         Some((text, source))
     };
-    let shown = |def: &&ConfigDef| !def.internal || overrides.contains_key(def.name);
-    let describe = |def: &'static ConfigDef| {
-        let (value, source) = match (overrides.get(def.name), given(def)) {
+    describe_resource(topic_settings(), overrides, None, |setting| {
+        let def = &setting.def;
+        let (value, source) = match (overrides.get(def.name), given(setting)) {
             (Some(text), _) => (Some(text.clone()), ConfigSource::Topic),
             (None, Some((text, source))) => (Some(text), source),
             (None, None) => (def.default.map(str::to_owned), ConfigSource::Default),
@@ -249,9 +246,7 @@ pub fn describe_created_topic(
             source,
             ..entry(def, value, false, Vec::new())
         }
-    };
-    let entries = TOPIC_CONFIGS.iter().filter(shown).map(describe).collect();
-    sorted(entries)
+    })
 }
 
 fn sorted(mut entries: Vec<ConfigEntry>) -> Vec<ConfigEntry> {
@@ -266,10 +261,11 @@ fn wanted(only: Option<&[&str]>) -> impl Fn(&&'static ConfigDef) -> bool {
 }
 
 fn topic_entry(
-    def: &'static ConfigDef,
+    setting: &'static Setting,
     overrides: &BTreeMap<String, String>,
     broker: &BrokerConfig,
 ) -> ConfigEntry {
+    let def = &setting.def;
     let mut found = Vec::new();
     let value = match overrides.get(def.name) {
         Some(text) => {
@@ -287,8 +283,8 @@ fn topic_entry(
         }
         None => broker.topic_default(def.name).map(Value::to_string),
     };
-    if let Some((strongest, _)) = synonyms(def.name).first() {
-        found.extend(broker_synonyms(strongest, broker));
+    if let Some(strongest) = setting.synonyms.first() {
+        found.extend(broker_synonyms(strongest.def.name, broker));
     }
     // Topic settings can always be changed at run time.
     entry(def, value, false, found)
@@ -303,14 +299,11 @@ fn broker_entry(def: &'static ConfigDef, broker: &BrokerConfig) -> ConfigEntry {
     entry(def, value, !def.dynamic, synonyms)
 }
 
-/// A group's setting has the value of the broker's setting, if the broker has one with that name.
-fn group_entry(def: &'static ConfigDef, broker: &BrokerConfig) -> ConfigEntry {
-    let name = match def.name {
-        "streams.assignor.name" => "group.streams.assignors".to_owned(),
-        name => format!("group.{name}"),
-    };
-    if let Some(of_broker) = broker_config_def(&name) {
-        let told = broker_entry(of_broker, broker);
+/// A group's setting has the value of its synonym, if it has one.
+fn group_entry(setting: &'static Setting, broker: &BrokerConfig) -> ConfigEntry {
+    let def = &setting.def;
+    if let Some(synonym) = setting.synonyms.first() {
+        let told = broker_entry(&synonym.def, broker);
         return entry(def, told.value, false, told.synonyms);
     }
     let value = def.default_value().map(|value| value.to_string());
@@ -350,10 +343,10 @@ fn broker_synonyms(name: &'static str, broker: &BrokerConfig) -> Vec<ConfigSynon
         .into_iter()
         .map(|(name, text, source)| (name, text.to_owned(), source));
     let default = family.iter().filter_map(|name| {
-        let value = all_defs().find(|def| def.name == *name)?.default_value()?;
+        let value = broker_config_def(name)?.default_value()?;
         Some((*name, value.to_string(), ConfigSource::Default))
     });
-    let is_secret = |name: &str| all_defs().any(|def| def.name == name && def.is_sensitive());
+    let is_secret = |name: &str| broker_config_def(name).is_some_and(ConfigDef::is_sensitive);
     given
         .chain(default)
         .skip_while(|(found, ..)| *found != name)

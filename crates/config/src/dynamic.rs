@@ -30,25 +30,3 @@ impl DynamicConfigs {
         both.all(|(a, b)| a.iter().filter(is_other).eq(b.iter().filter(is_other)))
     }
 }
-
-/// The settings that can provide the value of `name`, the strongest first (`DynamicBrokerConfig.brokerConfigSynonyms`).
-pub(super) fn family(name: &'static str) -> Vec<&'static str> {
-    match name {
-        "log.roll.ms" | "log.roll.hours" => vec!["log.roll.ms", "log.roll.hours"],
-        "log.roll.jitter.ms" | "log.roll.jitter.hours" => {
-            vec!["log.roll.jitter.ms", "log.roll.jitter.hours"]
-        }
-        // As in Kafka, log.flush.scheduler.interval.ms has no other names.
-        "log.flush.interval.ms" => {
-            vec!["log.flush.interval.ms", "log.flush.scheduler.interval.ms"]
-        }
-        "log.retention.ms" | "log.retention.minutes" | "log.retention.hours" => {
-            vec![
-                "log.retention.ms",
-                "log.retention.minutes",
-                "log.retention.hours",
-            ]
-        }
-        _ => vec![name],
-    }
-}

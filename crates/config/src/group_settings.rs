@@ -2,76 +2,46 @@
 
 use std::collections::BTreeMap;
 
-use super::BrokerConfig;
+use super::broker::BrokerConfig;
+use super::setting::Setting;
+use super::table::group::{
+    CONSUMER_BROKER, CONSUMER_GROUP, STREAMS_BROKER, STREAMS_GROUP, with_consumer_fields,
+    with_streams_fields,
+};
+use super::values::Values;
 use crate::protocol::records::Codec;
 use crate::topic_name::{CONSUMER_OFFSETS, SHARE_GROUP_STATE};
 
-/// The settings of a group with the consumer protocol (KIP-848).
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ConsumerGroupSettings {
-    pub session_timeout_ms: i32,
-    pub heartbeat_interval_ms: i32,
-    /// The shortest time between two computations of the assignment.
-    pub assignment_interval_ms: i32,
-    pub members_max: usize,
-    /// The names of the assignors that members may choose. The first one is the default.
-    pub assignors: Vec<String>,
-    /// True if a classic group becomes a consumer group when a member with the new protocol joins.
-    pub may_upgrade: bool,
-    /// True if a consumer group becomes a classic group when its last member with the new protocol leaves.
-    pub may_downgrade: bool,
-    /// The time after which patterns are compared with all topics again.
-    pub pattern_refresh_ms: i32,
-}
-
-/// The settings of a group with the streams protocol (KIP-1071).
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct StreamsGroupSettings {
-    pub session_timeout_ms: i32,
-    pub heartbeat_interval_ms: i32,
-    /// The shortest time between two computations of the assignment.
-    pub assignment_interval_ms: i32,
-    /// How long the first assignment of an empty group waits for more members.
-    pub initial_rebalance_delay_ms: i32,
-    pub task_offset_interval_ms: i32,
-    pub acceptable_recovery_lag: i64,
-    pub members_max: usize,
-    /// The number of copies of each state store.
-    pub standby_replicas: usize,
-}
-
-impl BrokerConfig {
-    /// The settings of a group with these own ones.
-    pub fn consumer_group(&self, own: &BTreeMap<String, String>) -> ConsumerGroupSettings {
-        let number = |name: &str| self.group_number(own, name);
-        let policy = self.text("group.consumer.migration.policy");
-        let policy = policy.to_ascii_uppercase();
-        ConsumerGroupSettings {
-            session_timeout_ms: number("consumer.session.timeout.ms"),
-            heartbeat_interval_ms: number("consumer.heartbeat.interval.ms"),
-            assignment_interval_ms: number("consumer.assignment.interval.ms"),
-            members_max: usize::try_from(number("consumer.max.size")).unwrap_or(0),
-            assignors: self.values.items("group.consumer.assignors").to_vec(),
-            may_upgrade: ["UPGRADE", "BIDIRECTIONAL"].contains(&&*policy),
-            may_downgrade: ["DOWNGRADE", "BIDIRECTIONAL"].contains(&&*policy),
-            pattern_refresh_ms: number("consumer.regex.refresh.interval.ms"),
-        }
+with_consumer_fields!({
+    /// The settings of a group with the consumer protocol (KIP-848).
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub struct ConsumerGroupSettings {
+        /// True if a classic group becomes a consumer group when a member with the new protocol joins.
+        pub may_upgrade: bool = migrates(values, "UPGRADE"),
+        /// True if a consumer group becomes a classic group when its last member with the new protocol leaves.
+        pub may_downgrade: bool = migrates(values, "DOWNGRADE"),
     }
 
-    /// The settings of a streams group with these own ones.
+    fn new(values: &Values);
+});
+
+with_streams_fields!({
+    /// The settings of a group with the streams protocol (KIP-1071).
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub struct StreamsGroupSettings {}
+
+    fn new(values: &Values);
+});
+
+impl BrokerConfig {
+    /// The settings of a consumer group with these overrides.
+    pub fn consumer_group(&self, own: &BTreeMap<String, String>) -> ConsumerGroupSettings {
+        ConsumerGroupSettings::new(&self.group_values(own, CONSUMER_GROUP, CONSUMER_BROKER))
+    }
+
+    /// The settings of a streams group with these overrides.
     pub fn streams_group(&self, own: &BTreeMap<String, String>) -> StreamsGroupSettings {
-        let number = |name: &str| self.group_number(own, name);
-        let size = |name: &str| usize::try_from(number(name)).unwrap_or(0);
-        StreamsGroupSettings {
-            session_timeout_ms: number("streams.session.timeout.ms"),
-            heartbeat_interval_ms: number("streams.heartbeat.interval.ms"),
-            assignment_interval_ms: number("streams.assignment.interval.ms"),
-            initial_rebalance_delay_ms: number("streams.initial.rebalance.delay.ms"),
-            task_offset_interval_ms: number("streams.task.offset.interval.ms"),
-            acceptable_recovery_lag: number("streams.acceptable.recovery.lag").into(),
-            members_max: size("streams.max.size"),
-            standby_replicas: size("streams.num.standby.replicas"),
-        }
+        StreamsGroupSettings::new(&self.group_values(own, STREAMS_GROUP, STREAMS_BROKER))
     }
 
     /// The name of the setting that compresses the batches of an internal topic.
@@ -92,12 +62,29 @@ impl BrokerConfig {
         codec.unwrap_or_default()
     }
 
-    /// A group's own setting, or the broker's setting with `group.` before the name.
-    fn group_number(&self, own: &BTreeMap<String, String>, name: &str) -> i32 {
-        let own = own.get(name).and_then(|text| text.trim().parse().ok());
-        let value = own.or_else(|| self.number(&format!("group.{name}")));
-        i32::try_from(value.unwrap_or(0)).unwrap_or(i32::MAX)
+    /// The values of the two tables of a protocol. The controller has checked the overrides, so they are only parsed.
+    pub(super) fn group_values(
+        &self,
+        own: &BTreeMap<String, String>,
+        of_group: &[Setting],
+        of_broker: &[Setting],
+    ) -> Values {
+        let of_group = of_group.iter().map(|setting| {
+            let def = &setting.def;
+            let own = own.get(def.name).and_then(|it| def.read(it.trim()).ok());
+            (def.name, own.or_else(|| self.values.default_of(setting)))
+        });
+        let of_broker = of_broker.iter().map(|setting| {
+            let name = setting.def.name;
+            (name, self.values.get(name).cloned())
+        });
+        Values::new(of_group.chain(of_broker))
     }
+}
+
+fn migrates(values: &Values, direction: &str) -> bool {
+    let policy: String = values.read("group.consumer.migration.policy");
+    policy.eq_ignore_ascii_case(direction) || policy.eq_ignore_ascii_case("BIDIRECTIONAL")
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The settings about the host.
 
-use super::BrokerConfig;
+use super::broker::BrokerConfig;
 
 impl BrokerConfig {
     /// `ringlog.io`.

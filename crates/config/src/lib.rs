@@ -1,8 +1,18 @@
-//! The settings of topics and of the broker: tables, parsing, typed values and DescribeConfigs.
+//! The settings of brokers, topics and groups, without I/O.
 //!
-//! A value comes from the first of three sources: the topic's own setting, the broker's settings (`server.properties`
-//! and flags), or the default. The tables follow Kafka's `LogConfig`, `AbstractKafkaConfig` and
-//! `ServerTopicConfigSynonyms`, but the descriptions are Ringlog's own.
+//! Each setting is one row in [`table`]. The row gives its definition, its synonyms, its typed field and its entry in the manual.
+//! A value comes from the first of three sources: the topic's or group's own setting, the broker's settings, or the default.
+//!
+//! | to see | look at |
+//! | --- | --- |
+//! | the format of a row | [`setting`] |
+//! | how a text becomes a value | [`ConfigDef`] |
+//! | the broker's settings at startup, and after a change | [`BrokerConfig::parse`], [`BrokerConfig::with_dynamic`] |
+//! | a topic's settings | [`TopicConfig::resolve`] |
+//! | DescribeConfigs | [`describe_broker_config`], [`describe_topic_config`] |
+//! | unknown and misspelled names, and settings that must not be ignored | [`unknown`], [`near_misses`], [`guards`] |
+//!
+//! The tables follow Kafka's `LogConfig`, `GroupConfig` and `AbstractKafkaConfig`, but the descriptions are Ringlog's own.
 #![doc(hidden)]
 #![forbid(unsafe_code)]
 
@@ -10,7 +20,6 @@ mod admin;
 mod audit;
 mod authorizer;
 mod broker;
-mod broker_table;
 mod changed;
 mod client;
 mod cluster;
@@ -25,7 +34,6 @@ mod encryption;
 #[doc(hidden)]
 pub mod fuzz;
 mod group_settings;
-mod group_table;
 #[doc(hidden)]
 pub mod guards;
 mod host;
@@ -42,7 +50,7 @@ pub mod limits;
 mod listener;
 #[doc(hidden)]
 pub mod near_misses;
-mod not_yet_table;
+mod node;
 mod oauth;
 mod peers;
 #[doc(hidden)]
@@ -57,18 +65,20 @@ pub mod reassign;
 pub mod references;
 #[doc(hidden)]
 pub mod remote;
-mod remote_table;
 mod secrets;
 mod security;
 mod services;
+#[doc(hidden)]
+pub mod setting;
 mod share_settings;
+#[doc(hidden)]
+pub mod table;
 mod tiers;
 mod tls;
 mod tokens;
 mod topic;
 #[doc(hidden)]
 pub mod topic_name;
-mod topic_table;
 #[doc(hidden)]
 pub mod unknown;
 mod values;
@@ -82,8 +92,7 @@ mod tests;
 pub use audit::{AuditKind, AuditSettings, is_public};
 #[doc(hidden)]
 pub use authorizer::AUTHORIZER;
-pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy, broker_config_def};
-pub use broker_table::run_time_config_def;
+pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy};
 pub use changed::{READ_AT_START, is_of_store, store_def};
 pub use client::client_security;
 pub use cluster::FetchLimits;
@@ -102,8 +111,6 @@ pub use dynamic::DynamicConfigs;
 pub use dynamic::THROTTLED_RATES;
 pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
 #[doc(hidden)]
-pub use group_table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
-#[doc(hidden)]
 pub use identity::{CLUSTER_ID, is_cluster_id};
 #[doc(hidden)]
 pub use listener::listener_names;
@@ -117,13 +124,15 @@ pub use share_settings::{
     ShareStateSettings,
 };
 #[doc(hidden)]
+pub use table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
+pub use table::{TOPIC_CONFIGS, broker_config_def, run_time_config_def, topic_config_def};
+#[doc(hidden)]
 pub use tiers::RemoteLimits;
 pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
 pub use tokens::TokenSettings;
 #[doc(hidden)]
 pub use topic::tiered::{check_still_tiered, tier_of};
 pub use topic::{ThrottledReplicas, TopicConfig};
-pub use topic_table::{TOPIC_CONFIGS, topic_config_def};
 pub use unknown::unknown_setting;
 #[doc(hidden)]
 pub use voter::VoterConfig;

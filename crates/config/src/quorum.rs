@@ -11,6 +11,7 @@ pub const SPLIT_CLUSTER: &str = "ringlog.split.cluster";
 impl BrokerConfig {
     /// True if this node is the only broker and the only controller of its cluster.
     #[doc(hidden)]
+    #[inline]
     pub fn is_alone(&self) -> bool {
         self.is_controller() && self.voter.is_none()
     }
@@ -55,8 +56,7 @@ impl BrokerConfig {
     /// The value of one of the settings `controller.quorum.*.timeout.ms`, if it is set.
     #[doc(hidden)]
     pub fn quorum_timeout_ms(&self, name: &str) -> Option<u64> {
-        self.is_given(name)
-            .then(|| self.values.number(name).unsigned_abs())
+        self.is_given(name).then(|| self.values.read(name))
     }
 
     /// The listeners for clients and for controllers.
@@ -97,8 +97,7 @@ impl BrokerConfig {
     #[doc(hidden)]
     pub fn snapshot_distance_bytes(&self) -> Option<u64> {
         const NAME: &str = "metadata.log.max.record.bytes.between.snapshots";
-        self.is_given(NAME)
-            .then(|| self.values.number(NAME).unsigned_abs())
+        self.is_given(NAME).then(|| self.values.read(NAME))
     }
 
     /// The longest time without a record in the metadata log of a cluster with Kafka's brokers. `None` for no limit.

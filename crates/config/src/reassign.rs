@@ -27,12 +27,11 @@ impl BrokerConfig {
     #[doc(hidden)]
     pub fn reassign_goals(&self) -> Wishes {
         let mode = self.values.text("ringlog.reassign.mode");
-        let count = |name| self.values.number(name).unsigned_abs() as usize;
         Wishes {
             drains: matches!(mode.as_deref(), Some("drain" | "balance")),
             balances: mode.as_deref() == Some("balance"),
-            replicas_min: count("ringlog.reassign.min.replicas"),
-            moves_max: count("ringlog.reassign.max.partitions"),
+            replicas_min: self.values.read("ringlog.reassign.min.replicas"),
+            moves_max: self.values.read("ringlog.reassign.max.partitions"),
             // Such a round takes a second, and producers retry for much longer.
             pausing_bytes_max: self.reassign_bytes_per_second(),
         }
@@ -40,7 +39,6 @@ impl BrokerConfig {
 
     #[doc(hidden)]
     pub fn reassign_bytes_per_second(&self) -> u64 {
-        let rate = self.values.number("ringlog.reassign.bytes.per.second");
-        rate.unsigned_abs()
+        self.values.read("ringlog.reassign.bytes.per.second")
     }
 }

@@ -7,8 +7,8 @@ use super::authorizer::AUTHORIZER;
 use super::def::{ConfigProblem, Value};
 use super::listener::{Listener, listener_names, security_protocol};
 use super::provider::Tokens;
+use super::table::broker_config_def;
 use super::tls::{ClientCertificates, Tls};
-use super::values::all_defs;
 use crate::limits::LISTENER_NAME_WORDS_MAX;
 use crate::sasl::jaas::Entry;
 use crate::sasl::kerberos::Service;
@@ -177,7 +177,7 @@ impl Settings<'_> {
         mechanism: Option<Mechanism>,
         name: &str,
     ) -> Result<Value, ConfigProblem> {
-        let def = all_defs().find(|def| def.name == name);
+        let def = broker_config_def(name);
         let def = def.unwrap_or_else(|| unreachable!("{name} is a setting"));
         match self.strongest(mechanism, name) {
             Some((pair, text)) => def
@@ -389,7 +389,7 @@ pub(super) fn without_prefixes(name: &str) -> Option<&str> {
     let rest = name.strip_prefix(OF_LISTENER)?;
     let dots = rest.match_indices('.').take(LISTENER_NAME_WORDS_MAX + 1);
     let mut ends = dots.map(|(at, _)| &rest[at + 1..]);
-    ends.find(|end| all_defs().any(|def| def.name == *end))
+    ends.find(|end| broker_config_def(end).is_some())
 }
 
 #[cfg(test)]

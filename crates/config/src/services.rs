@@ -121,9 +121,7 @@ impl BrokerConfig {
     /// The time after which the proxy closes a consumer that gets no requests.
     #[doc(hidden)]
     pub fn proxy_consumer_idle_ms(&self) -> u64 {
-        self.values
-            .number("ringlog.proxy.consumer.idle.ms")
-            .unsigned_abs()
+        self.values.read("ringlog.proxy.consumer.idle.ms")
     }
 
     #[doc(hidden)]

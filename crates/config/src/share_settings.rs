@@ -2,7 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::{BrokerConfig, GROUP_CONFIGS};
+use super::broker::BrokerConfig;
+use super::def::Value;
+use super::table::group::{SHARE_BROKER, SHARE_GROUP, with_share_fields, with_share_state_fields};
+use super::table::{GROUP_CONFIGS, all_defs};
+use super::values::{Values, non_empty};
 
 pub const DEAD_LETTER_AFTER_MS: &str = "ringlog.deadletterqueue.after.ms";
 pub const DEAD_LETTER_SKIP: &str = "ringlog.deadletterqueue.skip.enable";
@@ -10,34 +14,16 @@ pub const DEAD_LETTER_SKIP: &str = "ringlog.deadletterqueue.skip.enable";
 /// Gives Ringlog's settings to groups. Kafka's controllers store unknown settings only for brokers.
 const GROUP_OVERRIDES: &str = "ringlog.group.overrides";
 
-/// The settings of a share group. Its own settings override the broker's.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ShareGroupSettings {
-    pub session_timeout_ms: i32,
-    pub heartbeat_interval_ms: i32,
-    /// The shortest time between two computations of the assignment.
-    pub assignment_interval_ms: i32,
-    /// The time after which an unfinished initialization of a share-partition is repeated.
-    pub initialize_retry_ms: i32,
-    pub members_max: usize,
-    pub record_lock_duration_ms: i32,
-    pub delivery_count_limit: i16,
-    /// The most records in flight in one share-partition.
-    pub record_locks_max: usize,
-    pub offset_reset: ShareOffsetReset,
-    pub read_committed: bool,
-    /// True if members may renew the locks of their records (KIP-1222).
-    pub may_renew: bool,
-    pub dead_letter_topic: Option<String>,
-    /// True if a dead letter has the key and the value of its record.
-    pub dead_letter_copies_record: bool,
-    /// The age at which a record that nobody has acknowledged goes to the dead-letter topic.
-    pub dead_letter_after_ms: Option<i64>,
-    /// True if the offsets of a consumer group are moved past such records.
-    pub skips_overdue: bool,
-    /// The longest time for which a header delays a record. With 0, it has no effect.
-    pub delay_ms_max: i64,
-}
+with_share_fields!({
+    /// The settings of a share group (KIP-932) and of its dead-letter queue (KIP-1191).
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub struct ShareGroupSettings {
+        /// True if `share.isolation.level` is `read_committed`.
+        pub read_committed: bool = values.is("share.isolation.level", "read_committed"),
+    }
+
+    fn new(values: &Values);
+});
 
 /// The start of a new share-partition (`share.auto.offset.reset`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -48,62 +34,29 @@ pub enum ShareOffsetReset {
     ByDurationMs(i64),
 }
 
-/// The settings of the share coordinator and of `__share_group_state`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ShareStateSettings {
-    /// The most updates of a share-partition between two snapshots.
-    pub updates_per_snapshot: i32,
-    pub prune_interval_ms: i32,
-    pub partitions: i32,
-    pub replicas: i16,
-    pub min_insync_replicas: i32,
-    pub segment_bytes: i32,
-}
+with_share_state_fields!({
+    /// The settings of the share coordinator and of `__share_group_state`.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    pub struct ShareStateSettings {}
 
-/// The settings of a share group for which the broker has a lower and an upper bound.
-const BOUNDED: [&str; 6] = [
-    "assignment.interval.ms",
-    "delivery.count.limit",
-    "heartbeat.interval.ms",
-    "partition.max.record.locks",
-    "record.lock.duration.ms",
-    "session.timeout.ms",
-];
+    fn new(values: &Values);
+});
 
 impl BrokerConfig {
-    /// The settings of a share group with these own ones.
+    /// The settings of a share group with these overrides.
     pub fn share_group(&self, own: &BTreeMap<String, String>) -> ShareGroupSettings {
-        let text = |name: &str| own.get(name).map_or("", |text| text.trim());
+        let mut values = self.group_values(own, SHARE_GROUP, SHARE_BROKER);
         // The broker's bounds may have changed since the group got its settings.
-        let number = |name: &str| match text(&format!("share.{name}")).parse::<i32>() {
-            Ok(own) => {
-                let (least, most) = self.share_bounds(name);
-                own.max(least).min(most)
+        for setting in SHARE_GROUP {
+            let name = setting.def.name;
+            if own.contains_key(name)
+                && let Some((least, most)) = self.share_bounds(name)
+            {
+                let bounded = values.number(name).max(least).min(most);
+                values.set(name, Some(Value::Number(bounded)));
             }
-            Err(_) => self.values.int(&format!("group.share.{name}")),
-        };
-        let size = |number: i32| usize::try_from(number).unwrap_or(0);
-        let dead_letter_topic = text("errors.deadletterqueue.topic.name");
-        ShareGroupSettings {
-            session_timeout_ms: number("session.timeout.ms"),
-            heartbeat_interval_ms: number("heartbeat.interval.ms"),
-            assignment_interval_ms: number("assignment.interval.ms"),
-            initialize_retry_ms: self.values.int("group.share.initialize.retry.interval.ms"),
-            members_max: size(self.values.int("group.share.max.size")),
-            record_lock_duration_ms: number("record.lock.duration.ms"),
-            delivery_count_limit: i16::try_from(number("delivery.count.limit")).unwrap_or(i16::MAX),
-            record_locks_max: size(number("partition.max.record.locks")),
-            offset_reset: ShareOffsetReset::parse(text("share.auto.offset.reset"))
-                .unwrap_or(ShareOffsetReset::Latest),
-            read_committed: text("share.isolation.level") == "read_committed",
-            may_renew: !text("share.renew.acknowledge.enable").eq_ignore_ascii_case("false"),
-            dead_letter_topic: (!dead_letter_topic.is_empty()).then(|| dead_letter_topic.into()),
-            dead_letter_after_ms: text(DEAD_LETTER_AFTER_MS).parse().ok(),
-            skips_overdue: text(DEAD_LETTER_SKIP).eq_ignore_ascii_case("true"),
-            delay_ms_max: text("ringlog.delivery.delay.max.ms").parse().unwrap_or(0),
-            dead_letter_copies_record: text("errors.deadletterqueue.copy.record.enable")
-                .eq_ignore_ascii_case("true"),
         }
+        ShareGroupSettings::new(&values)
     }
 
     /// The settings that the broker gives to single groups: the group, the name and the value.
@@ -115,20 +68,12 @@ impl BrokerConfig {
     }
 
     pub fn share_state(&self) -> ShareStateSettings {
-        let int = |name: &str| self.values.int(&format!("share.coordinator.{name}"));
-        ShareStateSettings {
-            updates_per_snapshot: int("snapshot.update.records.per.snapshot"),
-            prune_interval_ms: int("state.topic.prune.interval.ms"),
-            partitions: int("state.topic.num.partitions"),
-            replicas: i16::try_from(int("state.topic.replication.factor")).unwrap_or(i16::MAX),
-            min_insync_replicas: int("state.topic.min.isr"),
-            segment_bytes: int("state.topic.segment.bytes"),
-        }
+        ShareStateSettings::new(&self.values)
     }
 
     /// The most share sessions of the broker.
     pub fn share_sessions_max(&self) -> usize {
-        usize::try_from(self.values.int("group.share.max.share.sessions")).unwrap_or(0)
+        self.values.read("group.share.max.share.sessions")
     }
 
     /// The beginning of the names of all dead-letter topics.
@@ -144,9 +89,13 @@ impl BrokerConfig {
 
     /// Checks that the defaults for share groups are within their bounds, and the settings for single groups.
     pub(super) fn check_share_groups(&self) -> Result<(), String> {
-        for name in BOUNDED {
-            let (least, most) = self.share_bounds(name);
-            let value = self.values.int(&format!("group.share.{name}"));
+        for def in all_defs() {
+            let of_group = def.name.strip_prefix("group.");
+            let Some((least, most)) = of_group.and_then(|name| self.share_bounds(name)) else {
+                continue;
+            };
+            let name = def.name.trim_start_matches("group.share.");
+            let value = self.values.number(def.name);
             if !(least..=most).contains(&value) {
                 return Err(format!(
                     "group.share.{name} ({value}) must be from group.share.min.{name} ({least}) to \
@@ -158,10 +107,16 @@ impl BrokerConfig {
         overrides.try_for_each(|text| check_override(text))
     }
 
-    fn share_bounds(&self, name: &str) -> (i32, i32) {
-        let bound = |end: &str| self.values.int(&format!("group.share.{end}.{name}"));
-        (bound("min"), bound("max"))
+    /// The broker's lower and upper bound for a setting of share groups, if it has both.
+    fn share_bounds(&self, name: &str) -> Option<(i64, i64)> {
+        let name = name.strip_prefix("share.")?;
+        let bound = |end: &str| self.number(&format!("group.share.{end}.{name}"));
+        bound("min").zip(bound("max"))
     }
+}
+
+fn offset_reset(text: String) -> ShareOffsetReset {
+    ShareOffsetReset::parse(&text).unwrap_or(ShareOffsetReset::Latest)
 }
 
 /// Splits `GROUP:NAME:VALUE`. The group may have colons.

@@ -1,9 +1,8 @@
 mod dynamic;
+mod table;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::topic_table::synonyms;
-use super::values::all_defs;
 use super::*;
 use crate::log::Durability;
 use crate::protocol::records::{Codec, TimestampType, TopicCompression};
@@ -11,36 +10,6 @@ use crate::testing::overrides;
 
 fn broker(pairs: &[(&str, &str)]) -> BrokerConfig {
     BrokerConfig::parse(pairs).expect("good settings").0
-}
-
-#[test]
-fn tables_are_sound() {
-    for defs in [
-        TOPIC_CONFIGS.iter().collect::<Vec<_>>(),
-        all_defs().collect(),
-    ] {
-        let names: BTreeSet<&str> = defs.iter().map(|def| def.name).collect();
-        assert_eq!(names.len(), defs.len(), "a name stands once");
-        for def in defs {
-            if let Some(text) = def.default {
-                let value = def
-                    .parse(text)
-                    .unwrap_or_else(|e| panic!("{}: {e}", def.name));
-                assert_eq!(value.to_string(), text, "{}", def.name);
-            }
-            assert!(
-                def.status == Status::NotYet || !def.doc.is_empty(),
-                "{}",
-                def.name
-            );
-        }
-    }
-    for def in TOPIC_CONFIGS {
-        for (name, _) in synonyms(def.name) {
-            assert!(broker_config_def(name).is_some(), "{name}");
-        }
-    }
-    assert!(all_defs().count() > 350, "every name that Kafka 4.4 knows");
 }
 
 #[test]

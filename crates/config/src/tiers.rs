@@ -5,16 +5,16 @@ use std::sync::Arc;
 use super::broker::BrokerConfig;
 use super::def::ConfigProblem;
 use super::remote::{self, MetadataTopic, RemoteSettings};
+use super::table::remote::with_remote_fields;
+use super::values::Values;
 
-#[derive(Clone, Copy, Debug)]
-pub struct RemoteLimits {
-    pub interval_ms: u64,
-    pub fetch_wait_ms: u64,
-    pub search_wait_ms: u64,
-    pub copy_bytes_per_second: u64,
-    pub fetch_bytes_per_second: u64,
-    pub cache_bytes: u64,
-}
+with_remote_fields!({
+    /// The intervals, timeouts and rates of tiered storage.
+    #[derive(Clone, Copy, Debug)]
+    pub struct RemoteLimits {}
+
+    fn new(values: &Values);
+});
 
 #[doc(hidden)]
 impl BrokerConfig {
@@ -55,25 +55,14 @@ impl BrokerConfig {
 
     /// True if the operator has put this code from the broker's log into `ringlog.remote.confirm`.
     pub fn confirms_remote(&self, code: &str) -> bool {
-        let codes = self.values.items("ringlog.remote.confirm");
-        codes.iter().any(|it| it == code)
+        self.values.has("ringlog.remote.confirm", code)
     }
 
     pub fn remote_orphan_retention_ms(&self) -> u64 {
-        self.values
-            .number("ringlog.remote.orphan.retention.ms")
-            .unsigned_abs()
+        self.values.read("ringlog.remote.orphan.retention.ms")
     }
 
     pub fn remote_limits(&self) -> RemoteLimits {
-        let number = |name| self.values.number(name).unsigned_abs();
-        RemoteLimits {
-            interval_ms: number("remote.log.manager.task.interval.ms"),
-            fetch_wait_ms: number("remote.fetch.max.wait.ms"),
-            search_wait_ms: number("remote.list.offsets.request.timeout.ms"),
-            copy_bytes_per_second: number("remote.log.manager.copy.max.bytes.per.second"),
-            fetch_bytes_per_second: number("remote.log.manager.fetch.max.bytes.per.second"),
-            cache_bytes: number("ringlog.remote.cache.bytes"),
-        }
+        RemoteLimits::new(&self.values)
     }
 }

@@ -2,13 +2,11 @@
 //! settings stops the start, and so does a [near miss](super::near_misses) of a protection.
 
 use super::authorizer::OF_AUTHORIZER;
-use super::broker_table::run_time_config_def;
-use super::def::ConfigDef;
+use super::def::{ConfigDef, Status};
 use super::guards;
-use super::not_yet_table::{GONE, PREFIXES};
 use super::security::{OF_LISTENER, without_prefixes};
-use super::topic_table::synonyms;
-use super::values::all_defs;
+use super::table::not_yet::{GONE, PREFIXES};
+use super::table::{all_defs, broker_config_def, run_time_config_def, topic_settings};
 use crate::limits::LISTENER_NAME_WORDS_MAX;
 
 /// Longer names are lines of something else. A comparison takes time for each pair of letters.
@@ -32,8 +30,7 @@ const NO_SETTING: &str =
 
 /// The setting that a name stands for, with or without the prefixes of a listener and a mechanism.
 pub fn setting_def(name: &str) -> Option<&'static ConfigDef> {
-    let name = without_prefixes(name).unwrap_or(name);
-    all_defs().find(|def| def.name == name)
+    broker_config_def(without_prefixes(name).unwrap_or(name))
 }
 
 /// True if the value under this name changes nothing.
@@ -130,8 +127,9 @@ fn is_name(name: &str) -> bool {
 /// The known name that `name` probably stands for: one that differs in a few letters, or the broker's name of a topic
 /// setting.
 fn nearest(name: &str) -> Option<&'static str> {
-    if let Some((broker_name, _)) = synonyms(name).first() {
-        return Some(broker_name);
+    let of_topic = topic_settings().find(|setting| setting.def.name == name);
+    if let Some(synonym) = of_topic.and_then(|setting| setting.synonyms.first()) {
+        return Some(synonym.def.name);
     }
     if let Some((_, own)) = OF_REGISTRIES.iter().find(|it| it.0 == name) {
         return Some(own);
@@ -141,8 +139,12 @@ fn nearest(name: &str) -> Option<&'static str> {
     }
     let name = name.to_ascii_lowercase();
     let distance = |known: &&str| strsim::damerau_levenshtein(known, &name);
-    let known = all_defs().map(|def| def.name);
-    let known = known.chain(OF_AUTHORIZER.iter().copied());
+    // The first of equally near names wins, so settings with an effect come first.
+    let with_status = |status| all_defs().filter(move |def| def.status == status);
+    let known = with_status(Status::InEffect).chain(with_status(Status::NotYet));
+    let known = known
+        .map(|def| def.name)
+        .chain(OF_AUTHORIZER.iter().copied());
     // A comparison takes time and memory for each pair of letters, and visitors of the console choose names.
     let alike = known.filter(|known| known.len().abs_diff(name.len()) <= name.len() / 3);
     let near = alike.min_by_key(distance)?;

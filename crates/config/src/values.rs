@@ -1,95 +1,89 @@
-//! The values of all the broker's settings, given or default, by name.
-
-mod limits;
+//! The values of the settings of a broker, a topic or a group, and their conversion to the types of fields.
 
 use std::collections::BTreeMap;
 
-use super::broker_table::IN_EFFECT;
-use super::def::{ConfigDef, Value};
-use super::listener::{self, Listener};
-use super::not_yet_table::NOT_YET;
-use super::remote_table;
-use super::topic_table::{TOPIC_CONFIGS, synonyms};
-use crate::base::{CollectMap, NodeId};
+use super::def::Value;
+use super::setting::Setting;
+use super::table::{all_defs, topic_settings};
+use crate::base::CollectMap;
 
-/// Every setting of the broker that Kafka or Ringlog knows.
-pub(super) fn all_defs() -> impl Iterator<Item = &'static ConfigDef> {
-    let in_effect = IN_EFFECT
-        .iter()
-        .chain(limits::LIMITS)
-        .chain(remote_table::SETTINGS);
-    in_effect.chain(NOT_YET)
-}
-
-/// Every setting's value, given or default.
+/// Each setting's value, given or default, by name. `None` if it is unset.
 #[derive(Clone)]
 pub(super) struct Values(BTreeMap<&'static str, Option<Value>>);
 
 impl Values {
-    pub(super) fn new(mut given: BTreeMap<&'static str, Value>) -> Values {
+    pub(super) fn new(values: impl Iterator<Item = (&'static str, Option<Value>)>) -> Values {
+        Values(values.collect_map())
+    }
+
+    pub(super) fn of_broker(mut given: BTreeMap<&'static str, Value>) -> Values {
         // An operator who has turned balancing off expects no moves by default.
         if given.get("ringlog.balance.bytes.per.second") == Some(&Value::Number(0)) {
             let even = Value::Text("even".to_owned());
             given.entry("ringlog.placement").or_insert(even);
         }
-        let effective =
-            all_defs().map(|d| (d.name, given.remove(d.name).or_else(|| d.default_value())));
-        Values(effective.collect_map())
+        Values::new(all_defs().map(|def| {
+            let value = given.remove(def.name).or_else(|| def.default_value());
+            (def.name, value)
+        }))
     }
 
-    /// Whether this is the name of a setting of the start, with or without a value.
+    /// The values of a topic without overrides, on a broker with these values.
+    pub(super) fn topic_defaults(&self) -> Values {
+        let defaults = topic_settings().map(|it| (it.def.name, self.default_of(it)));
+        let mut defaults = Values::new(defaults);
+        // For the broker, every negative retention means no limit. Topics write that as -1.
+        let retention_ms = defaults.number("retention.ms").max(-1);
+        defaults.set("retention.ms", Some(Value::Number(retention_ms)));
+        defaults
+    }
+
+    /// The default of a topic or group setting, on a broker with these values. It comes from the first synonym with a value,
+    /// given or default, as in Kafka's `extractLogConfigMap`.
+    pub(super) fn default_of(&self, setting: &Setting) -> Option<Value> {
+        let mut synonyms = setting.synonyms.iter();
+        let of_broker = synonyms.find_map(|synonym| {
+            Some(match self.get(synonym.def.name)? {
+                Value::Number(n) => Value::Number(synonym.unit.to_ms(*n)),
+                other => other.clone(),
+            })
+        });
+        of_broker.or_else(|| setting.def.default_value())
+    }
+
+    /// Whether this is the name of a setting, with or without a value.
     pub(super) fn knows(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
-    pub(super) fn copy(&mut self, from: &Values, names: [&'static str; 2]) {
-        self.0
-            .extend(names.map(|name| (name, from.get(name).cloned())));
+    pub(super) fn set(&mut self, name: &'static str, value: Option<Value>) {
+        self.0.insert(name, value);
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&Value> {
         self.0.get(name)?.as_ref()
     }
 
+    /// The value of a setting as a `T`. Panics if the name or the type does not match the setting's row.
+    pub(super) fn read<T: FromValue>(&self, name: &str) -> T {
+        let value = self.0.get(name).and_then(|it| T::from_value(it.as_ref()));
+        value.unwrap_or_else(|| wrong_type(name))
+    }
+
     pub(super) fn number(&self, name: &str) -> i64 {
-        match self.get(name) {
-            Some(Value::Number(n)) => *n,
-            other => unreachable!("{name} is a number with a default, not {other:?}"),
-        }
-    }
-
-    pub(super) fn double(&self, name: &str) -> f64 {
-        match self.get(name) {
-            Some(Value::Double(n)) => *n,
-            other => unreachable!("{name} is a double with a default, not {other:?}"),
-        }
-    }
-
-    pub(super) fn int(&self, name: &str) -> i32 {
-        i32::try_from(self.number(name)).expect("an INT")
-    }
-
-    pub(super) fn short(&self, name: &str) -> i16 {
-        i16::try_from(self.number(name)).expect("a SHORT")
-    }
-
-    pub(super) fn not_negative(&self, name: &str) -> Option<i64> {
-        Some(self.number(name)).filter(|n| *n >= 0)
-    }
-
-    pub(super) fn buffer_bytes(&self, name: &str) -> Option<i32> {
-        Some(self.int(name)).filter(|n| *n > 0)
+        self.read(name)
     }
 
     pub(super) fn flag(&self, name: &str) -> bool {
-        self.get(name) == Some(&Value::Boolean(true))
+        self.read(name)
     }
 
     pub(super) fn text(&self, name: &str) -> Option<String> {
-        match self.get(name)? {
-            Value::Text(text) => Some(text.clone()),
-            other => unreachable!("{name} is text, not {other:?}"),
-        }
+        self.read(name)
+    }
+
+    pub(super) fn is(&self, name: &str, text: &str) -> bool {
+        matches!(self.get(name), Some(Value::Text(value)) if value == text)
     }
 
     pub(super) fn items(&self, name: &str) -> &[String] {
@@ -99,98 +93,64 @@ impl Values {
         }
     }
 
-    pub(super) fn node_id(&self) -> Result<NodeId, String> {
-        let (node, broker) = (self.int("node.id"), self.int("broker.id"));
-        if broker != -1 && broker != node {
-            return Err("You must set `node.id` to the same value as `broker.id`.".to_owned());
-        }
-        Ok(NodeId(node))
+    /// True if a list has this item.
+    pub(super) fn has(&self, name: &str, item: &str) -> bool {
+        self.items(name).iter().any(|it| it == item)
     }
+}
 
-    pub(super) fn has_role(&self, role: &str) -> bool {
-        self.items("process.roles").iter().any(|it| it == role)
-    }
+fn wrong_type(name: &str) -> ! {
+    unreachable!("{name} has no row, another type, or no default")
+}
 
-    pub(super) fn log_dirs(&self) -> Vec<String> {
-        match self.items("log.dirs") {
-            [] => self.items("log.dir").to_vec(),
-            dirs => dirs.to_vec(),
+/// The type of a field.
+pub(super) trait FromValue: Sized {
+    /// Converts a value, which is `None` if the setting is unset. Returns `None` if the value has another type.
+    fn from_value(value: Option<&Value>) -> Option<Self>;
+}
+
+impl<T: FromValue> FromValue for Option<T> {
+    fn from_value(value: Option<&Value>) -> Option<Option<T>> {
+        match value {
+            Some(_) => T::from_value(value).map(Some),
+            None => Some(None),
         }
     }
+}
 
-    /// The listeners to open and those to advertise, without those of controllers.
-    pub(super) fn listeners(&self) -> Result<(Vec<Listener>, Vec<Listener>), String> {
-        if !self.has_role("broker") {
-            return Ok(Default::default());
-        }
-        let controllers = self.items("controller.listener.names");
-        let is_broker = |l: &Listener| {
-            !controllers
-                .iter()
-                .any(|name| name.eq_ignore_ascii_case(&l.name))
-        };
-        let open = |name| -> Result<Vec<Listener>, String> {
-            let all = listener::parse_all(self.items(name)).map_err(|e| format!("{name}: {e}"))?;
-            Ok(all.into_iter().filter(is_broker).collect())
-        };
-        let (listeners, advertised) = (open("listeners")?, open("advertised.listeners")?);
-        if listeners.is_empty() {
-            return Err(
-                "listeners: all listeners are for controllers: add one for clients".to_owned(),
-            );
-        }
-        for told in &advertised {
-            if told.host == "0.0.0.0" {
-                return Err(
-                    "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. \
-                            Use a routable IP address."
-                        .to_owned(),
-                );
-            }
-            if !listeners.iter().any(|l| l.name == told.name) {
-                return Err(format!(
-                    "advertised.listeners: {told} is not one of listeners"
-                ));
-            }
-        }
-        self.check_inter_broker_listener(&listeners)?;
-        Ok((listeners, advertised))
-    }
-
-    fn check_inter_broker_listener(&self, listeners: &[Listener]) -> Result<(), String> {
-        let Some(name) = self.text("inter.broker.listener.name") else {
-            return Ok(());
-        };
-        if listeners.iter().any(|l| l.name.eq_ignore_ascii_case(&name)) {
-            return Ok(());
-        }
-        let names: Vec<&str> = listeners.iter().map(|l| &*l.name).collect();
-        Err(format!(
-            "inter.broker.listener.name must be a listener name defined in advertised.listeners. The valid options based \
-             on currently configured listeners are {}",
-            names.join(",")
-        ))
-    }
-
-    /// The defaults of topics. Each comes from the first synonym with a value, given or default, as in Kafka's
-    /// `extractLogConfigMap`.
-    pub(super) fn topic_defaults(&self) -> Vec<Option<Value>> {
-        let default = |def: &ConfigDef| {
-            let found = synonyms(def.name).iter().find_map(|(name, unit)| {
-                let value = self.get(name)?;
-                Some(match value {
-                    Value::Number(n) => Value::Number(unit.to_ms(*n)),
-                    other => other.clone(),
-                })
-            });
-            match found.or_else(|| def.default_value()) {
-                // For the broker, every negative retention means no limit. Topics write that as -1.
-                Some(Value::Number(n)) if def.name == "retention.ms" => {
-                    Some(Value::Number(n.max(-1)))
+macro_rules! from_value {
+    ($($type:ty: $variant:ident($value:ident) => $converted:expr,)*) => {
+        $(impl FromValue for $type {
+            fn from_value(value: Option<&Value>) -> Option<$type> {
+                match value? {
+                    Value::$variant($value) => Some($converted),
+                    _ => None,
                 }
-                other => other,
             }
-        };
-        TOPIC_CONFIGS.iter().map(default).collect()
-    }
+        })*
+    };
+}
+
+// A number that does not fit its field saturates.
+from_value! {
+    bool: Boolean(flag) => *flag,
+    String: Text(text) => text.clone(),
+    Vec<String>: List(items) => items.clone(),
+    f64: Double(n) => *n,
+    i16: Number(n) => (*n).clamp(i16::MIN.into(), i16::MAX.into()) as i16,
+    i32: Number(n) => (*n).clamp(i32::MIN.into(), i32::MAX.into()) as i32,
+    i64: Number(n) => *n,
+    u32: Number(n) => (*n).clamp(0, u32::MAX.into()) as u32,
+    u64: Number(n) => u64::try_from(*n).unwrap_or(0),
+    usize: Number(n) => usize::try_from(*n).unwrap_or(0),
+}
+
+/// The conversion for a limit that a negative number turns off.
+pub(super) fn non_negative<T: TryFrom<u64>>(n: i64) -> Option<T> {
+    u64::try_from(n).ok()?.try_into().ok()
+}
+
+/// The conversion for a setting that an empty text leaves unset.
+pub(super) fn non_empty(text: Option<String>) -> Option<String> {
+    text.filter(|text| !text.is_empty())
 }

@@ -1,4 +1,4 @@
-use super::super::not_yet_table::NOT_YET;
+use super::super::table::all_defs;
 use super::super::{BrokerConfig, ConfigDef, DynamicConfigs, Status, TOPIC_CONFIGS};
 use super::*;
 use crate::testing::{MEMBER, overrides};
@@ -67,10 +67,8 @@ fn error(pairs: &[(&str, &str)]) -> Option<String> {
 
 #[test]
 fn each_setting_without_effect_is_guarded_or_harmless() {
-    let of_topics = TOPIC_CONFIGS
-        .iter()
-        .filter(|def| def.status == Status::NotYet);
-    for ConfigDef { name, default, .. } in NOT_YET.iter().chain(of_topics) {
+    let all = all_defs().chain(TOPIC_CONFIGS);
+    for ConfigDef { name, default, .. } in all.filter(|def| def.status == Status::NotYet) {
         assert_ne!(
             guard_of(name).is_some(),
             is_harmless(name),

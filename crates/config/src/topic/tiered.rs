@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{BrokerConfig, ConfigDef, InvalidValue, Values};
+use super::{BrokerConfig, ConfigDef, InvalidValue, Values, topic_values};
 use crate::log::Tier;
 use crate::remote;
 
@@ -65,7 +65,7 @@ fn check_retention(values: &Values, unit: &str) -> Result<(), InvalidValue> {
 #[doc(hidden)]
 pub fn tier_of(overrides: &BTreeMap<String, String>, node: &BrokerConfig) -> Tier {
     // Such a topic is not in any image. Without limits, nothing is copied or deleted.
-    let Ok(values) = Values::of(overrides, node, ConfigDef::parse_existing) else {
+    let Ok(values) = topic_values(overrides, node, ConfigDef::parse_existing) else {
         return Tier {
             copies: true,
             ..Tier::default()

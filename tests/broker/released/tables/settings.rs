@@ -1,84 +1,67 @@
-//! docs/reference/settings.md, from the definitions with which the broker parses and describes its settings.
+//! docs/reference/settings.md, from the rows with which the broker parses and describes its settings.
 
-use std::collections::BTreeMap;
-
-use ringlog::metadata::config::{
-    BrokerConfig, Check, ConfigDef, ConfigType, READ_AT_START, Status, broker_config_def,
-    describe_broker_config, describe_topic_config, is_of_store, run_time_config_def,
-    topic_config_def,
+use ringlog::metadata::config::setting::Setting;
+use ringlog::metadata::config::table::{
+    broker_settings, client_metrics_settings, group_settings, topic_settings,
 };
+use ringlog::metadata::config::{Check, ConfigDef, READ_AT_START, is_of_store};
 
 use super::{check, code, code_list, prose, table};
 
-/// Settings for users that DescribeConfigs shows only once they are set, as in Kafka.
-const HIDDEN: [&str; 5] = [
-    "follower.replication.throttled.rate",
-    "leader.replication.throttled.rate",
-    "producer.id.expiration.check.interval.ms",
-    "replica.alter.log.dirs.io.max.bytes.per.second",
-    "unstable.api.versions.enable",
-];
-
 #[test]
 fn the_page_of_settings_is_up_to_date() {
-    let (of_brokers, idle_of_brokers): (Vec<_>, Vec<_>) =
-        broker_defs().into_iter().partition(is_in_effect);
-    let (own, of_kafka): (Vec<ConfigDef>, Vec<ConfigDef>) = of_brokers
-        .iter()
-        .partition(|def| def.name.starts_with("ringlog.") || def.name == "fetch.zero.copy");
-    let (of_topics, idle_of_topics): (Vec<_>, Vec<_>) = topic_defs(&of_brokers)
+    let (of_brokers, idle_of_brokers) = by_effect(broker_settings());
+    let (of_topics, idle_of_topics) = by_effect(topic_settings());
+    let (of_groups, idle_of_groups) = by_effect(group_settings());
+    let (own, of_kafka): (Vec<&Setting>, Vec<&Setting>) = of_brokers
         .into_iter()
-        .partition(|(def, _)| is_in_effect(def));
-    let idle_of_topics = idle_of_topics.into_iter().map(|(def, _)| def);
+        .partition(|it| it.def.name.starts_with("ringlog.") || it.def.name == "fetch.zero.copy");
     let parts = [
         ("own", broker_table(&own)),
         ("brokers", broker_table(&of_kafka)),
-        ("topics", topic_table(&of_topics)),
-        ("brokers, no effect", names(idle_of_brokers.into_iter())),
-        ("topics, no effect", names(idle_of_topics)),
+        ("topics", override_table(&of_topics)),
+        ("groups", override_table(&of_groups)),
+        ("client metrics", client_metrics_table()),
+        ("brokers, no effect", names(&idle_of_brokers)),
+        ("topics, no effect", names(&idle_of_topics)),
+        ("groups, no effect", names(&idle_of_groups)),
     ];
     check("docs/reference/settings.md", &parts);
 }
 
-fn is_in_effect(def: &ConfigDef) -> bool {
-    def.status == Status::InEffect
+/// The settings with an effect, and those without. Both are sorted by name.
+fn by_effect<'a>(
+    settings: impl Iterator<Item = &'a Setting>,
+) -> (Vec<&'a Setting>, Vec<&'a Setting>) {
+    let mut settings: Vec<&Setting> = settings.collect();
+    settings.sort_by_key(|it| it.def.name);
+    settings.into_iter().partition(|it| it.has_effect())
 }
 
-fn broker_defs() -> Vec<ConfigDef> {
-    let described = describe_broker_config(&BrokerConfig::default(), None);
-    let mut names: Vec<&str> = described.iter().map(|it| &*it.name).chain(HIDDEN).collect();
-    names.sort_unstable();
-    let def = |name| broker_config_def(name).or(run_time_config_def(name));
-    let defs = names.into_iter().map(|name| *def(name).expect(name));
-    defs.collect()
-}
-
-/// The settings of topics, each with the broker's setting that gives its default.
-fn topic_defs(of_brokers: &[ConfigDef]) -> Vec<(ConfigDef, Option<String>)> {
-    // A description names only synonyms that have a value, and those such as `log.retention.ms` have no default.
-    let is_unset = |def: &&ConfigDef| def.kind == ConfigType::Long && def.default.is_none();
-    let unset = of_brokers.iter().filter(is_unset);
-    let pairs: Vec<_> = unset.map(|def| (def.name, "1")).collect();
-    let (broker, _) = BrokerConfig::parse(&pairs).expect("valid settings");
-    let described = describe_topic_config(&BTreeMap::new(), &broker, None);
-    let defs = described.iter().map(|entry| {
-        let def = topic_config_def(&entry.name).expect("a definition");
-        (*def, entry.synonyms.first().map(|it| code(&it.name)))
-    });
-    defs.collect()
-}
-
-fn broker_table(defs: &[ConfigDef]) -> String {
+fn broker_table(settings: &[&Setting]) -> String {
     let head = ["setting", "default", "values", "at run time", "meaning"];
-    table(head, defs.iter().map(|def| row(def, at_run_time(def))))
+    table(
+        head,
+        settings.iter().map(|it| row(&it.def, at_run_time(it))),
+    )
 }
 
-fn topic_table(defs: &[(ConfigDef, Option<String>)]) -> String {
+/// The settings of topics or groups, each with the broker setting that gives its default.
+fn override_table(settings: &[&Setting]) -> String {
     let head = ["setting", "default", "values", "broker setting", "meaning"];
-    let rows = defs
-        .iter()
-        .map(|(def, synonym)| row(def, synonym.as_deref().unwrap_or_default()));
+    let rows = settings.iter().map(|setting| {
+        let synonym = setting.synonyms.first().map(|it| code(it.def.name));
+        row(&setting.def, &synonym.unwrap_or_default())
+    });
     table(head, rows)
+}
+
+fn client_metrics_table() -> String {
+    let rows = client_metrics_settings().map(|setting| {
+        let [name, default, values, _, meaning] = row(&setting.def, "");
+        [name, default, values, meaning]
+    });
+    table(["setting", "default", "values", "meaning"], rows)
 }
 
 fn row(def: &ConfigDef, fourth: &str) -> [String; 5] {
@@ -92,9 +75,10 @@ fn row(def: &ConfigDef, fourth: &str) -> [String; 5] {
 }
 
 /// Kafka can also change the listeners, their logins and their TLS at run time. Ringlog changes only their stores.
-fn at_run_time(def: &ConfigDef) -> &'static str {
+fn at_run_time(setting: &Setting) -> &'static str {
+    let def = &setting.def;
     let protects = def.name.starts_with("sasl.") || def.name.starts_with("ssl.");
-    if run_time_config_def(def.name).is_some() {
+    if setting.is_run_time_only {
         "only"
     } else if is_of_store(def.name) {
         "per listener"
@@ -119,8 +103,8 @@ fn values(def: &ConfigDef) -> String {
 }
 
 /// A list with one item for all names that begin with the same word.
-fn names(defs: impl Iterator<Item = ConfigDef>) -> String {
-    let names: Vec<&str> = defs.map(|def| def.name).collect();
+fn names(settings: &[&Setting]) -> String {
+    let names: Vec<&str> = settings.iter().map(|it| it.def.name).collect();
     let items = names.chunk_by(|a, b| a.split('.').next() == b.split('.').next());
     items.map(|it| format!("- {}\n", code_list(it))).collect()
 }

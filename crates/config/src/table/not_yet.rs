@@ -1,16 +1,16 @@
 //! Kafka's broker settings whose features Ringlog lacks. The broker accepts them with a warning, so that an existing
 //! server.properties works.
 
-use super::def::*;
+use crate::def::Check;
+use crate::setting::{Setting, rows};
 
-/// Settings without effect, by name: all of Kafka 4.4.
-pub(super) const NOT_YET: &[ConfigDef] = defs! {
+/// The rest of the broker settings of Kafka 4.4, by name. They have no description, and so no effect.
+pub(super) const NOT_YET: &[Setting] = rows! {
     int "add.partitions.to.txn.retry.backoff.max.ms" = "100", at_least(0);
     int "add.partitions.to.txn.retry.backoff.ms" = "20", at_least(1);
     class "alter.config.policy.class.name";
     int "background.threads" = "10", at_least(1), dynamic;
     class "client.quota.callback.class";
-    int "compression.lz4.level" = "9", between(1, 17), dynamic;
     boolean "controlled.shutdown.enable" = "true";
     long "controller.performance.always.log.threshold.ms" = "2000", at_least(0), internal;
     long "controller.performance.sample.period.ms" = "60000", at_least(100), internal;
@@ -25,21 +25,15 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     list "early.start.listeners", distinct;
     int "fetch.purgatory.purge.interval.requests" = "1000";
     boolean "follower.fetch.last.tiered.offset.enable" = "false", dynamic;
-    boolean "group.consumer.assignor.offload.enable" = "true", internal;
     int "group.coordinator.append.linger.ms" = "-1", at_least(-1);
     int "group.coordinator.background.threads" = "2", at_least(1);
     int "group.coordinator.cached.buffer.max.bytes" = "1048588", at_least(524_288), dynamic;
     list "group.coordinator.rebalance.protocols" = "classic,consumer,streams", check(Check::Distinct { of: &["consumer", "classic", "share", "streams"], empty: false });
     int "group.coordinator.threads" = "4", at_least(1);
-    boolean "group.share.assignor.offload.enable" = "true", internal;
     list "group.share.assignors" = "simple", distinct;
     string "group.share.dlq.manager.class.name" = "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", internal;
     string "group.share.persister.class.name" = "org.apache.kafka.server.share.persister.DefaultStatePersister", internal;
-    boolean "group.streams.assignor.offload.enable" = "true", internal;
-    list "group.streams.assignors" = "sticky", distinct;
     int "group.streams.max.warmup.replicas" = "20", at_least(0), internal;
-    int "group.streams.num.warmup.replicas" = "2", at_least(0), internal;
-    list "group.streams.rack.aware.assignment.tags" = "", distinct;
     class "group.streams.topology.description.plugin.class";
     int "initial.broker.registration.timeout.ms" = "60000";
     long "internal.metadata.delete.delay.millis" = "60000", internal;
@@ -52,9 +46,7 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
     int "log.cleaner.threads" = "1", at_least(0), dynamic;
     long "log.dir.failure.timeout.ms" = "30000", at_least(1);
     int "log.flush.offset.checkpoint.interval.ms" = "60000", at_least(0);
-    long "log.flush.scheduler.interval.ms" = "9223372036854775807";
     int "log.flush.start.offset.checkpoint.interval.ms" = "60000", at_least(0);
-    boolean "log.preallocate" = "false", dynamic;
     long "metadata.log.max.snapshot.interval.ms" = "3600000", at_least(0);
     int "metadata.log.segment.bytes" = "1073741824", at_least(8_388_608);
     long "metadata.log.segment.ms" = "604800000";
@@ -141,7 +133,7 @@ pub(super) const NOT_YET: &[ConfigDef] = defs! {
 };
 
 /// Prefixes of settings for plug-ins, for one listener, or for features that Kafka 4 no longer has.
-pub(super) const PREFIXES: &[&str] = &[
+pub(crate) const PREFIXES: &[&str] = &[
     "config.providers.",
     "confluent.",
     "cruise.control.",
@@ -153,7 +145,7 @@ pub(super) const PREFIXES: &[&str] = &[
 ];
 
 /// Settings of Kafka 3 and earlier, which Kafka 4 ignores. Old files still have them.
-pub(super) const GONE: &[&str] = &[
+pub(crate) const GONE: &[&str] = &[
     "advertised.host.name",
     "advertised.port",
     "auto.include.jmx.reporter",
