@@ -1,6 +1,7 @@
 //! Settings from environment variables, with the names that the container images of Apache Kafka and Bitnami use.
 
-use crate::metadata::config::{broker_config_def, is_of_store, unknown_setting};
+use crate::metadata::config::unknown::UnknownName;
+use crate::metadata::config::{broker_config_def, is_of_store};
 
 /// A later prefix overrides an earlier one.
 const PREFIXES: [&str; 3] = ["KAFKA_", BITNAMI_PREFIX, OWN_PREFIX];
@@ -21,6 +22,15 @@ impl Variable {
     /// a file is mounted, so there it cannot remove the file's authorizer.
     pub(super) fn overrides(&self) -> bool {
         !(self.value.is_empty() && self.variable.starts_with(BITNAMI_PREFIX))
+    }
+
+    /// The warning for a variable that is ignored, although it was probably meant as a setting.
+    fn warning(&self) -> Option<String> {
+        let unknown = UnknownName::of(&self.setting)?;
+        let is_meant = self.variable.starts_with(BITNAMI_PREFIX)
+            || is_of_store(&self.setting)
+            || unknown.has_suggestion();
+        is_meant.then(|| format!("{} is ignored. {unknown}", self.variable))
     }
 }
 
@@ -55,28 +65,21 @@ impl Environment {
 
     /// For a variable that is no setting, but has an effect by the convention of an image.
     pub(super) fn forget_ignored(&mut self, variable: &str) {
-        let start = format!("{variable} is ignored.");
         self.ignored.retain(|it| it.variable != variable);
-        self.warnings.retain(|it| !it.starts_with(&start));
+        self.warnings = self.ignored.iter().filter_map(Variable::warning).collect();
     }
 
     fn add(&mut self, variable: &str, setting: String, value: &str) {
-        let unknown = unknown_setting(&setting);
-        let is_meant = variable.starts_with(BITNAMI_PREFIX) || is_of_store(&setting);
         let found = Variable {
             variable: variable.to_owned(),
             setting,
             value: value.trim().to_owned(),
         };
-        match unknown {
-            None => self.variables.push(found),
-            Some(_) if OF_FLAGS.contains(&variable) => {}
-            Some(why) => {
-                if is_meant || why.ends_with('?') {
-                    self.warnings.push(format!("{variable} is ignored. {why}"));
-                }
-                self.ignored.push(found);
-            }
+        if UnknownName::of(&found.setting).is_none() {
+            self.variables.push(found);
+        } else if !OF_FLAGS.contains(&variable) {
+            self.warnings.extend(found.warning());
+            self.ignored.push(found);
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Names that are no settings. Kafka ignores them, so they cause only a warning. A mistake in the name of one of Ringlog's own
 //! settings stops the start, and so does a [near miss](super::near_misses) of a protection.
 
+use std::fmt;
+
 use super::authorizer::OF_AUTHORIZER;
 use super::def::{ConfigDef, Status};
 use super::guards;
@@ -25,9 +27,6 @@ const OF_REGISTRIES: [(&str, &str); 3] = [
     ("schema.registry.group.id", "ringlog.registry.group.id"),
 ];
 
-const NO_SETTING: &str =
-    "This line is no setting: if it continues a value, end the line before it with a backslash";
-
 /// The setting that a name stands for, with or without the prefixes of a listener and a mechanism.
 pub fn setting_def(name: &str) -> Option<&'static ConfigDef> {
     broker_config_def(without_prefixes(name).unwrap_or(name))
@@ -38,24 +37,80 @@ pub fn is_ignored(name: &str) -> bool {
     setting_def(name).is_none() && !OF_AUTHORIZER.contains(&name) && !guards::is_guarded(name)
 }
 
+/// What a name that is not a setting looks like.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum UnknownName<'a> {
+    /// A typo in the name of a setting.
+    Misspelled {
+        name: &'a str,
+        meant: String,
+    },
+    /// A comment in another syntax than that of properties files.
+    Comment,
+    /// Possibly a part of a private key or a password, so no message repeats it. It may still resemble a setting.
+    Fragment {
+        meant: Option<String>,
+    },
+    Unrelated(&'a str),
+}
+
+impl UnknownName<'_> {
+    /// Returns `None` for the settings of brokers, including those of earlier Kafka releases.
+    pub fn of(name: &str) -> Option<UnknownName<'_>> {
+        let is_known = !is_ignored(name)
+            || GONE.contains(&name)
+            || run_time_config_def(name).is_some()
+            || PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+        (!is_known).then(|| match nearest(name) {
+            Some(meant) => UnknownName::Misspelled {
+                name,
+                meant: meant.to_owned(),
+            },
+            None if is_comment(name) => UnknownName::Comment,
+            None if !is_name(name) => UnknownName::Fragment { meant: None },
+            None => UnknownName::Unrelated(name),
+        })
+    }
+
+    pub fn has_suggestion(&self) -> bool {
+        matches!(
+            self,
+            UnknownName::Misspelled { .. } | UnknownName::Fragment { meant: Some(_) }
+        )
+    }
+}
+
+impl fmt::Display for UnknownName<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            UnknownName::Misspelled { name, meant } => {
+                write!(f, "Unknown setting {name}: did you mean {meant}?")
+            }
+            UnknownName::Comment => write!(f, "This line is no setting: begin a comment with #"),
+            UnknownName::Fragment { meant: Some(meant) } => {
+                write!(f, "This line is no setting: did you mean {meant}?")
+            }
+            UnknownName::Fragment { meant: None } => {
+                write!(
+                    f,
+                    "This line is no setting: if it continues a value, end the line before it with a backslash"
+                )
+            }
+            UnknownName::Unrelated(name) => write!(f, "Unknown setting {name}"),
+        }
+    }
+}
+
 /// The message for a name that is not a setting of brokers, neither today nor in earlier releases of Kafka.
 pub fn unknown_setting(name: &str) -> Option<String> {
-    let is_known = !is_ignored(name)
-        || GONE.contains(&name)
-        || run_time_config_def(name).is_some()
-        || PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-    (!is_known).then(|| match nearest(name) {
-        Some(near) => format!("Unknown setting {name}: did you mean {near}?"),
-        None if is_comment(name) => "This line is no setting: begin a comment with #".to_owned(),
-        // It may be a part of a private key or of a password, so the message does not repeat it.
-        None if !is_name(name) => NO_SETTING.to_owned(),
-        None => format!("Unknown setting {name}"),
-    })
+    UnknownName::of(name).map(|it| it.to_string())
 }
 
 /// True if a line is no setting, and its name may be a part of a password or a key. No message repeats such a name.
 pub fn may_be_secret(name: &str, text: &str) -> bool {
-    unknown_setting(name).is_some_and(|why| !why.contains(name) || has_no_value(text))
+    UnknownName::of(name).is_some_and(|it| {
+        matches!(it, UnknownName::Comment | UnknownName::Fragment { .. }) || has_no_value(text)
+    })
 }
 
 /// Base64 ends with equals signs, and a login module with a quote and a semicolon.
@@ -66,29 +121,28 @@ fn has_no_value(text: &str) -> bool {
 
 /// The warning for a name that is no setting, or else the error.
 pub(super) fn judge(name: &str, text: &str) -> Option<Result<String, String>> {
-    let mut unknown = unknown_setting(name).or_else(|| misspelled_for_listener(name))?;
-    if has_no_value(text) && unknown.starts_with("Unknown") {
-        unknown = match unknown.rsplit_once(": ") {
-            Some((_, question)) if unknown.ends_with('?') && !name.starts_with(OF_LISTENER) => {
-                format!("This line is no setting: {question}")
-            }
-            _ => NO_SETTING.to_owned(),
-        };
-    }
+    let unknown = match UnknownName::of(name).or_else(|| misspelled_for_listener(name))? {
+        // A suggestion with a listener's prefix would repeat a part of the name.
+        UnknownName::Misspelled { meant, .. } if has_no_value(text) => UnknownName::Fragment {
+            meant: (!name.starts_with(OF_LISTENER)).then_some(meant),
+        },
+        UnknownName::Unrelated(_) if has_no_value(text) => UnknownName::Fragment { meant: None },
+        unknown => unknown,
+    };
     let dotted = name.to_ascii_lowercase().replace(['_', '-'], ".");
     Some(if dotted.starts_with("ringlog.") {
-        Err(unknown)
+        Err(unknown.to_string())
     } else if is_comment(name) || name.len() > NAME_BYTES_MAX {
-        Ok(unknown)
-    } else if unknown.ends_with('?') {
+        Ok(unknown.to_string())
+    } else if unknown.has_suggestion() {
         Ok(format!("{unknown} It is ignored, as in Kafka"))
     } else {
         Ok(format!("{unknown}. It is ignored, as in Kafka"))
     })
 }
 
-/// The message for a slip after the prefixes of a listener and a mechanism. Other names there may be for plug-ins.
-fn misspelled_for_listener(name: &str) -> Option<String> {
+/// Recognizes a typo after the prefixes of a listener and a mechanism. Other names there may be for plug-ins.
+fn misspelled_for_listener(name: &str) -> Option<UnknownName<'_>> {
     if !name.starts_with(OF_LISTENER) || name.len() > NAME_BYTES_MAX || !is_ignored(name) {
         return None;
     }
@@ -103,8 +157,10 @@ fn misspelled_for_listener(name: &str) -> Option<String> {
         alike.map(move |it| (strsim::damerau_levenshtein(it, rest), prefixes, it))
     });
     let (distance, prefixes, near) = readings.min()?;
-    (distance <= SLIP_LETTERS_MAX)
-        .then(|| format!("Unknown setting {name}: did you mean {prefixes}{near}?"))
+    (distance <= SLIP_LETTERS_MAX).then(|| UnknownName::Misspelled {
+        name,
+        meant: format!("{prefixes}{near}"),
+    })
 }
 
 pub(super) fn is_comment(name: &str) -> bool {
