@@ -55,8 +55,6 @@ use {ringlog_store as store, ringlog_tier as tier};
 #[cfg(feature = "broker")]
 pub mod control {
     pub use ringlog_control::admin::{gate, surveyor, web};
-    #[cfg(feature = "sim")]
-    pub(crate) use ringlog_control::control::handovers;
     pub(crate) use ringlog_control::control::{controller, member, voter};
     pub use ringlog_control::control::{metadata_log, run};
     pub use ringlog_net::{provider, tls};

@@ -1,23 +1,29 @@
 //! Starts a broker as `boot` does, but with simulated threads: one lane for each shard, and one for the control thread.
 
 use std::cell::{Cell, RefCell};
+use std::future::pending;
+use std::io;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::ops::Range;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::unbounded_channel;
+use tokio::sync::watch;
 
 use crate::base::{NodeId, ShardId};
-use crate::boot::data_dirs::DataDirs;
 use crate::boot::{BootError, Loaded, load};
-use crate::control::controller::{Controller, Effect};
-use crate::control::handovers::Handovers;
-use crate::control::metadata_log::MetadataLog;
-use crate::control::run::MetadataLeader;
+use crate::control::controller::Controller;
+use crate::control::run::{ControlError, ControlLoop, Ending, LoopHost, ShardNews};
+use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
 use crate::io::listener::{ListenOptions, bind_group};
-use crate::io::{clock, random};
-use crate::kraft::Record;
-use crate::mesh::{self, Address, Endpoint, MeshBounds};
+use crate::io::worker::within;
+use crate::io::{clock, fs, random};
+use crate::limits::STOP_MS_MAX;
+use crate::mesh::{self, Endpoint, MeshBounds};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{self, Broker, ClusterImage};
 use crate::node::calls::Message;
@@ -32,32 +38,45 @@ use crate::telemetry::Telemetry;
 /// The port of the simulated broker.
 pub const PORT: u16 = 9092;
 
-/// A running broker.
-pub struct Running {
-    _data_dirs: DataDirs,
-    stop: Rc<Stop>,
-}
-
-/// The state of a clean shutdown, shared by the control thread and the simulation.
+/// The state of a node's process, which the process shares with the simulation.
 #[derive(Default)]
-struct Stop {
-    handovers: RefCell<Option<Handovers>>,
-    shards: usize,
-    drained: Cell<usize>,
-    has_stopped: Cell<bool>,
+pub(super) struct Progress {
+    /// The node has read its directories.
+    pub has_started: Cell<bool>,
+    /// The node should shut down.
+    pub should_stop: Cell<bool>,
+    pub has_stopped: Cell<bool>,
+    /// The shutdown has missed its deadline, so it has the effect of a crash.
+    pub has_timed_out: Cell<bool>,
+    /// The error with which the node has stopped after an operator's mistake.
+    pub refusal: RefCell<Option<String>>,
+    /// The times in which the process is frozen or its disk is slow. A shutdown may then miss its deadline.
+    pub delays_us: RefCell<Vec<Range<u64>>>,
 }
 
-/// Starts a broker on the files in `data_dir`.
-pub fn start(process: Process, data_dir: &Path, shards: usize) -> Result<Running, BootError> {
-    start_on(process, &[data_dir.to_owned()], shards)
+impl Progress {
+    /// Waits until the node should shut down.
+    pub(super) async fn stop_requested(&self) {
+        while !self.should_stop.get() {
+            sleep(Duration::from_millis(50)).await;
+        }
+    }
+
+    /// True if a delay explains why the shards have not drained by now.
+    fn was_delayed(&self) -> bool {
+        let now_us = clock::mono_us();
+        let begun_us = now_us.saturating_sub(STOP_MS_MAX * 1000);
+        let overlaps = |it: &Range<u64>| it.start < now_us && begun_us < it.end;
+        self.delays_us.borrow().iter().any(overlaps)
+    }
 }
 
-/// The same with any number of data directories.
-pub(super) fn start_on(
+/// Starts a single node on the files in `data_dirs`.
+pub(super) fn start(
     process: Process,
     data_dirs: &[PathBuf],
     shards: usize,
-) -> Result<Running, BootError> {
+) -> Result<Rc<Progress>, BootError> {
     let data_dirs: Vec<_> = data_dirs.iter().map(|it| it.to_string_lossy()).collect();
     let data_dirs = data_dirs.join(",");
     // Committed offsets are compacted once their segment is closed.
@@ -86,35 +105,95 @@ pub(super) fn start_on(
         endpoints: vec![metadata::Endpoint::plaintext("broker", PORT)],
         rack: None,
     };
+    let loaded = load(config, node, shards)?;
+    let progress = Rc::new(Progress::default());
+    let shared = progress.clone();
+    executor::start(process, async move {
+        match serve(process, PORT, shards, loaded, &shared).await {
+            // Without the checkpoints, the next start recovers all partitions.
+            Ok(()) | Err(BootError::Control(ControlError::Checkpoints(_))) => {}
+            Err(error) => assert!(fs::has_ended(), "the broker ends: {error}"),
+        }
+        shared.has_stopped.set(true);
+    });
+    Ok(progress)
+}
+
+/// Starts the shards of a broker, and runs its control loop until it has shut down.
+pub(super) async fn serve(
+    process: Process,
+    port: u16,
+    shards: usize,
+    loaded: Loaded,
+    progress: &Progress,
+) -> Result<(), BootError> {
     let Loaded {
-        data_dirs,
+        data_dirs: _locked,
         leader,
         image,
         log_dirs,
         recovered,
-    } = load(config, node, shards)?;
-    let MetadataLeader::Own(log) = leader else {
-        unreachable!("the simulated node is alone")
-    };
-    let (starts, mesh) = shard_starts(PORT, shards, &image, &log_dirs, recovered)?;
+    } = loaded;
+    let (starts, mesh) = shard_starts(port, shards, &image, &log_dirs, recovered)?;
+    let (news, heard) = unbounded_channel();
     for start in starts {
+        let id = start.id;
+        let news = news.clone();
+        // Unlike a thread, a lane cannot fail to start.
+        let _ = news.send(ShardNews::Started);
         executor::start(process, async move {
-            run(start, None).await.expect("a shard runs");
+            let ended = run(start, None).await;
+            let _ = news.send(ShardNews::Ended(id, ended));
             // Other shards may use its timers.
-            std::future::pending::<()>().await;
+            pending::<()>().await;
         });
     }
-    let stop = Rc::new(Stop {
-        shards,
-        ..Stop::default()
-    });
+    let mesh = mesh.open_on_shard().map_err(BootError::Shards)?;
+    let published = watch::Sender::new(image.clone());
     let controller = Controller::new(image, shards);
-    let control = control(controller, log, mesh, stop.clone(), log_dirs);
-    executor::start(process, control);
-    Ok(Running {
-        _data_dirs: data_dirs,
-        stop,
-    })
+    let control = ControlLoop::new(controller, leader, mesh, heard, shards, log_dirs, published);
+    let control = control.map_err(BootError::Shards)?;
+    progress.has_started.set(true);
+    let mut host = SimulatedHost {
+        progress,
+        is_ready: false,
+    };
+    match control.run(&mut host).await {
+        Ok(_) => {}
+        Err(ControlError::Stuck) if progress.was_delayed() => progress.has_timed_out.set(true),
+        Err(error) => return Err(BootError::Control(error)),
+    }
+    Ok(())
+}
+
+/// A process without a supervisor and without services. Its operator waits until the broker is ready, and sends only one signal.
+struct SimulatedHost<'a> {
+    progress: &'a Progress,
+    is_ready: bool,
+}
+
+impl LoopHost for SimulatedHost<'_> {
+    fn announce_ready(&mut self) {
+        self.is_ready = true;
+    }
+
+    async fn stop_requested(&mut self) -> Ending {
+        if !self.is_ready {
+            return pending().await;
+        }
+        self.progress.stop_requested().await;
+        Ending::Stopped
+    }
+
+    async fn prepare_shutdown(&mut self, _: Ending) {}
+
+    async fn abort_requested(&mut self) -> io::Result<()> {
+        pending().await
+    }
+
+    async fn timeout<F: Future>(limit: Duration, work: F) -> Option<F::Output> {
+        within(limit, work).await
+    }
 }
 
 /// The journal of one start: mostly two to eight files, and sometimes none.
@@ -150,7 +229,7 @@ pub(super) fn draw_shards(usual_max: u64) -> usize {
 }
 
 /// Everything that the shards of a broker need at their start, and the control thread's end of the mesh.
-pub fn shard_starts(
+fn shard_starts(
     port: u16,
     shards: usize,
     image: &Arc<ClusterImage>,
@@ -195,94 +274,4 @@ pub fn shard_starts(
             tiered: tiered.clone(),
         });
     Ok((starts.collect(), ends.control))
-}
-
-impl Running {
-    /// Begins a clean shutdown.
-    pub fn stop(&self) {
-        if let Some(handovers) = &mut *self.stop.handovers.borrow_mut() {
-            handovers.drain_shards();
-        }
-    }
-
-    /// True once the clean shutdown has ended.
-    pub fn has_stopped(&self) -> bool {
-        self.stop.has_stopped.get()
-    }
-}
-
-/// The loop of the control thread.
-async fn control(
-    mut controller: Controller,
-    mut log: MetadataLog,
-    mesh: Endpoint<Message>,
-    stop: Rc<Stop>,
-    log_dirs: Arc<LogDirs>,
-) {
-    let (sender, mut receiver) = mesh.open_on_shard().expect("the mesh opens");
-    let handovers = Handovers::new(sender.clone(), stop.shards);
-    stop.handovers.replace(Some(handovers));
-    let mut batch = Vec::new();
-    while stop.drained.get() < stop.shards {
-        receiver.recv_batch(&mut batch).await;
-        let (mut requests, mut effects) = (Vec::new(), Vec::new());
-        for message in batch.drain(..) {
-            match message {
-                Message::ToControl(request) => requests.push(*request),
-                Message::ImageApplied { shard, version } => {
-                    controller.on_applied(shard, version, &mut effects);
-                }
-                Message::Drained => stop.drained.update(|count| count + 1),
-                Message::Handover(step) => {
-                    let mut handovers = stop.handovers.borrow_mut();
-                    let handovers = handovers.as_mut().expect("they were set above");
-                    handovers.take(*step, &mut controller);
-                }
-                _ => unreachable!("a message of the shards came to the control thread"),
-            }
-        }
-        controller.on_requests(requests, &mut effects);
-        while !effects.is_empty() {
-            for effect in std::mem::take(&mut effects) {
-                match effect {
-                    Effect::Propose(changes) => {
-                        write(&mut controller, &mut log, &changes, &mut effects);
-                    }
-                    Effect::Publish(update) => {
-                        for shard in 0..stop.shards {
-                            let to = Address::Shard(ShardId(shard as u16));
-                            sender.reply(to, Message::Image(update.clone()));
-                        }
-                    }
-                    Effect::Reply { to, token, reply } => {
-                        sender.reply(Address::Shard(to), Message::FromControl { token, reply });
-                    }
-                }
-            }
-        }
-    }
-    // If this fails, the next start must recover everything.
-    let _ = log_dirs.close(controller.image());
-    stop.has_stopped.set(true);
-}
-
-/// Writes changes. A real broker has a separate thread for that.
-fn write(
-    controller: &mut Controller,
-    log: &mut MetadataLog,
-    changes: &[Vec<Record>],
-    effects: &mut Vec<Effect>,
-) {
-    let now = clock::now().wall;
-    match log.append(changes, now) {
-        Ok(end) => {
-            let committed = controller.on_committed(changes, end, effects);
-            committed.expect("the changes were made for this state");
-            if log.wants_snapshot() {
-                // If this fails, the log continues without a snapshot.
-                let _ = log.snapshot(controller.image(), now);
-            }
-        }
-        Err(error) => controller.on_refused(&error, effects),
-    }
 }

@@ -9,7 +9,7 @@ use crate::io::fs::{self, Trouble};
 use crate::io::{clock, random};
 use crate::log::files::is_deleted_directory;
 use crate::shard::storage::files::owner;
-use crate::sim::broker::{self, Running};
+use crate::sim::broker::{self, Progress};
 use crate::sim::churn::Churn;
 use crate::sim::client::{Client, pause, topic_id};
 use crate::sim::consumer::Consumer;
@@ -99,7 +99,7 @@ pub fn simulate(seed: u64, hours: f64, directory: &Path) -> Summary {
     }
     world.is_ending.set(!broker::IS_ADAPTIVE.get());
     let last = next_process();
-    let _running = start(&world, last).expect("nothing ends the last process");
+    start(&world, last).expect("nothing ends the last process");
     world.healthy_process.set(Some(last));
     if !world.is_ending.get() {
         // No restart follows, so none can heal a coordinator that a handover has left waiting.
@@ -131,9 +131,9 @@ fn live(world: &World, process: Process, mut end: End) -> End {
         fs::end_after(Some(random::below(1 << random::between(2, 9))));
     }
     let until_us = clock::mono_us() + random::below(random::between(1, 200) * SECOND_US);
-    if let Some(running) = start(world, process) {
+    if let Some(progress) = start(world, process) {
         (world.data_dirs.iter()).for_each(|it| check_deleted(world, it));
-        let is_broken = disturb(world, process);
+        let is_broken = disturb(world, process, &progress);
         if is_broken {
             // Reboot a host after a disk error, because its page cache may have bytes that are not on the disk.
             end = End::PowerCut;
@@ -149,8 +149,11 @@ fn live(world: &World, process: Process, mut end: End) -> End {
         }
         world.healthy_process.set(None);
         if end == End::Stop {
-            running.stop();
-            executor::run(|| running.has_stopped());
+            progress.should_stop.set(true);
+            executor::run(|| progress.has_stopped.get());
+            if progress.has_timed_out.get() {
+                end = End::Kill;
+            }
         }
         fs::end();
         executor::kill(process);
@@ -169,10 +172,9 @@ fn live(world: &World, process: Process, mut end: End) -> End {
 
 /// Starts a broker, and kills it before it serves anybody. False if it refuses to start.
 fn try_start(world: &World, process: Process) -> bool {
-    let running = broker::start_on(process, &world.data_dirs, 1);
+    let has_started = broker::start(process, &world.data_dirs, 1).is_ok();
     fs::end();
     executor::kill(process);
-    let has_started = running.map(drop).is_ok();
     fs::restart().expect("the simulated disk works");
     has_started
 }
@@ -202,7 +204,7 @@ fn check_deleted(world: &World, data_dir: &Path) {
 }
 
 /// Creates some problems for a process and its disk. Returns true if some writes and syncs will fail.
-fn disturb(world: &World, process: Process) -> bool {
+fn disturb(world: &World, process: Process, progress: &Progress) -> bool {
     let until = |odds| match random::one_in(odds) {
         true => clock::mono_us() + random::below(100 * SECOND_US),
         false => 0,
@@ -213,6 +215,8 @@ fn disturb(world: &World, process: Process) -> bool {
         broken_until_us: until(10),
     };
     fs::trouble(trouble);
+    let mut delays_us = progress.delays_us.borrow_mut();
+    delays_us.push(0..trouble.slow_until_us);
     let has_disk_errors = trouble.full_until_us > 0 || trouble.broken_until_us > 0;
     world.has_disk_errors.set(has_disk_errors);
     (world.healthy_process).set((!has_disk_errors).then_some(process));
@@ -223,15 +227,17 @@ fn disturb(world: &World, process: Process) -> bool {
         executor::after_in(process, after_us, move || {
             executor::pause(process, pause_us)
         });
+        let from_us = clock::mono_us() + after_us;
+        delays_us.push(from_us..from_us + pause_us);
     }
     trouble.broken_until_us > 0
 }
 
 /// Starts a broker with any number of cores. `None` if it is killed before it is ready.
-fn start(world: &World, process: Process) -> Option<Running> {
+fn start(world: &World, process: Process) -> Option<Rc<Progress>> {
     let shards = broker::draw_shards(3);
-    match broker::start_on(process, &world.data_dirs, shards) {
-        Ok(running) => Some(running),
+    match broker::start(process, &world.data_dirs, shards) {
+        Ok(progress) => Some(progress),
         Err(_) if fs::has_ended() => None,
         Err(error) => panic!("the broker does not start: {error}"),
     }

@@ -4,12 +4,13 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::mix::Ingredient;
-use super::node::{self, DATA_DIRS, Plan, Progress};
+use super::node::{self, DATA_DIRS, Plan};
 use super::run::{BROKERS, Cluster};
 use crate::io::alarm::sleep;
 use crate::io::executor::{self, OUTSIDE, Process};
 use crate::io::fs::{self, Trouble};
 use crate::io::{clock, random};
+use crate::sim::broker::Progress;
 use crate::sim::client::pause;
 use crate::sim::world::SECOND_US;
 

@@ -1,36 +1,27 @@
 //! Runs one node of a cluster, from its start to its end: a broker, a controller, or both.
 
-use std::cell::{Cell, RefCell};
-use std::ops::Range;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_lite::future::or;
-use tokio::sync::mpsc::unbounded_channel;
 
 use super::mix::{Ingredient, Mix};
 use super::{BROKERS, controller_port_of, host_name, port_of, rack_of};
+use crate::boot::BootError;
 use crate::boot::data_dir::read_meta;
 use crate::boot::data_dirs::{DataDirs, DataPaths};
 use crate::boot::join::{Joining, cluster_of};
 use crate::boot::quorum::settle_in;
-use crate::boot::{BootError, Loaded};
-use crate::control::controller::Controller;
 use crate::control::member::MemberError;
-use crate::control::run::{Control, ControlError, MetadataLeader, ShardNews, Source};
+use crate::control::run::ControlError;
 use crate::control::voter::Voter;
-use crate::io::alarm::sleep;
 use crate::io::executor::{self, Process};
-use crate::io::{clock, fs, random};
-use crate::limits::{LEAVE_MS_MAX, STOP_MS_MAX};
+use crate::io::{fs, random};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
 use crate::node::ids::fresh_id;
-use crate::sim::broker::shard_starts;
-use crate::sim::broker::{balance_setting, journal_setting, placement_setting};
-use crate::sim::client::within;
+use crate::sim::broker::{Progress, balance_setting, journal_setting, placement_setting, serve};
 
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 /// The names of the data directories on a disk. The first one also has the metadata.
@@ -51,20 +42,6 @@ pub(super) struct Plan {
     /// `replica.lag.time.max.ms`.
     pub lag_ms_max: u64,
     pub mix: Mix,
-}
-
-/// The progress of a node's process, for the simulation.
-#[derive(Default)]
-pub(super) struct Progress {
-    /// The node has read its directories.
-    pub has_started: Cell<bool>,
-    /// The node should shut down.
-    pub should_stop: Cell<bool>,
-    pub has_stopped: Cell<bool>,
-    /// The error with which the node has stopped after an operator's mistake.
-    pub refusal: RefCell<Option<String>>,
-    /// The times in which the process is frozen or its disk is slow. A shutdown may then miss its deadline.
-    pub delays_us: RefCell<Vec<Range<u64>>>,
 }
 
 /// Starts a process.
@@ -208,9 +185,11 @@ async fn run(process: Process, plan: Plan, progress: &Progress) -> Result<(), Bo
             voter.begin(settle_in(&data_dirs)?, None)?;
             progress.has_started.set(true);
             let failure = async { Err(MemberError::Voter(voter.failure().await)) };
-            or(failure, stopped(progress, ()))
-                .await
-                .map_err(BootError::Member)
+            let stop = async {
+                progress.stop_requested().await;
+                Ok(())
+            };
+            or(failure, stop).await.map_err(BootError::Member)
         }
         voter => {
             let broker = Broker {
@@ -223,9 +202,14 @@ async fn run(process: Process, plan: Plan, progress: &Progress) -> Result<(), Bo
             };
             let joining = Joining::begin(&config, broker, plan.shards, || cluster)?;
             let loaded = joining.enter(&config, voter.as_mut()).await?;
-            let (_locked, control) = assemble(process, plan.shards, loaded)?;
-            progress.has_started.set(true);
-            serve(control, progress).await.map_err(BootError::Control)
+            serve(
+                process,
+                port_of(process.host),
+                plan.shards,
+                loaded,
+                progress,
+            )
+            .await
         }
     };
     // A full disk may have space again after the wait.
@@ -234,67 +218,4 @@ async fn run(process: Process, plan: Plan, progress: &Progress) -> Result<(), Bo
         voter.stop().await;
     }
     if is_excused { Ok(()) } else { ended }
-}
-
-/// Succeeds with this value once the node should stop.
-async fn stopped<T, E>(progress: &Progress, value: T) -> Result<T, E> {
-    while !progress.should_stop.get() {
-        sleep(Duration::from_millis(50)).await;
-    }
-    Ok(value)
-}
-
-/// Starts the shards.
-fn assemble(
-    process: Process,
-    shards: usize,
-    loaded: Loaded,
-) -> Result<(impl Sized + use<>, Control), BootError> {
-    let Loaded {
-        data_dirs,
-        leader,
-        image,
-        log_dirs,
-        recovered,
-    } = loaded;
-    let MetadataLeader::Cluster(member) = leader else {
-        unreachable!("the broker has joined a cluster")
-    };
-    let port = port_of(process.host);
-    let (starts, mesh) = shard_starts(port, shards, &image, &log_dirs, recovered)?;
-    let (news, heard) = unbounded_channel();
-    for start in starts {
-        let (id, news) = (start.id, news.clone());
-        executor::start(process, async move {
-            let ended = crate::shard::run::run(start, None).await;
-            let _ = news.send(ShardNews::Ended(id, ended));
-            // Other shards may use its timers.
-            std::future::pending::<()>().await;
-        });
-    }
-    let mesh = mesh.open_on_shard().map_err(BootError::Shards)?;
-    let controller = Controller::new(image, shards);
-    let source = Source::Cluster(member);
-    let control = Control::new(controller, source, mesh, heard, shards, log_dirs);
-    Ok((data_dirs, control))
-}
-
-/// Serves until the broker should stop, and then shuts it down.
-async fn serve(mut control: Control, progress: &Progress) -> Result<(), ControlError> {
-    control.join_cluster().await?;
-    let served = async { control.serve_until_end().await.map(Some) };
-    if let Some(why) = or(served, stopped(progress, None)).await? {
-        return Err(why);
-    }
-    if let Some(left) = within(Duration::from_millis(LEAVE_MS_MAX), control.leave()).await {
-        left?;
-    }
-    let begun_us = clock::mono_us();
-    let drained = within(Duration::from_millis(STOP_MS_MAX), control.drain()).await;
-    let overlaps = |it: &Range<u64>| it.start < clock::mono_us() && begun_us < it.end;
-    if drained.is_none() && progress.delays_us.borrow().iter().any(overlaps) {
-        return Ok(());
-    }
-    drained.ok_or(ControlError::Stuck)??;
-    control.close()
 }

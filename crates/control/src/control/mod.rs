@@ -14,6 +14,10 @@ pub(crate) mod draft;
 mod handlers;
 #[doc(hidden)]
 pub mod handovers;
+#[cfg_attr(
+    feature = "sim",
+    expect(dead_code, reason = "the simulation has no threads")
+)]
 pub mod log_writer;
 pub mod member;
 pub mod metadata_log;

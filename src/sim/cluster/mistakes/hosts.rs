@@ -18,8 +18,9 @@ use crate::io::executor::{self, Process};
 use crate::io::{fs as disk, random};
 use crate::log::files::{JOURNAL_FOLDER, META_PROPERTIES};
 use crate::shard::tiered::ownership::SIMULATED_HOST_FILE;
+use crate::sim::broker::Progress;
 use crate::sim::cluster::mix::Mix;
-use crate::sim::cluster::node::{self, DATA_DIRS, Plan, Progress};
+use crate::sim::cluster::node::{self, DATA_DIRS, Plan};
 
 /// A clone runs on the host with this number plus that of its original.
 pub(super) const CLONE_HOSTS: u32 = 200;
