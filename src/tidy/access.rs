@@ -29,7 +29,8 @@ fn every_api_checks_access() {
     };
     let checks = |file: &&Source| {
         let code: String = file.code.split_whitespace().collect();
-        code.contains("request.access") || code.contains("alter_allowed(")
+        let calls = ["request.access", "cx.authorize(", "alter_allowed("];
+        calls.iter().any(|call| code.contains(call))
     };
     let is_free = |api: &ApiKey| FREE.iter().any(|(free, _)| free == api);
     let apis = ApiKey::ALL.iter().copied();

@@ -3,8 +3,6 @@
 
 pub(crate) mod add_offsets_to_txn;
 pub(crate) mod add_partitions_to_txn;
-mod add_raft_voter;
-pub(crate) mod alter_partition_reassignments;
 pub(crate) mod alter_replica_log_dirs;
 pub(crate) mod alter_share_group_offsets;
 pub(crate) mod api_versions;
@@ -27,13 +25,11 @@ pub(crate) mod describe_delegation_token;
 pub(crate) mod describe_groups;
 pub(crate) mod describe_log_dirs;
 pub(crate) mod describe_producers;
-pub(crate) mod describe_quorum;
 pub(crate) mod describe_share_group_offsets;
 pub(crate) mod describe_topic_partitions;
 pub(crate) mod describe_transactions;
 pub(crate) mod describe_user_scram_credentials;
 pub(crate) mod dispatch;
-pub(crate) mod elect_leaders;
 pub(crate) mod end_txn;
 pub(crate) mod expire_delegation_token;
 pub mod fetch;
@@ -48,7 +44,6 @@ pub(crate) mod leave_group;
 pub(crate) mod list_config_resources;
 pub(crate) mod list_groups;
 pub(crate) mod list_offsets;
-pub(crate) mod list_partition_reassignments;
 pub(crate) mod list_transactions;
 pub(crate) mod loggers;
 pub mod metadata;
@@ -63,7 +58,6 @@ mod quotas;
 pub(crate) mod read_share_group_state;
 pub(crate) mod read_share_group_state_summary;
 pub(crate) mod readable;
-mod remove_raft_voter;
 pub(crate) mod renew_delegation_token;
 mod renewals;
 pub mod request;
@@ -84,8 +78,10 @@ pub(crate) mod streams_group_topology_description_update;
 pub mod sync_group;
 pub mod to_control;
 pub(crate) mod txn_offset_commit;
-pub mod unregister_broker;
-mod unregister_controller;
+/// A released path. Shards forward UnregisterBroker like every other administrative request.
+pub mod unregister_broker {
+    pub use super::to_control::handle;
+}
 pub(crate) mod validating;
 mod working_memory;
 mod write_share_group_state;
@@ -97,6 +93,7 @@ use std::rc::Rc;
 
 use crate::base::free_lists;
 use crate::base::recycle::{BoxedFuture, FutureSlot};
+use crate::node::admin_apis;
 use crate::protocol::ApiKey;
 use crate::shard::Shard;
 use request::Request;
@@ -110,22 +107,16 @@ free_lists! {
 /// The future response to a request.
 pub type Answer = Pin<Box<dyn Future<Output = Response>>>;
 
+/// A pattern for all rows of a table. Unlike `_`, it lets the compiler find an API without a handler.
+macro_rules! any_api_key {
+    ($($api:ident($Request:ident) => $handler:path,)*) => {
+        $(ApiKey::$api)|*
+    };
+}
+
 /// Calls the handler of the request's API.
 fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response> {
     let answer: Answer = match request.header.api {
-        // In a cluster, the controller decides these. A single node knows the answers.
-        ApiKey::ElectLeaders
-        | ApiKey::AlterPartitionReassignments
-        | ApiKey::ListPartitionReassignments
-        | ApiKey::DescribeQuorum
-        | ApiKey::UnregisterBroker
-        | ApiKey::AddRaftVoter
-        | ApiKey::RemoveRaftVoter
-        | ApiKey::UnregisterController
-            if !shard.image().is_alone() =>
-        {
-            Box::pin(to_control::handle(shard, request))
-        }
         ApiKey::Produce => return PRODUCES.boxed(produce::handle(shard, request)),
         ApiKey::Fetch => return FETCHES.boxed(fetch::handle(shard, request)),
         ApiKey::ShareFetch => Box::pin(share_fetch::handle(shard, request)),
@@ -186,23 +177,11 @@ fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response> {
         ApiKey::DeleteRecords => boxed(delete_records::handle(shard, request)),
         ApiKey::AlterReplicaLogDirs => boxed(alter_replica_log_dirs::handle(shard, request)),
         ApiKey::DescribeLogDirs => boxed(describe_log_dirs::handle(shard, request)),
-        ApiKey::ElectLeaders => boxed(elect_leaders::handle(shard, request)),
-        ApiKey::AlterPartitionReassignments => {
-            boxed(alter_partition_reassignments::handle(shard, request))
-        }
-        ApiKey::ListPartitionReassignments => {
-            boxed(list_partition_reassignments::handle(shard, request))
-        }
         ApiKey::DescribeClientQuotas => boxed(describe_client_quotas::handle(shard, request)),
         ApiKey::DescribeUserScramCredentials => {
             boxed(describe_user_scram_credentials::handle(shard, request))
         }
-        ApiKey::DescribeQuorum => boxed(describe_quorum::handle(shard, request)),
         ApiKey::DescribeProducers => boxed(describe_producers::handle(shard, request)),
-        ApiKey::UnregisterBroker => Box::pin(unregister_broker::handle(shard, request)),
-        ApiKey::AddRaftVoter => boxed(add_raft_voter::handle(shard, request)),
-        ApiKey::RemoveRaftVoter => boxed(remove_raft_voter::handle(shard, request)),
-        ApiKey::UnregisterController => boxed(unregister_controller::handle(shard, request)),
         ApiKey::DescribeTransactions => boxed(describe_transactions::handle(shard, request)),
         ApiKey::ListTransactions => boxed(list_transactions::handle(shard, request)),
         ApiKey::GetTelemetrySubscriptions => {
@@ -217,12 +196,11 @@ fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response> {
         ApiKey::EndTxn => boxed(end_txn::handle(shard, request)),
         ApiKey::TxnOffsetCommit => boxed(txn_offset_commit::handle(shard, request)),
         ApiKey::WriteTxnMarkers => boxed(write_txn_markers::handle(shard, request)),
-        ApiKey::CreateTopics
-        | ApiKey::DeleteTopics
-        | ApiKey::CreatePartitions
-        | ApiKey::UpdateFeatures
-        | ApiKey::AlterClientQuotas
-        | ApiKey::AlterUserScramCredentials => Box::pin(to_control::handle(shard, request)),
+        #[allow(
+            unreachable_patterns,
+            reason = "shards check some administrative requests above, before they forward them"
+        )]
+        admin_apis!(any_api_key) => Box::pin(to_control::handle(shard, request)),
     };
     answer.into()
 }

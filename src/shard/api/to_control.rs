@@ -1,20 +1,19 @@
-//! Forwards requests that change metadata to the control thread. Requests and responses stay encoded.
+//! Forwards administrative requests to the control thread. Requests and responses stay encoded.
 
 use std::rc::Rc;
 
 use bytes::Bytes;
 
+use crate::node::admin_apis;
+pub use crate::node::calls::admin::FORWARDED;
 use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::{ApiKey, DecodeError, messages};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Frame, Response};
 
-macro_rules! forwarded {
-    ($($api:ident: $Request:ident,)*) => {
-        /// The APIs that the controller of a cluster answers.
-        pub const FORWARDED: &[ApiKey] = &[$(ApiKey::$api),*];
-
+macro_rules! define_check_decodes {
+    ($($api:ident($Request:ident) => $handler:path,)*) => {
         /// Kafka's controllers decode larger requests than this broker. They must not carry out one that the audit log
         /// cannot read.
         fn check_decodes(request: &Request) -> Result<(), DecodeError> {
@@ -26,33 +25,28 @@ macro_rules! forwarded {
     };
 }
 
-forwarded! {
-    AddRaftVoter: AddRaftVoterRequest,
-    AlterClientQuotas: AlterClientQuotasRequest,
-    AlterConfigs: AlterConfigsRequest,
-    AlterPartitionReassignments: AlterPartitionReassignmentsRequest,
-    AlterUserScramCredentials: AlterUserScramCredentialsRequest,
-    CreateAcls: CreateAclsRequest,
-    CreateDelegationToken: CreateDelegationTokenRequest,
-    CreatePartitions: CreatePartitionsRequest,
-    CreateTopics: CreateTopicsRequest,
-    DeleteAcls: DeleteAclsRequest,
-    DeleteTopics: DeleteTopicsRequest,
-    DescribeQuorum: DescribeQuorumRequest,
-    ElectLeaders: ElectLeadersRequest,
-    ExpireDelegationToken: ExpireDelegationTokenRequest,
-    IncrementalAlterConfigs: IncrementalAlterConfigsRequest,
-    ListPartitionReassignments: ListPartitionReassignmentsRequest,
-    RemoveRaftVoter: RemoveRaftVoterRequest,
-    RenewDelegationToken: RenewDelegationTokenRequest,
-    UnregisterBroker: UnregisterBrokerRequest,
-    UnregisterController: UnregisterControllerRequest,
-    UpdateFeatures: UpdateFeaturesRequest,
+admin_apis!(define_check_decodes);
+
+/// Rejects a request that is malformed or too large. The check is here because only shards count requests against the limits.
+fn check(shard: &Shard, request: &Request) -> Result<(), Response> {
+    match request.header.api {
+        ApiKey::ElectLeaders if shard.image().is_alone() => {
+            let asked: messages::ElectLeadersRequest<'_> = request.decode()?;
+            let topics = asked.topic_partitions.iter().flatten();
+            request.check_named(topics.map(|it| (it.topic, it.partitions.len())))
+        }
+        ApiKey::AlterPartitionReassignments if shard.image().is_alone() => {
+            let asked: messages::AlterPartitionReassignmentsRequest<'_> = request.decode()?;
+            let topics = asked.topics.iter();
+            request.check_named(topics.map(|it| (it.name, it.partitions.len())))
+        }
+        _ => Ok(check_decodes(request)?),
+    }
 }
 
 pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
-    if let Err(error) = check_decodes(&request) {
-        return Response::malformed(error);
+    if let Err(close) = check(&shard, &request) {
+        return close;
     }
     match forward(&shard, &request, request.frame.slice(request.body_at..)).await {
         Ok(answer) => {

@@ -34,6 +34,8 @@ macro_rules! questions {
     )*};
 }
 
+#[doc(hidden)]
+pub mod admin;
 pub mod control;
 #[doc(hidden)]
 pub mod handover;

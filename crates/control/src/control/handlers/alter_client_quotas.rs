@@ -4,39 +4,34 @@
 //! - The quotas of an entity change together or not at all. `validate_only` changes nothing.
 //! - The response comes when every shard applies the new quotas.
 
-use super::{Unanswered, conclude, error_fields, refusal};
-use crate::access::{Operation, ResourceType};
+use super::{Context, Handled, error_fields};
+use crate::access::Operation;
 use crate::base::CollectMap;
-use crate::control::draft::Draft;
 use crate::metadata::controller::{AlterQuotas, ApiError, Outcome, alter_client_quotas};
-use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, AlteredEntityData, AlteredEntryData,
     EntryData,
 };
-use crate::protocol::{Encoded, LossyStrings};
 use crate::quota::Entity;
 
-pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: AlterClientQuotasRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: AlterClientQuotasRequest<'_>) -> Handled {
     let entries: Vec<AlterQuotas> = asked.entries.iter().map(wanted).collect();
-    let outcome = match request.access.cluster(Operation::AlterConfigs) {
-        Ok(()) => alter_client_quotas(draft.image(), &entries, asked.validate_only),
-        Err(_) => {
-            let refuse = |it: AlterQuotas| (it.entity, Err(refusal(ResourceType::Cluster)));
+    let outcome = match cx.authorize(Operation::AlterConfigs) {
+        Ok(()) => alter_client_quotas(cx.draft.image(), &entries, asked.validate_only),
+        Err(denied) => {
+            let refuse = |it: AlterQuotas| (it.entity, Err(denied.clone()));
             Outcome::unchanged(entries.into_iter().map(refuse).collect())
         }
     };
     let results = outcome.result.into_iter();
     let results: Vec<_> = results
-        .map(|(entity, result)| (entity, draft.told(result)))
+        .map(|(entity, result)| (entity, cx.draft.told(result)))
         .collect();
     let response = AlterClientQuotasResponse {
         entries: results.iter().map(answer).collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
 fn wanted(entry: &EntryData<'_>) -> AlterQuotas {

@@ -6,20 +6,15 @@
 //! - The settings of a resource change together or not at all. `validate_only` changes nothing.
 //! - The response comes when every shard uses the new settings.
 
-use super::{Unanswered, alter_allowed, conclude, error_fields};
-use crate::control::draft::Draft;
+use super::{Context, Handled, alter_allowed, error_fields};
 use crate::metadata::controller::{AlterResource, replace_resource};
-use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: AlterConfigsRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: AlterConfigsRequest<'_>) -> Handled {
     let resources: Vec<AlterResource> = asked.resources.iter().map(replace_resource).collect();
-    let outcome = alter_allowed(draft, request, resources, true, asked.validate_only);
+    let outcome = alter_allowed(cx, resources, true, asked.validate_only);
     let answer = |(asked, result)| {
         let asked: &AlterConfigsResource<'_> = asked;
         let (error_code, error_message) = error_fields(result);
@@ -35,5 +30,5 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         responses: results.map(answer).collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }

@@ -5,22 +5,17 @@
 
 use std::collections::BTreeSet;
 
-use super::{Unanswered, conclude, error_fields, refusal};
-use crate::access::{Operation, ResourceType};
-use crate::control::draft::Draft;
+use super::{Context, Handled, error_fields};
+use crate::access::Operation;
 use crate::metadata::controller::{
     AlterCredential, NewCredential, Outcome, alter_scram_credentials,
 };
-use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
     AlterUserScramCredentialsResult,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: AlterUserScramCredentialsRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: AlterUserScramCredentialsRequest<'_>) -> Handled {
     let removed = asked.deletions.iter().map(|it| AlterCredential {
         user: it.name,
         mechanism: it.mechanism,
@@ -36,17 +31,17 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         }),
     });
     let changes: Vec<AlterCredential<'_>> = removed.chain(changed).collect();
-    let outcome = match request.access.cluster(Operation::Alter) {
-        Ok(()) => alter_scram_credentials(draft.image(), &changes),
-        Err(_) => {
+    let outcome = match cx.authorize(Operation::Alter) {
+        Ok(()) => alter_scram_credentials(cx.draft.image(), &changes),
+        Err(denied) => {
             let users: BTreeSet<&str> = changes.iter().map(|it| it.user).collect();
-            let refuse = |user| (user, Err(refusal(ResourceType::Cluster)));
+            let refuse = |user| (user, Err(denied.clone()));
             Outcome::unchanged(users.into_iter().map(refuse).collect())
         }
     };
     let results = outcome.result.into_iter();
     let results: Vec<_> = results
-        .map(|(user, result)| (user, draft.told(result)))
+        .map(|(user, result)| (user, cx.draft.told(result)))
         .collect();
     let answers = results.iter().map(|(user, result)| {
         let (error_code, error_message) = error_fields(result);
@@ -60,5 +55,5 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         results: answers.collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }

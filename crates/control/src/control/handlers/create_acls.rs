@@ -3,23 +3,21 @@
 //! - Each ACL is created on its own: an error of one does not affect the others. An ACL that exists is a success.
 //! - The response comes when every shard applies the new ACLs.
 
-use super::{Unanswered, conclude, error_fields};
+use super::{Context, Handled, error_fields};
 use crate::access::Acl;
-use crate::control::draft::Draft;
 use crate::metadata::controller::create_acls;
-use crate::node::calls::control::ForwardedRequest;
 use crate::node::ids::fresh_ids;
 use crate::protocol::messages::create_acls::{
     AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: CreateAclsRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: CreateAclsRequest<'_>) -> Handled {
     let acls: Vec<Acl> = asked.creations.iter().map(wanted).collect();
-    let outcome = create_acls(draft.image(), &acls, &fresh_ids(acls.len()));
-    let results = outcome.result.into_iter().map(|result| draft.told(result));
+    let outcome = create_acls(cx.draft.image(), &acls, &fresh_ids(acls.len()));
+    let results = outcome
+        .result
+        .into_iter()
+        .map(|result| cx.draft.told(result));
     let results: Vec<_> = results.collect();
     let answers = results.iter().map(|result| {
         let (error_code, error_message) = error_fields(result);
@@ -33,7 +31,7 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         results: answers.collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
 fn wanted(asked: &AclCreation<'_>) -> Acl {

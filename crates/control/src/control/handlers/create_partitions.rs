@@ -4,25 +4,16 @@
 //! - Each topic is changed on its own. `validate_only` changes nothing.
 //! - The request's timeout is ignored: the response comes when every shard has the partitions.
 
-use super::{Unanswered, conclude, error_fields, refusal};
+use super::{Context, Handled, error_fields, refusal};
 use crate::access::{Operation, ResourceType};
 use crate::base::NodeId;
-use crate::control::draft::Draft;
-use crate::metadata::controller::{ApiError, CreatePartitions, Mutations, create_partitions};
-use crate::node::calls::control::ForwardedRequest;
+use crate::metadata::controller::{ApiError, CreatePartitions, create_partitions};
 use crate::protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsResponse,
     CreatePartitionsTopicResult,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(
-    draft: &mut Draft,
-    request: &ForwardedRequest,
-    mutations: &mut Mutations,
-) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: CreatePartitionsRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: CreatePartitionsRequest<'_>) -> Handled {
     let brokers = |assignment: &CreatePartitionsAssignment| -> Vec<NodeId> {
         assignment.broker_ids.iter().copied().map(NodeId).collect()
     };
@@ -35,11 +26,16 @@ pub(super) fn handle(
             .map(|new| new.iter().map(brokers).collect()),
     });
     let alters = |topic: &CreatePartitions| {
-        let access = request.access.topic(Operation::Alter, &topic.topic);
+        let access = cx.request.access.topic(Operation::Alter, &topic.topic);
         access.is_ok()
     };
     let (topics, refused): (Vec<_>, Vec<_>) = topics.partition(alters);
-    let outcome = create_partitions(draft.image(), &topics, asked.validate_only, mutations);
+    let outcome = create_partitions(
+        cx.draft.image(),
+        &topics,
+        asked.validate_only,
+        &mut cx.mutations,
+    );
     let refuse = |topic: CreatePartitions| {
         let error = ApiError {
             message: None,
@@ -51,7 +47,7 @@ pub(super) fn handle(
     let told: Vec<_> = outcome
         .result
         .into_iter()
-        .map(|(name, result)| (name, draft.told(result)))
+        .map(|(name, result)| (name, cx.draft.told(result)))
         .chain(refused)
         .collect();
     let results = told.iter().map(|(name, result)| {
@@ -66,5 +62,5 @@ pub(super) fn handle(
         results: results.collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }

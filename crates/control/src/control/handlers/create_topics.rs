@@ -7,34 +7,31 @@
 //!   topic's id (KIP-516).
 //! - The request's timeout is ignored: the response comes when every shard has the topic, which takes milliseconds.
 
-use super::{Unanswered, conclude, error_fields};
+use super::{Context, Handled, error_fields};
 use crate::access::{Access, CLUSTER, Operation, ResourceType};
 use crate::base::NodeId;
-use crate::control::draft::Draft;
 use crate::metadata::config::ConfigEntry;
 use crate::metadata::controller::{
-    ApiError, CreateTopic, CreatedTopic, Mutations, ReplicaAssignment, create_topics,
+    ApiError, CreateTopic, CreatedTopic, ReplicaAssignment, create_topics,
 };
-use crate::node::calls::control::ForwardedRequest;
 use crate::node::ids::fresh_ids;
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest,
     CreateTopicsResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(
-    draft: &mut Draft,
-    request: &ForwardedRequest,
-    mutations: &mut Mutations,
-) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: CreateTopicsRequest<'_> = request.decode(&lossy)?;
-    let creates_all = request
+pub(super) fn handle(cx: &mut Context<'_>, asked: CreateTopicsRequest<'_>) -> Handled {
+    let creates_all = cx
+        .request
         .access
         .shows(Operation::Create, ResourceType::Cluster, CLUSTER);
     let creates = |topic: &CreateTopic| {
-        creates_all || request.access.topic(Operation::Create, &topic.name).is_ok()
+        creates_all
+            || cx
+                .request
+                .access
+                .topic(Operation::Create, &topic.name)
+                .is_ok()
     };
     let topics = asked.topics.iter().map(wanted);
     let (topics, refused): (Vec<_>, Vec<_>) = topics.partition(creates);
@@ -43,21 +40,27 @@ pub(super) fn handle(
         (topic.name, Err(error))
     };
     let ids = fresh_ids(topics.len());
-    let outcome = create_topics(draft.image(), &topics, asked.validate_only, &ids, mutations);
+    let outcome = create_topics(
+        cx.draft.image(),
+        &topics,
+        asked.validate_only,
+        &ids,
+        &mut cx.mutations,
+    );
     let results: Vec<_> = outcome
         .result
         .into_iter()
-        .map(|(name, result)| (name, draft.told(result)))
+        .map(|(name, result)| (name, cx.draft.told(result)))
         .chain(refused.into_iter().map(refuse))
         .collect();
     let response = CreateTopicsResponse {
         topics: results
             .iter()
-            .map(|(name, result)| answer(&request.access, name, result))
+            .map(|(name, result)| answer(&cx.request.access, name, result))
             .collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
 fn wanted(topic: &CreatableTopic<'_>) -> CreateTopic {

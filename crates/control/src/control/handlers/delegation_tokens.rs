@@ -1,22 +1,17 @@
 //! The changes of delegation tokens on a single node. The shards have checked that the client may ask for them: see
 //! the files of these APIs in `shard::api`.
 
-use super::{Unanswered, conclude, error_fields};
-use crate::control::draft::Draft;
+use super::{Context, Handled, error_fields};
 use crate::io::clock;
 use crate::metadata::controller::{NewToken, TokenChange, create_token, expire_token, renew_token};
-use crate::node::calls::control::ForwardedRequest;
 use crate::node::ids::fresh_id;
 use crate::protocol::messages::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, ExpireDelegationTokenRequest,
     ExpireDelegationTokenResponse, RenewDelegationTokenRequest, RenewDelegationTokenResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn create(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: CreateDelegationTokenRequest<'_> = request.decode(&lossy)?;
-    let requester = &request.principal;
+pub(super) fn create(cx: &mut Context<'_>, asked: CreateDelegationTokenRequest<'_>) -> Handled {
+    let requester = &cx.request.principal;
     let (owner_type, owner_name) = match asked.owner_principal_name {
         None | Some("") => (&*requester.kind, &*requester.name),
         Some(name) => (asked.owner_principal_type.unwrap_or_default(), name),
@@ -30,8 +25,8 @@ pub(super) fn create(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         renewers: renewers.collect(),
         max_lifetime_ms: asked.max_lifetime_ms,
     };
-    let outcome = create_token(draft.image(), new, clock::now().wall);
-    let result = draft.told(outcome.result);
+    let outcome = create_token(cx.draft.image(), new, clock::now().wall);
+    let result = cx.draft.told(outcome.result);
     let mut response = CreateDelegationTokenResponse {
         error_code: error_fields(&result).0,
         principal_type: owner_type,
@@ -47,41 +42,37 @@ pub(super) fn create(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         response.token_id = &token.record.token_id;
         response.hmac = &token.hmac;
     }
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
-pub(super) fn renew(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: RenewDelegationTokenRequest<'_> = request.decode(&lossy)?;
+pub(super) fn renew(cx: &mut Context<'_>, asked: RenewDelegationTokenRequest<'_>) -> Handled {
     let change = TokenChange {
-        by: &request.principal.to_string(),
+        by: &cx.request.principal.to_string(),
         hmac: asked.hmac,
         period_ms: asked.renew_period_ms,
     };
-    let outcome = renew_token(draft.image(), change, clock::now().wall);
-    let result = draft.told(outcome.result);
+    let outcome = renew_token(cx.draft.image(), change, clock::now().wall);
+    let result = cx.draft.told(outcome.result);
     let response = RenewDelegationTokenResponse {
         error_code: error_fields(&result).0,
         expiry_timestamp_ms: result.as_ref().map_or(0, |expiry| expiry.0),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
-pub(super) fn expire(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: ExpireDelegationTokenRequest<'_> = request.decode(&lossy)?;
+pub(super) fn expire(cx: &mut Context<'_>, asked: ExpireDelegationTokenRequest<'_>) -> Handled {
     let change = TokenChange {
-        by: &request.principal.to_string(),
+        by: &cx.request.principal.to_string(),
         hmac: asked.hmac,
         period_ms: asked.expiry_time_period_ms,
     };
-    let outcome = expire_token(draft.image(), change, clock::now().wall);
-    let result = draft.told(outcome.result);
+    let outcome = expire_token(cx.draft.image(), change, clock::now().wall);
+    let result = cx.draft.told(outcome.result);
     let response = ExpireDelegationTokenResponse {
         error_code: error_fields(&result).0,
         expiry_timestamp_ms: result.as_ref().map_or(0, |expiry| expiry.0),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }

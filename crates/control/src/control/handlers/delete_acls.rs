@@ -4,22 +4,20 @@
 //! - The number of ACLs that the filters of one request are compared with is bounded. Further filters get POLICY_VIOLATION.
 //! - The response comes when no shard applies the deleted ACLs any more.
 
-use super::{Unanswered, conclude, error_fields};
+use super::{Context, Handled, error_fields};
 use crate::access::{Acl, AclFilter};
-use crate::control::draft::Draft;
 use crate::metadata::controller::delete_acls;
-use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::delete_acls::{
     DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsRequest, DeleteAclsResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: DeleteAclsRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: DeleteAclsRequest<'_>) -> Handled {
     let filters: Vec<AclFilter> = asked.filters.iter().map(AclFilter::of_deletion).collect();
-    let outcome = delete_acls(draft.image(), &filters);
-    let results = outcome.result.into_iter().map(|result| draft.told(result));
+    let outcome = delete_acls(cx.draft.image(), &filters);
+    let results = outcome
+        .result
+        .into_iter()
+        .map(|result| cx.draft.told(result));
     let results: Vec<_> = results.collect();
     let answers = results.iter().map(|result| {
         let (error_code, error_message) = error_fields(result);
@@ -33,7 +31,7 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         filter_results: answers.collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
 fn deleted(acl: &Acl) -> DeleteAclsMatchingAcl<'_> {

@@ -5,23 +5,14 @@
 //! - From version 5, errors have messages.
 //! - When the response comes, clients no longer see the topic. Its files are deleted later.
 
-use super::{Unanswered, conclude, error_fields};
+use super::{Context, Handled, error_fields};
 use crate::base::TopicId;
-use crate::control::draft::Draft;
-use crate::metadata::controller::{DeleteTopic, DeletedTopic, Mutations, delete_topics};
-use crate::node::calls::control::ForwardedRequest;
+use crate::metadata::controller::{DeleteTopic, DeletedTopic, delete_topics};
 use crate::protocol::messages::delete_topics::{
     DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(
-    draft: &mut Draft,
-    request: &ForwardedRequest,
-    mutations: &mut Mutations,
-) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: DeleteTopicsRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: DeleteTopicsRequest<'_>) -> Handled {
     let by_name = asked.topic_names.iter().map(|name| DeleteTopic {
         name: Some((*name).to_owned()),
         id: TopicId::ZERO,
@@ -31,13 +22,19 @@ pub(super) fn handle(
         id: topic.topic_id,
     });
     let topics: Vec<DeleteTopic> = by_name.chain(by_either).collect();
-    let image = draft.image();
-    let outcome = delete_topics(image, &request.access, &topics, request.version, mutations);
+    let image = cx.draft.image();
+    let outcome = delete_topics(
+        image,
+        &cx.request.access,
+        &topics,
+        cx.request.version,
+        &mut cx.mutations,
+    );
     let results: Vec<DeletedTopic> = outcome
         .result
         .into_iter()
         .map(|topic| DeletedTopic {
-            result: draft.told(topic.result),
+            result: cx.draft.told(topic.result),
             ..topic
         })
         .collect();
@@ -45,7 +42,7 @@ pub(super) fn handle(
         responses: results.iter().map(answer).collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
 fn answer(deleted: &DeletedTopic) -> DeletableTopicResult<'_> {

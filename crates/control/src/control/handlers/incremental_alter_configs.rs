@@ -6,21 +6,16 @@
 //! - The settings of a resource change together or not at all. `validate_only` changes nothing.
 //! - The response comes when every shard uses the new settings.
 
-use super::{Unanswered, alter_allowed, conclude, error_fields};
-use crate::control::draft::Draft;
+use super::{Context, Handled, alter_allowed, error_fields};
 use crate::metadata::controller::{AlterResource, alter_resource};
-use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: IncrementalAlterConfigsRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: IncrementalAlterConfigsRequest<'_>) -> Handled {
     let resources: Vec<AlterResource> = asked.resources.iter().map(alter_resource).collect();
-    let outcome = alter_allowed(draft, request, resources, false, asked.validate_only);
+    let outcome = alter_allowed(cx, resources, false, asked.validate_only);
     let answer = |(asked, result)| {
         let asked: &AlterConfigsResource<'_> = asked;
         let (error_code, error_message) = error_fields(result);
@@ -36,5 +31,5 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         responses: results.map(answer).collect(),
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }

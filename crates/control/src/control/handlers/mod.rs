@@ -1,8 +1,14 @@
-//! The APIs that change metadata, one file each. A handler passes the request to the controller and encodes its
-//! decision as the response.
+//! The administrative APIs, one file each. A single node and the active controller of a quorum run the same handlers.
+//!
+//! A handler checks the client's permissions, decides the request, and encodes the response. The table
+//! [`admin_apis!`](crate::node::admin_apis) routes requests to it. The caller supplies everything that depends on the kind of node:
+//! the permissions and the quota in the [`ForwardedRequest`], and the decisions of the [`Topology`]. It also writes the [`Draft`] to
+//! its metadata log, and sends the response afterwards.
 
+mod add_raft_voter;
 mod alter_client_quotas;
 mod alter_configs;
+mod alter_partition_reassignments;
 mod alter_user_scram_credentials;
 mod create_acls;
 mod create_partitions;
@@ -10,18 +16,28 @@ mod create_topics;
 mod delegation_tokens;
 mod delete_acls;
 mod delete_topics;
+pub(super) mod describe_quorum;
+pub(super) mod elect_leaders;
 mod incremental_alter_configs;
+mod list_partition_reassignments;
+mod remove_raft_voter;
+mod topology;
+mod unregister_broker;
+mod unregister_controller;
 mod update_features;
 
 use super::draft::Draft;
-use crate::access::ResourceType;
+use crate::access::{Operation, ResourceType};
 use crate::kraft::Record;
-use crate::metadata::ApplyError;
-use crate::metadata::controller::{AlterResource, ApiError, Outcome, alter_configs};
+use crate::metadata::controller::{AlterResource, ApiError, Mutations, Outcome, alter_configs};
+use crate::metadata::{ApplyError, ClusterImage};
+use crate::node::admin_apis;
 use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::{
-    ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, Message, encode_response,
+    ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, encode_response,
 };
+use topology::SingleNode;
+pub(super) use topology::Topology;
 
 /// The reasons why a request has no response.
 #[derive(Debug, thiserror::Error)]
@@ -40,28 +56,72 @@ enum Unanswered {
     NotControl(ApiKey),
 }
 
-/// Decides a request and encodes the response. It is valid once the draft is in the metadata log.
+/// The encoded response of a handler.
+type Handled = Result<Encoded, Unanswered>;
+
+/// Everything that a handler needs besides the decoded request.
+struct Context<'a> {
+    draft: &'a mut Draft,
+    topology: &'a mut dyn Topology,
+    request: &'a ForwardedRequest,
+    /// The client's remaining quota for creating and deleting partitions.
+    mutations: Mutations,
+}
+
+impl Context<'_> {
+    /// Checks that the client may perform an operation on the cluster.
+    fn authorize(&self, operation: Operation) -> Result<(), ApiError> {
+        let access = self.request.access.cluster(operation);
+        access.map_err(|_| refusal(ResourceType::Cluster))
+    }
+
+    /// Encodes the response, and adds its change to the draft. If the response cannot be encoded, nothing changes.
+    fn conclude<'m>(&mut self, response: &impl Message<'m>, records: Vec<Record>) -> Handled {
+        let frame = encode_response(self.request.correlation_id, self.request.version, response)?;
+        self.draft.change(records)?;
+        Ok(frame)
+    }
+}
+
+macro_rules! define_dispatch {
+    ($($api:ident($Request:ident) => $handler:path,)*) => {
+        /// Decodes the request, and calls its handler.
+        fn dispatch(cx: &mut Context<'_>) -> Handled {
+            let request = cx.request;
+            let lossy = LossyStrings::default();
+            match request.api {
+                $(ApiKey::$api => $handler(cx, request.decode(&lossy)?),)*
+                other => Err(Unanswered::NotControl(other)),
+            }
+        }
+    };
+}
+
+admin_apis!(define_dispatch);
+
+/// Decides a request without a quorum: on a single node, or with a draft that rejects all changes.
 pub(super) fn handle(
     draft: &mut Draft,
     request: &ForwardedRequest,
 ) -> Result<ForwardedResponse, ForwardError> {
-    let mut mutations = request.mutations;
-    let response = match request.api {
-        ApiKey::CreateTopics => create_topics::handle(draft, request, &mut mutations),
-        ApiKey::DeleteTopics => delete_topics::handle(draft, request, &mut mutations),
-        ApiKey::CreateAcls => create_acls::handle(draft, request),
-        ApiKey::DeleteAcls => delete_acls::handle(draft, request),
-        ApiKey::CreatePartitions => create_partitions::handle(draft, request, &mut mutations),
-        ApiKey::AlterClientQuotas => alter_client_quotas::handle(draft, request),
-        ApiKey::AlterUserScramCredentials => alter_user_scram_credentials::handle(draft, request),
-        ApiKey::CreateDelegationToken => delegation_tokens::create(draft, request),
-        ApiKey::RenewDelegationToken => delegation_tokens::renew(draft, request),
-        ApiKey::ExpireDelegationToken => delegation_tokens::expire(draft, request),
-        ApiKey::AlterConfigs => alter_configs::handle(draft, request),
-        ApiKey::IncrementalAlterConfigs => incremental_alter_configs::handle(draft, request),
-        ApiKey::UpdateFeatures => update_features::handle(draft, request),
-        other => Err(Unanswered::NotControl(other)),
+    let image = draft.image().clone();
+    handle_with(draft, &mut SingleNode { image }, request)
+}
+
+/// Decides a request and encodes the response, which is valid once the draft is in the metadata log.
+pub(super) fn handle_with(
+    draft: &mut Draft,
+    topology: &mut dyn Topology,
+    request: &ForwardedRequest,
+) -> Result<ForwardedResponse, ForwardError> {
+    let mut cx = Context {
+        draft,
+        topology,
+        request,
+        mutations: request.mutations,
     };
+    let response = dispatch(&mut cx);
+    let mutations = cx.mutations;
     match response {
         Ok(frame) => Ok(ForwardedResponse { frame, mutations }),
         Err(Unanswered::Malformed(error)) => Err(ForwardError::Malformed(error)),
@@ -76,18 +136,6 @@ pub(super) fn handle(
     }
 }
 
-/// Encodes the response, and adds its change to the draft. If the response cannot be encoded, nothing changes.
-fn conclude<'a>(
-    request: &ForwardedRequest,
-    response: &impl Message<'a>,
-    draft: &mut Draft,
-    records: Vec<Record>,
-) -> Result<Encoded, Unanswered> {
-    let frame = encode_response(request.correlation_id, request.version, response)?;
-    draft.change(records)?;
-    Ok(frame)
-}
-
 /// The refusal of a client that may not do something with a resource.
 fn refusal(resource: ResourceType) -> ApiError {
     ApiError::new(resource.refusal(), resource.refusal_text())
@@ -95,27 +143,34 @@ fn refusal(resource: ResourceType) -> ApiError {
 
 /// Changes the settings of the resources that the client may change.
 fn alter_allowed(
-    draft: &Draft,
-    request: &ForwardedRequest,
+    cx: &Context<'_>,
     resources: Vec<AlterResource>,
     replace: bool,
     validate_only: bool,
 ) -> Outcome<Vec<Result<(), ApiError>>> {
-    let check = |it: &AlterResource| it.check_access(&request.access);
+    let check = |it: &AlterResource| it.check_access(&cx.request.access);
     let checked: Vec<Result<(), ApiError>> = resources.iter().map(check).collect();
     let mut allowed = checked.iter().map(Result::is_ok);
     let mut resources = resources;
     resources.retain(|_| allowed.next() == Some(true));
-    let outcome = alter_configs(draft.image(), &resources, replace, validate_only);
+    let outcome = alter_configs(cx.draft.image(), &resources, replace, validate_only);
     let mut decided = outcome.result.into_iter();
     let results = checked.into_iter().map(|checked| {
         checked?;
-        draft.told(decided.next().unwrap_or(Ok(())))
+        cx.draft.told(decided.next().unwrap_or(Ok(())))
     });
     Outcome {
         result: results.collect(),
         records: outcome.records,
     }
+}
+
+/// Selects all partitions, by topic, for a request that names none.
+fn all_partitions(image: &ClusterImage) -> Vec<(&str, Vec<i32>)> {
+    let topics = image.topics();
+    topics
+        .map(|topic| (&*topic.name, (0..).take(topic.partitions.len()).collect()))
+        .collect()
 }
 
 /// The error code and the message for a response.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use super::*;
 use crate::access::Principal;
 use crate::base::TopicId;
-use crate::metadata::controller::Mutations;
 use crate::metadata::testing::{empty_image, free_access};
 use crate::protocol::messages::create_partitions::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic,

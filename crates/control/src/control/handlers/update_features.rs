@@ -6,19 +6,14 @@
 //!   `validate_only`, which changes nothing.
 //! - Up to version 1, the response has a result for each feature.
 
-use super::{Unanswered, conclude, error_fields, refusal};
-use crate::access::{Operation, ResourceType};
-use crate::control::draft::Draft;
+use super::{Context, Handled, error_fields};
+use crate::access::Operation;
 use crate::metadata::controller::{FeatureUpdate, Outcome, update_features, upgrade_type};
-use crate::node::calls::control::ForwardedRequest;
 use crate::protocol::messages::update_features::{
     UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
-use crate::protocol::{Encoded, LossyStrings};
 
-pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<Encoded, Unanswered> {
-    let lossy = LossyStrings::default();
-    let asked: UpdateFeaturesRequest<'_> = request.decode(&lossy)?;
+pub(super) fn handle(cx: &mut Context<'_>, asked: UpdateFeaturesRequest<'_>) -> Handled {
     let updates = asked.feature_updates.iter().map(|update| FeatureUpdate {
         feature: update.feature,
         level: update.max_version_level,
@@ -28,14 +23,14 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         },
     });
     let updates: Vec<FeatureUpdate<'_>> = updates.collect();
-    let outcome = match request.access.cluster(Operation::Alter) {
-        Ok(()) => update_features(draft.image(), &updates, asked.validate_only),
-        Err(_) => Outcome::unchanged(Err(refusal(ResourceType::Cluster))),
+    let outcome = match cx.authorize(Operation::Alter) {
+        Ok(()) => update_features(cx.draft.image(), &updates, asked.validate_only),
+        Err(denied) => Outcome::unchanged(Err(denied)),
     };
-    let result = draft.told(outcome.result);
+    let result = cx.draft.told(outcome.result);
     let (error_code, error_message) = error_fields(&result);
     let results = match result {
-        Ok(()) if request.version <= 1 => updates.iter().map(updated).collect(),
+        Ok(()) if cx.request.version <= 1 => updates.iter().map(updated).collect(),
         _ => Vec::new(),
     };
     let response = UpdateFeaturesResponse {
@@ -44,7 +39,7 @@ pub(super) fn handle(draft: &mut Draft, request: &ForwardedRequest) -> Result<En
         results,
         ..Default::default()
     };
-    conclude(request, &response, draft, outcome.records)
+    cx.conclude(&response, outcome.records)
 }
 
 /// Kafka's message for a success is the name of its code.

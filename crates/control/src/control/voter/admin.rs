@@ -1,179 +1,224 @@
-//! The requests about partitions that only a cluster has: elections and reassignments.
+//! Runs the [handlers](crate::control::handlers) of the administrative APIs on the active controller.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use super::machine::{Active, Machine};
 use super::office::Office;
 use super::shared::{Asked, Frame};
-use crate::base::PartitionIndex;
-use crate::control::handlers::error_fields;
+use crate::access::{Access, Operation, ResourceType};
+use crate::base::NodeId;
+use crate::control::draft::Draft;
+use crate::control::handlers::{self, Topology};
+use crate::kraft::{KRAFT_VERSION, Quorum, Record};
 use crate::metadata::ClusterImage;
-use crate::metadata::controller::cluster::{Election, Reassignment, ongoing_reassignment};
-use crate::metadata::controller::{ApiError, check_election_type};
-use crate::protocol::ErrorCode;
-use crate::protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
-    ReassignablePartitionResponse, ReassignableTopicResponse,
+use crate::metadata::controller::cluster::{Election, Reassignment};
+use crate::metadata::controller::{ApiError, Mutations, unregister_other_controller};
+use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
+use crate::protocol::messages::{
+    AddRaftVoterRequest, RemoveRaftVoterRequest, UpdateFeaturesRequest,
 };
-use crate::protocol::messages::elect_leaders::{
-    ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
-};
-use crate::protocol::messages::list_partition_reassignments::{
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, OngoingTopicReassignment,
-};
+use crate::protocol::{ApiKey, ErrorCode};
+use crate::quota::Quota;
 
-/// The partitions of a request by topic, or all.
-fn selected<'a>(
-    image: &'a ClusterImage,
-    named: Option<impl Iterator<Item = (&'a str, Vec<i32>)>>,
-) -> Vec<(&'a str, Vec<i32>)> {
-    let all = || {
-        image
-            .topics()
-            .map(|it| (&*it.name, (0..).take(it.partitions.len()).collect()))
-    };
-    named.map_or_else(|| all().collect(), Iterator::collect)
+/// The active controller while it decides one request.
+pub(super) struct ActiveController<'a> {
+    machine: &'a Machine,
+    active: &'a mut Active,
+    /// The partitions that the request has named so far.
+    named: BTreeSet<(String, i32)>,
 }
 
-/// All changes of a request are decided on the same state, so each partition may have only one.
-fn once<'a>(
-    seen: &mut BTreeSet<(&'a str, i32)>,
-    topic: &'a str,
-    index: i32,
-) -> Result<(), ApiError> {
-    match seen.insert((topic, index)) {
-        true => Ok(()),
-        false => Err(ApiError::new(
-            ErrorCode::InvalidRequest,
-            "The request names the partition twice.",
-        )),
+impl<'a> ActiveController<'a> {
+    pub(super) fn new(machine: &'a Machine, active: &'a mut Active) -> ActiveController<'a> {
+        ActiveController {
+            machine,
+            active,
+            named: BTreeSet::new(),
+        }
     }
-}
 
-pub(super) fn elect_leaders(office: &mut Office, asked: &Asked) -> Frame {
-    let request: ElectLeadersRequest<'_> = asked.decode()?;
-    if let Err(error) = check_election_type(request.election_type) {
-        return asked.frame(&ElectLeadersResponse {
-            error_code: error.code.code(),
-            ..Default::default()
-        });
+    /// Decides a request whose handler checks the rights. `is_forwarded` is true if it came through a broker.
+    pub(super) fn decide(mut self, api: ApiKey, asked: &Asked, is_forwarded: bool) -> Frame {
+        if matches!(api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) {
+            self.active.chores.sweep_soon(self.machine.now.mono);
+        }
+        let office = &self.active.office;
+        if let Some(refusal) = refusal(api, asked, office, is_forwarded) {
+            // A search in an empty image costs nothing.
+            let empty = Arc::new(ClusterImage::empty(self.machine.shared.config.clone()));
+            return reject(Draft::denying(empty, refusal), api, asked);
+        }
+        if names_voters(api, asked, &office.head) {
+            return self.upgrade_quorum(asked);
+        }
+        self.decide_within_quota(api, asked)
     }
-    let election = if request.election_type == 0 {
-        Election::Preferred
-    } else {
-        Election::Unclean
-    };
-    let named = request
-        .topic_partitions
-        .as_ref()
-        .map(|it| it.iter().map(|it| (it.topic, it.partitions.clone())));
-    let (image, is_for_all) = (office.head.clone(), named.is_none());
-    let (mut records, mut seen, mut results) = (Vec::new(), BTreeSet::new(), Vec::new());
-    for (topic, partitions) in selected(&image, named) {
-        let mut elect = |index| {
-            once(&mut seen, topic, index)?;
-            let decided = match election {
-                Election::Preferred => office.decider().elect(topic, index, election),
-                Election::Unclean => office.force_election(topic, index),
-            };
-            decided.map(|it| records.push(it))
+
+    /// Decides a request whose right on the cluster has been checked. A second check would repeat the event in the audit log.
+    pub(super) fn decide_authorized(mut self, api: ApiKey, asked: &Asked) -> Frame {
+        let request = forwarded(api, asked, Access::new(None, api));
+        Ok(self.run_handler(&request)?.frame.buf)
+    }
+
+    /// Counts the partitions that the request creates and deletes (KIP-599).
+    fn decide_within_quota(&mut self, api: ApiKey, asked: &Asked) -> Frame {
+        let office = &self.active.office;
+        let image = office.head.clone();
+        let now_us = office.now.mono.0 * 1000;
+        let mut request = forwarded(api, asked, asked.access(&image, api));
+        let user = &asked.caller.principal.name;
+        let client_id = asked.client_id.as_deref().unwrap_or_default();
+        let Some((key, limit)) = image.quotas().of_client(Quota::Mutations, user, client_id) else {
+            return Ok(self.run_handler(&request)?.frame.buf);
         };
-        let is_told = |it: &(i32, Result<(), ApiError>)| {
-            !is_for_all
-                || !it
-                    .1
-                    .as_ref()
-                    .is_err_and(|it| it.code == ErrorCode::ElectionNotNeeded)
+        let rate = image.settings().quota_rate(Quota::Mutations, limit);
+        let bucket = office.buckets.get(key, rate, now_us);
+        request.mutations = Mutations::of_request(bucket.tokens(now_us), api, asked.version);
+        let ForwardedResponse {
+            mut frame,
+            mutations,
+        } = self.run_handler(&request)?;
+        bucket.take(mutations.taken() as f64, now_us);
+        let at = frame.throttle_time_at;
+        if at > 0
+            && mutations.throttles()
+            && let Some(field) = frame.buf.get_mut(at..at + 4)
+        {
+            field.copy_from_slice(&bucket.wait_ms(now_us).to_be_bytes());
+        }
+        Ok(frame.buf)
+    }
+
+    /// Decides an UpdateFeatures that raises `kraft.version` (KIP-853). The voters stay the same nodes, so any majority of them
+    /// is one before and after.
+    fn upgrade_quorum(&mut self, asked: &Asked) -> Frame {
+        let api = ApiKey::UpdateFeatures;
+        let image = self.active.office.head.clone();
+        let voters = match self.machine.settled_voters() {
+            Ok(voters) => voters,
+            Err(why) => return reject(Draft::refusing(image, why), api, asked),
         };
-        results.push((
-            topic,
-            Vec::from_iter(
-                partitions
-                    .into_iter()
-                    .map(|it| (it, elect(it)))
-                    .filter(is_told),
-            ),
-        ));
-    }
-    let topics = results.iter().map(|(topic, partitions)| {
-        let partitions = partitions.iter().map(|(partition_id, result)| {
-            let (error_code, error_message) = error_fields(result);
-            PartitionResult {
-                partition_id: *partition_id,
-                error_code,
-                error_message,
-            }
-        });
-        ReplicaElectionResult {
-            topic,
-            partition_result: partitions.collect(),
+        let decided = self.run_handler(&forwarded(api, asked, asked.access(&image, api)))?;
+        let is_wanted = !asked.decode::<UpdateFeaturesRequest<'_>>()?.validate_only;
+        if is_wanted && decided.frame.errors.is_empty() {
+            tracing::info!(target: "ringlog::control::voter", "raising kraft.version: the metadata log names the voters from now on");
+            self.active.office.name_voters(&Quorum::of(voters), true)?;
         }
-    });
-    let frame = asked.frame(&ElectLeadersResponse {
-        replica_election_results: topics.collect(),
-        ..Default::default()
-    })?;
-    office.change(records).map(|()| frame)
+        Ok(decided.frame.buf)
+    }
+
+    fn run_handler(&mut self, request: &ForwardedRequest) -> Result<ForwardedResponse, String> {
+        let mut draft = Draft::new(self.active.office.head.clone());
+        let response = handlers::handle_with(&mut draft, self, request).map_err(close_reason)?;
+        self.active.office.accept(draft)?;
+        Ok(response)
+    }
+
+    /// All changes of a request are decided on the same state, so each partition may have only one.
+    fn check_once(&mut self, topic: &str, index: i32) -> Result<(), ApiError> {
+        if self.named.insert((topic.to_owned(), index)) {
+            return Ok(());
+        }
+        let why = "The request names the partition twice.";
+        Err(ApiError::new(ErrorCode::InvalidRequest, why))
+    }
 }
 
-pub(super) fn alter_reassignments(office: &mut Office, asked: &Asked) -> Frame {
-    let request: AlterPartitionReassignmentsRequest<'_> = asked.decode()?;
-    let (mut records, mut seen, mut results) = (Vec::new(), BTreeSet::new(), Vec::new());
-    for topic in &request.topics {
-        for partition in &topic.partitions {
-            let wanted = Reassignment {
-                topic: topic.name,
-                partition: partition.partition_index,
-                replicas: partition.replicas.as_deref(),
-                may_change_factor: request.allow_replication_factor_change,
-            };
-            let decided = once(&mut seen, wanted.topic, wanted.partition)
-                .and_then(|()| office.decider().reassign(wanted));
-            results.push(decided.map(|it| records.extend(it)));
+impl Topology for ActiveController<'_> {
+    fn elect(&mut self, topic: &str, index: i32, election: Election) -> Result<Record, ApiError> {
+        self.check_once(topic, index)?;
+        match election {
+            Election::Preferred => self.active.office.decider().elect(topic, index, election),
+            Election::Unclean => self.active.office.force_election(topic, index),
         }
     }
-    let mut answers = results.iter().map(error_fields);
-    let responses = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().zip(answers.by_ref());
-        let partitions =
-            partitions.map(
-                |(it, (error_code, error_message))| ReassignablePartitionResponse {
-                    partition_index: it.partition_index,
-                    error_code,
-                    error_message,
-                },
-            );
-        ReassignableTopicResponse {
-            name: topic.name,
-            partitions: partitions.collect(),
-        }
-    });
-    let frame = asked.frame(&AlterPartitionReassignmentsResponse {
-        allow_replication_factor_change: request.allow_replication_factor_change,
-        error_message: None,
-        responses: responses.collect(),
-        ..Default::default()
-    })?;
-    office.change(records).map(|()| frame)
+
+    fn reassign(&mut self, wanted: Reassignment<'_>) -> Result<Option<Record>, ApiError> {
+        self.active
+            .chores
+            .return_leaders_soon(self.machine.now.mono);
+        self.check_once(wanted.topic, wanted.partition)?;
+        self.active.office.decider().reassign(wanted)
+    }
+
+    fn unregister_broker(&mut self, id: i32) -> Result<Vec<Record>, ApiError> {
+        self.active.sessions.forget(NodeId(id));
+        self.active.office.decider().unregister(id)
+    }
+
+    fn unregister_controller(&mut self, id: i32) -> Result<Vec<Record>, ApiError> {
+        unregister_other_controller(&self.active.office.head, id)
+    }
+
+    fn add_voter(&mut self, request: &AddRaftVoterRequest<'_>) -> Result<(), ApiError> {
+        self.machine.add_voter(&mut self.active.office, request)
+    }
+
+    fn remove_voter(&mut self, request: &RemoveRaftVoterRequest<'_>) -> Result<(), ApiError> {
+        self.machine.remove_voter(&mut self.active.office, request)
+    }
 }
 
-pub(super) fn list_reassignments(image: &ClusterImage, asked: &Asked) -> Frame {
-    let request: ListPartitionReassignmentsRequest<'_> = asked.decode()?;
-    let named = request
-        .topics
-        .as_ref()
-        .map(|it| it.iter().map(|it| (it.name, it.partition_indexes.clone())));
-    let topics = selected(image, named)
-        .into_iter()
-        .filter_map(|(name, indexes)| {
-            let topic = image.topic(name)?;
-            let ongoing =
-                |index| ongoing_reassignment(index, topic.partition(PartitionIndex(index))?);
-            let partitions = Vec::from_iter(indexes.into_iter().filter_map(ongoing));
-            (!partitions.is_empty()).then_some(OngoingTopicReassignment { name, partitions })
-        });
-    asked.frame(&ListPartitionReassignmentsResponse {
-        error_message: None,
-        topics: topics.collect(),
-        ..Default::default()
-    })
+/// Lets the handler build its response from a draft that rejects all changes.
+pub(super) fn reject(mut draft: Draft, api: ApiKey, asked: &Asked) -> Frame {
+    let request = forwarded(api, asked, asked.access(draft.image(), api));
+    let response = handlers::handle(&mut draft, &request).map_err(close_reason)?;
+    Ok(response.frame.buf)
+}
+
+fn forwarded(api: ApiKey, asked: &Asked, access: Access) -> ForwardedRequest {
+    ForwardedRequest {
+        api,
+        version: asked.version,
+        correlation_id: asked.correlation_id,
+        client_id: asked.client_id.clone(),
+        body: asked.body.clone(),
+        principal: asked.caller.principal.clone(),
+        host: asked.caller.host,
+        access,
+        mutations: Mutations::unlimited(),
+    }
+}
+
+fn close_reason(error: ForwardError) -> String {
+    match error {
+        ForwardError::Malformed(why) => format!("a malformed request: {why}"),
+        ForwardError::Failed(code) => code.name().to_owned(),
+    }
+}
+
+/// True if a request asks for `kraft.version` 1, which the cluster does not have.
+fn names_voters(api: ApiKey, asked: &Asked, image: &ClusterImage) -> bool {
+    let raises = |request: UpdateFeaturesRequest<'_>| {
+        let mut updates = request.feature_updates.iter();
+        updates
+            .rfind(|it| it.feature == KRAFT_VERSION)
+            .is_some_and(|it| it.max_version_level > image.kraft_version())
+    };
+    api == ApiKey::UpdateFeatures && asked.decode().is_ok_and(raises)
+}
+
+/// The checks that the shards of a single node make before they pass a request on.
+fn refusal(api: ApiKey, asked: &Asked, office: &Office, is_forwarded: bool) -> Option<ApiError> {
+    use ApiKey::*;
+    let access = asked.access(&office.head, api);
+    match api {
+        CreateAcls | DeleteAcls => match access.cluster(Operation::Alter) {
+            Err(code) => Some(ApiError::new(code, ResourceType::Cluster.refusal_text())),
+            Ok(()) if access.is_controlled() => None,
+            Ok(()) => Some(ApiError::new(
+                ErrorCode::SecurityDisabled,
+                "No Authorizer is configured.",
+            )),
+        },
+        // Only the broker knows how its client has logged in.
+        CreateDelegationToken | RenewDelegationToken | ExpireDelegationToken if !is_forwarded => {
+            Some(ApiError::new(
+                ErrorCode::DelegationTokenRequestNotAllowed,
+                "Ask a broker.",
+            ))
+        }
+        _ => None,
+    }
 }

@@ -4,31 +4,15 @@ use bytes::Bytes;
 
 use super::shared::{Asked, Caller, Frame};
 use crate::access::Operation;
+use crate::control::handlers::elect_leaders;
 use crate::kraft::{KRAFT_VERSION, supported_features};
 use crate::metadata::ClusterImage;
+use crate::node::calls::admin::FORWARDED;
 use crate::protocol::messages::api_versions::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
-use crate::protocol::messages::elect_leaders::{PartitionResult, ReplicaElectionResult};
 use crate::protocol::messages::*;
 use crate::protocol::{ApiKey, ErrorCode, Message, Reader, RequestHeader};
-
-/// The requests that a single node decides, too. Their handlers check the rights.
-const OF_CLIENTS: [ApiKey; 13] = [
-    ApiKey::CreateTopics,
-    ApiKey::DeleteTopics,
-    ApiKey::CreateAcls,
-    ApiKey::DeleteAcls,
-    ApiKey::AlterConfigs,
-    ApiKey::CreatePartitions,
-    ApiKey::CreateDelegationToken,
-    ApiKey::RenewDelegationToken,
-    ApiKey::ExpireDelegationToken,
-    ApiKey::IncrementalAlterConfigs,
-    ApiKey::AlterClientQuotas,
-    ApiKey::AlterUserScramCredentials,
-    ApiKey::UpdateFeatures,
-];
 
 /// The requests that the listener answers.
 const OF_CONNECTIONS: [ApiKey; 5] = [
@@ -82,7 +66,7 @@ macro_rules! apis {
             pub(super) fn bare(self, asked: &Asked, error: ErrorCode) -> Frame {
                 let error_code = error.code();
                 match self {
-                    _ if self == Api::ElectLeaders => refuse_elections(asked, error_code),
+                    _ if self == Api::ElectLeaders => refuse_elections(asked, error),
                     $(Api::$name => asked.frame(&$Response { error_code, ..Default::default() }),)*
                 }
             }
@@ -127,32 +111,20 @@ impl Api {
     }
 }
 
-/// As in Kafka, each partition has the error, too. Version 0 has no other place for it.
-fn refuse_elections(asked: &Asked, error_code: i16) -> Frame {
-    let request: ElectLeadersRequest<'_> = asked.decode().unwrap_or_default();
-    let result = |index: &i32| PartitionResult {
-        partition_id: *index,
-        error_code,
-        error_message: None,
-    };
-    let topics = request
-        .topic_partitions
-        .iter()
-        .flatten()
-        .map(|it| ReplicaElectionResult {
-            topic: it.topic,
-            partition_result: it.partitions.iter().map(result).collect(),
-        });
-    asked.frame(&ElectLeadersResponse {
-        error_code: if asked.version > 0 { error_code } else { 0 },
-        replica_election_results: topics.collect(),
-        ..Default::default()
-    })
+fn refuse_elections(asked: &Asked, error: ErrorCode) -> Frame {
+    let request = asked.decode().unwrap_or_default();
+    asked.frame(&elect_leaders::rejection(
+        &request,
+        asked.version,
+        error,
+        None,
+    ))
 }
 
-/// The API of a request that a single node decides, too.
+/// The API of an administrative request whose rights only its handler checks. The others need one right on the cluster, and are
+/// in [`Api`].
 pub(super) fn of_clients(key: i16) -> Option<ApiKey> {
-    OF_CLIENTS.into_iter().find(|it| it.code() == key)
+    ApiKey::from_code(key).filter(|it| FORWARDED.contains(it) && Api::of(key).is_none())
 }
 
 fn versions_of<'a, M: Message<'a>>() -> ApiVersion {
@@ -164,8 +136,9 @@ fn versions_of<'a, M: Message<'a>>() -> ApiVersion {
 }
 
 pub(super) fn served() -> impl Iterator<Item = ApiVersion> {
-    let known = OF_CLIENTS
+    let known = FORWARDED
         .iter()
+        .filter(|api| Api::of(api.code()).is_none())
         .chain(&OF_CONNECTIONS)
         .map(|api| ApiVersion {
             api_key: api.code(),

@@ -8,6 +8,7 @@ use super::machine::Machine;
 use super::shared::{Asked, Frame};
 use crate::admin::vitals::VoterFigures;
 use crate::base::{NodeId, Offset, TopicId};
+use crate::control::handlers::describe_quorum::{is_about_metadata, unknown_partitions};
 use crate::control::member::link::CONTROLLERS;
 use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::protocol::messages::describe_cluster::{
@@ -103,22 +104,15 @@ impl Machine {
 
     pub(super) fn describe_quorum(&self, asked: &Asked) -> Frame {
         let request: DescribeQuorumRequest<'_> = asked.decode()?;
-        let mut named = request.topics.iter().flat_map(|topic| {
-            topic
-                .partitions
-                .iter()
-                .map(|it| (topic.topic_name, it.partition_index))
-        });
-        let (topic_name, partition_index) = named.next().unwrap_or_default();
+        if !is_about_metadata(&request.topics) {
+            return asked.frame(&unknown_partitions(&request.topics));
+        }
         let mut data = PartitionData {
-            partition_index,
             error_message: Some(""),
             ..Default::default()
         };
         let mut addresses = Vec::new();
-        if (topic_name, partition_index) != (CLUSTER_METADATA, 0) || named.next().is_some() {
-            data.error_code = ErrorCode::UnknownTopicOrPartition.code();
-        } else if !self.replica.leads() {
+        if !self.replica.leads() {
             data.error_code = ErrorCode::NotLeaderOrFollower.code();
         } else {
             self.describe_replicas(&mut data, asked.version);
@@ -142,7 +136,7 @@ impl Machine {
         });
         asked.frame(&DescribeQuorumResponse {
             topics: vec![TopicData {
-                topic_name,
+                topic_name: CLUSTER_METADATA,
                 partitions: vec![data],
             }],
             nodes: nodes.collect(),

@@ -5,7 +5,8 @@
 //! | --- | --- |
 //! | the loop, and what each event does | [`machine`], [`turn`] |
 //! | the requests, and who may send them | [`apis`], [`listener`], [`local`], [`requests`], [`audited`] |
-//! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`admin`], [`chores`] |
+//! | the active controller: its changes, its brokers, its timers | [`office`], [`sessions`], [`chores`] |
+//! | how it decides administrative requests | [`admin`] |
 //! | the reassignments that it makes by itself | [`balance`] |
 //! | how brokers and Kafka's voters read the log | [`fetch`] |
 //! | the answers to Kafka's voters | [`foreign`] |

@@ -94,13 +94,8 @@ impl Office {
         decided
     }
 
-    /// Makes a decision on a draft. After an error, nothing has changed.
-    pub(super) fn decide<T>(
-        &mut self,
-        decide: impl FnOnce(&mut Draft) -> Result<T, String>,
-    ) -> Result<T, String> {
-        let mut draft = Draft::new(self.head.clone());
-        let decided = decide(&mut draft)?;
+    /// Takes the changes of a draft that began at the head. After an error, nothing has changed.
+    pub(super) fn accept(&mut self, draft: Draft) -> Result<(), String> {
         let (head, mut batches) = (draft.image().clone(), Vec::new());
         let mut version = self.head.metadata_version();
         let is_unclean = |it: &&Record| matches!(it, Record::PartitionChange(it) if it.leader_recovery_state == RECOVERING);
@@ -114,15 +109,14 @@ impl Office {
         }
         self.add(head, batches);
         self.unclean_elections += unclean;
-        Ok(decided)
+        Ok(())
     }
 
     pub(super) fn change(&mut self, records: Vec<Record>) -> Result<(), String> {
-        self.decide(|draft| {
-            draft
-                .change(records)
-                .map_err(|why| format!("internal error: {why}"))
-        })
+        let mut draft = Draft::new(self.head.clone());
+        let changed = draft.change(records);
+        changed.map_err(|why| format!("internal error: {why}"))?;
+        self.accept(draft)
     }
 
     /// Adds one batch, or several if it would be too large. `version` follows the `metadata.version` in them.

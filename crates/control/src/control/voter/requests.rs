@@ -3,37 +3,19 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::admin;
+use super::admin::{ActiveController, reject};
 use super::apis::{self, Api};
 use super::machine::{Active, Machine};
-use super::office::Office;
 use super::shared::{Asked, Audited, Call, Caller, Frame};
-use crate::access::{Operation, Principal, ResourceType};
-use crate::base::NodeId;
+use crate::access::Principal;
 use crate::control::draft::Draft;
-use crate::control::handlers::{self, error_fields};
-use crate::kraft::{KRAFT_VERSION, Quorum, Record};
-use crate::metadata::ClusterImage;
+use crate::control::handlers::error_fields;
+use crate::metadata::controller::ApiError;
 use crate::metadata::controller::cluster::{allocate_block, register_controller};
-use crate::metadata::controller::{ApiError, Mutations, unregister_other_controller};
-use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
+use crate::node::calls::admin::FORWARDED;
 use crate::protocol::frame::LENGTH_BYTES;
 use crate::protocol::messages::*;
 use crate::protocol::{ApiKey, ErrorCode, Message};
-use crate::quota::Quota;
-
-/// Answers with the result of a change, in a response that has a code and a message.
-macro_rules! conclude {
-    ($asked:expr, $Response:ident, $result:expr) => {{
-        let result = $result;
-        let (error_code, error_message) = error_fields(&result);
-        $asked.frame(&$Response {
-            error_code,
-            error_message,
-            ..Default::default()
-        })
-    }};
-}
 
 impl Machine {
     pub(super) fn take_call(&mut self, call: Call) {
@@ -105,11 +87,8 @@ impl Machine {
                     ErrorCode::NotController,
                     "This controller is not the active one.",
                 );
-                let mut draft = Draft::denying(self.shared.image.borrow().clone(), refusal);
-                api.map_or_else(
-                    || Err(unserved()),
-                    |api| handle(&mut draft, api, &call.asked),
-                )
+                let draft = Draft::denying(self.shared.image.borrow().clone(), refusal);
+                api.map_or_else(|| Err(unserved()), |api| reject(draft, api, &call.asked))
             }
         };
         self.answers.push((call, frame));
@@ -117,32 +96,15 @@ impl Machine {
 
     /// Decides a request whose rights on the cluster were checked. One in an envelope has no connection.
     fn decide(&mut self, active: &mut Active, asked: &Asked, connection: Option<u64>) -> Frame {
+        if let Some(api) = apis::of_clients(asked.key) {
+            return ActiveController::new(self, active).decide(api, asked, connection.is_none());
+        }
         let Active {
             office,
             sessions,
             chores,
         } = active;
-        if let Some(api) = apis::of_clients(asked.key) {
-            if matches!(api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) {
-                chores.sweep_soon(self.now.mono);
-            }
-            return match refusal(api, asked, office, connection.is_none()) {
-                Some(refusal) => {
-                    // A search in an empty image costs nothing.
-                    let empty = Arc::new(ClusterImage::empty(self.shared.config.clone()));
-                    handle(&mut Draft::denying(empty, refusal), api, asked)
-                }
-                None if names_voters(api, asked, &office.head) => {
-                    self.upgrade_quorum(office, asked)
-                }
-                None => decide_within_quota(office, api, asked),
-            };
-        }
         let api = Api::of(asked.key).ok_or_else(unserved)?;
-        let change = |decided: Result<Vec<Record>, ApiError>, office: &mut Office| match decided {
-            Ok(records) => office.change(records).map(Ok),
-            Err(error) => Ok(Err(error)),
-        };
         match (api, connection) {
             (Api::Envelope, Some(_)) => self.open_envelope(active, asked),
             (Api::RegisterBroker, Some(_)) => {
@@ -191,71 +153,24 @@ impl Machine {
                     Err(error) => api.bare(asked, error),
                 }
             }
-            (Api::UnregisterBroker, _) => {
-                let broker = asked.decode::<UnregisterBrokerRequest>()?.broker_id;
-                sessions.forget(NodeId(broker));
-                conclude!(
-                    asked,
-                    UnregisterBrokerResponse,
-                    change(office.decider().unregister(broker), office)?
-                )
-            }
             (Api::RegisterController, _) => {
-                let decided = register_controller(&office.head, &asked.decode()?);
-                conclude!(
-                    asked,
-                    ControllerRegistrationResponse,
-                    change(decided, office)?
-                )
+                let result = match register_controller(&office.head, &asked.decode()?) {
+                    Ok(records) => office.change(records).map(Ok)?,
+                    Err(error) => Err(error),
+                };
+                let (error_code, error_message) = error_fields(&result);
+                asked.frame(&ControllerRegistrationResponse {
+                    error_code,
+                    error_message,
+                    ..Default::default()
+                })
             }
-            (Api::UnregisterController, _) => {
-                let decided = unregister_other_controller(
-                    &office.head,
-                    asked.decode::<UnregisterControllerRequest>()?.controller_id,
-                );
-                conclude!(
-                    asked,
-                    UnregisterControllerResponse,
-                    change(decided, office)?
-                )
-            }
-            (Api::ElectLeaders, _) => admin::elect_leaders(office, asked),
-            (Api::AlterReassignments, _) => {
-                chores.return_leaders_soon(self.now.mono);
-                admin::alter_reassignments(office, asked)
-            }
-            (Api::ListReassignments, _) => admin::list_reassignments(&office.head, asked),
             (Api::DescribeQuorum, _) => self.describe_quorum(asked),
-            (Api::AddVoter, _) => conclude!(
-                asked,
-                AddRaftVoterResponse,
-                self.add_voter(office, &asked.decode()?)
-            ),
-            (Api::RemoveVoter, _) => conclude!(
-                asked,
-                RemoveRaftVoterResponse,
-                self.remove_voter(office, &asked.decode()?)
-            ),
-            _ => Err(unserved()),
+            _ => match ApiKey::from_code(asked.key).filter(|it| FORWARDED.contains(it)) {
+                Some(api) => ActiveController::new(self, active).decide_authorized(api, asked),
+                None => Err(unserved()),
+            },
         }
-    }
-
-    /// Decides an UpdateFeatures that raises `kraft.version` (KIP-853). The voters stay the same nodes, so any majority of them
-    /// is one before and after.
-    fn upgrade_quorum(&self, office: &mut Office, asked: &Asked) -> Frame {
-        let api = ApiKey::UpdateFeatures;
-        let voters = match self.settled_voters() {
-            Ok(voters) => voters,
-            Err(why) => return handle(&mut Draft::refusing(office.head.clone(), why), api, asked),
-        };
-        let decided =
-            office.decide(|draft| handle_within(draft, api, asked, Mutations::unlimited()))?;
-        let is_wanted = !asked.decode::<UpdateFeaturesRequest<'_>>()?.validate_only;
-        if is_wanted && decided.frame.errors.is_empty() {
-            tracing::info!(target: "ringlog::control::voter", "raising kraft.version: the metadata log names the voters from now on");
-            office.name_voters(&Quorum::of(voters), true)?;
-        }
-        Ok(decided.frame.buf)
     }
 
     /// Decides the request of a broker's client, with that client's rights.
@@ -288,17 +203,6 @@ fn unserved() -> String {
     "the controller does not serve this request here".to_owned()
 }
 
-/// True if a request asks for `kraft.version` 1, which the cluster does not have.
-fn names_voters(api: ApiKey, asked: &Asked, image: &ClusterImage) -> bool {
-    let raises = |request: UpdateFeaturesRequest<'_>| {
-        let mut updates = request.feature_updates.iter();
-        updates
-            .rfind(|it| it.feature == KRAFT_VERSION)
-            .is_some_and(|it| it.max_version_level > image.kraft_version())
-    };
-    api == ApiKey::UpdateFeatures && asked.decode().is_ok_and(raises)
-}
-
 fn client_of(envelope: &EnvelopeRequest<'_>, broker: &Caller) -> Option<Caller> {
     let principal =
         DefaultPrincipalData::from_bytes(envelope.request_principal?.strip_prefix(&[0, 0])?, 0)
@@ -320,91 +224,5 @@ fn client_of(envelope: &EnvelopeRequest<'_>, broker: &Caller) -> Option<Caller> 
             .or_else(|_| <[u8; 16]>::try_from(address).map(IpAddr::from))
             .ok()?,
         audited: broker.audited.clone().map(|it| Audited { port: 0, ..it }),
-    })
-}
-
-/// The checks that the shards of a single node make before they pass a request on.
-fn refusal(api: ApiKey, asked: &Asked, office: &Office, is_forwarded: bool) -> Option<ApiError> {
-    use ApiKey::*;
-    let access = asked.access(&office.head, api);
-    match api {
-        CreateAcls | DeleteAcls => match access.cluster(Operation::Alter) {
-            Err(code) => Some(ApiError::new(code, ResourceType::Cluster.refusal_text())),
-            Ok(()) if access.is_controlled() => None,
-            Ok(()) => Some(ApiError::new(
-                ErrorCode::SecurityDisabled,
-                "No Authorizer is configured.",
-            )),
-        },
-        // Only the broker knows how its client has logged in.
-        CreateDelegationToken | RenewDelegationToken | ExpireDelegationToken if !is_forwarded => {
-            Some(ApiError::new(
-                ErrorCode::DelegationTokenRequestNotAllowed,
-                "Ask a broker.",
-            ))
-        }
-        _ => None,
-    }
-}
-
-/// Decides the request of a client, and counts the partitions that it creates and deletes (KIP-599).
-fn decide_within_quota(office: &mut Office, api: ApiKey, asked: &Asked) -> Frame {
-    let (image, now_us) = (office.head.clone(), office.now.mono.0 * 1000);
-    let (user, client_id) = (
-        &asked.caller.principal.name,
-        asked.client_id.as_deref().unwrap_or_default(),
-    );
-    let Some((key, limit)) = image.quotas().of_client(Quota::Mutations, user, client_id) else {
-        return office.decide(|draft| handle(draft, api, asked));
-    };
-    let bucket = office.buckets.get(
-        key,
-        image.settings().quota_rate(Quota::Mutations, limit),
-        now_us,
-    );
-    let left = Mutations::of_request(bucket.tokens(now_us), api, asked.version);
-    let ForwardedResponse {
-        mut frame,
-        mutations,
-    } = office.decide(|draft| handle_within(draft, api, asked, left))?;
-    bucket.take(mutations.taken() as f64, now_us);
-    let at = frame.throttle_time_at;
-    if let Some(field) = frame
-        .buf
-        .get_mut(at..at + 4)
-        .filter(|_| at > 0 && mutations.throttles())
-    {
-        field.copy_from_slice(&bucket.wait_ms(now_us).to_be_bytes());
-    }
-    Ok(frame.buf)
-}
-
-/// Lets the handler of a single node decide.
-fn handle(draft: &mut Draft, api: ApiKey, asked: &Asked) -> Frame {
-    Ok(handle_within(draft, api, asked, Mutations::unlimited())?
-        .frame
-        .buf)
-}
-
-fn handle_within(
-    draft: &mut Draft,
-    api: ApiKey,
-    asked: &Asked,
-    mutations: Mutations,
-) -> Result<ForwardedResponse, String> {
-    let request = ForwardedRequest {
-        api,
-        version: asked.version,
-        correlation_id: asked.correlation_id,
-        client_id: asked.client_id.clone(),
-        body: asked.body.clone(),
-        principal: asked.caller.principal.clone(),
-        host: asked.caller.host,
-        access: asked.access(draft.image(), api),
-        mutations,
-    };
-    handlers::handle(draft, &request).map_err(|error| match error {
-        ForwardError::Malformed(why) => format!("a malformed request: {why}"),
-        ForwardError::Failed(code) => code.name().to_owned(),
     })
 }

@@ -1,41 +1,38 @@
 //! DescribeQuorum (key 55), versions 0 to 2.
 //!
-//! - This node is the only voter, and has the whole metadata log.
+//! - A single node is the only voter, and has the whole metadata log. The controllers of a quorum report the state of their Raft
+//!   replica instead, even if they are not active: see `voter/describe.rs`.
 //! - The request must name partition 0 of `__cluster_metadata` and nothing else. Otherwise every partition is
 //!   UNKNOWN_TOPIC_OR_PARTITION.
 //! - Version 1 adds the times of the last fetch (KIP-836), and version 2 the nodes (KIP-853). A single node names no
 //!   controller listener.
 
-use std::rc::Rc;
-
-use crate::access::{Operation, ResourceType};
+use super::{Context, Handled};
+use crate::access::Operation;
 use crate::base::TopicId;
+use crate::io::clock;
 use crate::metadata::topic_name::CLUSTER_METADATA;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_quorum::{
     AskedTopic, DescribeQuorumRequest, DescribeQuorumResponse, Node, PartitionData, ReplicaState,
     TopicData,
 };
-use crate::shard::Shard;
-use crate::shard::api::request::Request;
-use crate::shard::api::response::{Handled, Response};
 
-pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
-    let asked: DescribeQuorumRequest<'_> = request.decode()?;
-    if let Err(error) = request.access.cluster(Operation::Describe) {
+pub(super) fn handle(cx: &mut Context<'_>, asked: DescribeQuorumRequest<'_>) -> Handled {
+    if let Err(error) = cx.authorize(Operation::Describe) {
         let response = DescribeQuorumResponse {
-            error_code: error.code(),
-            error_message: Some(ResourceType::Cluster.refusal_text()),
+            error_code: error.code.code(),
+            error_message: error.message.as_deref(),
             ..Default::default()
         };
-        return Ok(Response::encode(&request.header, &response));
+        return cx.conclude(&response, Vec::new());
     }
     if !is_about_metadata(&asked.topics) {
-        return Ok(Response::encode(&request.header, &unknown(&asked.topics)));
+        return cx.conclude(&unknown_partitions(&asked.topics), Vec::new());
     }
-    let image = shard.image();
+    let image = cx.draft.image();
     let node_id = image.settings().node_id.get();
-    let now = shard.now().wall.0;
+    let now = clock::now().wall.0;
     let metadata = PartitionData {
         error_message: Some(""),
         leader_id: node_id,
@@ -43,7 +40,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         high_watermark: image.version(),
         current_voters: vec![ReplicaState {
             replica_id: node_id,
-            replica_directory_id: match request.header.api_version {
+            replica_directory_id: match cx.request.version {
                 0 | 1 => TopicId::ZERO,
                 _ => image.voter_directory(),
             },
@@ -58,7 +55,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
             topic_name: CLUSTER_METADATA,
             partitions: vec![metadata],
         }],
-        nodes: match request.header.api_version {
+        nodes: match cx.request.version {
             0 | 1 => Vec::new(),
             _ => vec![Node {
                 node_id,
@@ -67,10 +64,10 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         },
         ..Default::default()
     };
-    Ok(Response::encode(&request.header, &response))
+    cx.conclude(&response, Vec::new())
 }
 
-fn is_about_metadata(topics: &[AskedTopic<'_>]) -> bool {
+pub(in crate::control) fn is_about_metadata(topics: &[AskedTopic<'_>]) -> bool {
     match topics {
         [topic] => {
             let partitions = topic.partitions.iter().map(|it| it.partition_index);
@@ -80,7 +77,9 @@ fn is_about_metadata(topics: &[AskedTopic<'_>]) -> bool {
     }
 }
 
-fn unknown<'a>(topics: &[AskedTopic<'a>]) -> DescribeQuorumResponse<'a> {
+pub(in crate::control) fn unknown_partitions<'a>(
+    topics: &[AskedTopic<'a>],
+) -> DescribeQuorumResponse<'a> {
     let topics = topics.iter().map(|topic| TopicData {
         topic_name: topic.topic_name,
         partitions: topic
