@@ -32,7 +32,6 @@ mod probe;
 mod transfers;
 
 use ringlog_metadata::metadata::config::remote as settings;
-#[cfg(not(feature = "sim"))]
 use ringlog_tier as tier;
 use {ringlog_base as base, ringlog_io::io, ringlog_log::log};
 
