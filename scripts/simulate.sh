@@ -20,31 +20,31 @@ proofs=(
     JournalSyncsLastBlockOnly:8
     JournalLeavesGap:5
     JournalNeedsNoSpace:5
-    CheckpointIsNotSynced:18
-    FailedPartitionsFreeTheJournal:95
-    TornBlocksCount:55
+    CheckpointIsNotSynced:3
+    FailedPartitionsFreeTheJournal:19
+    TornBlocksCount:10
     EarlierLapsCount:19
-    ReplayPassesHoles:69
-    ReplayIsNotSynced:55
+    ReplayPassesHoles:14
+    ReplayIsNotSynced:16
     ReplayIntoSealed:46
     WaypointsLackAborts:1
-    ReplayCreatesNoFiles:209
-    ReplayRestoresRemoved:491
-    DeletionKeepsFirstEntries:329
-    TakenNameLosesRecords:227
-    TrimBeforeFiles:72
+    ReplayCreatesNoFiles:47
+    ReplayRestoresRemoved:136
+    DeletionKeepsFirstEntries:15
+    TakenNameLosesRecords:49
+    TrimBeforeFiles:26
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
     ReportBeforeSync:1
     MoveKeepsEntries:33
-    ReplayPassesDamage:18
+    ReplayPassesDamage:5
     ReplayMissesFiles:15
     ReplayMissesFolder:19
-    MissingIsDeleted:28
-    MissingIsSealed:57
-    ReplayOverwritesOthers:77
-    ReplayLeavesGap:26
-    EntriesProveNothing:85
+    MissingIsDeleted:1
+    MissingIsSealed:3
+    ReplayOverwritesOthers:13
+    ReplayLeavesGap:5
+    EntriesProveNothing:14
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
@@ -67,12 +67,12 @@ adaptive_proofs=(
     ConnectionLeavesUnreadBytes:1
     ConnectionLeavesFetchSession:1
     HandoverDropsShareLocks:1
-    HandoverIgnoresShareWrites:38
+    HandoverIgnoresShareWrites:7
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:54
-    CallsOvertakeHandover:1
-    HandoverDropsWaitingRequests:2
-    HandoverExpiresMembers:1
+    HandoverDropsEndings:6
+    CallsOvertakeHandover:3
+    HandoverDropsWaitingRequests:7
+    HandoverExpiresMembers:7
 )
 # The same for aborted transactions that only their files have.
 eviction_proofs=(
