@@ -31,7 +31,7 @@ proofs=(
     ReplayCreatesNoFiles:47
     ReplayRestoresRemoved:136
     DeletionKeepsFirstEntries:15
-    TakenNameLosesRecords:49
+    TakenNameLosesRecords:77
     TrimBeforeFiles:26
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
@@ -154,6 +154,8 @@ runs() {
     echo --evict-aborts --seeds 4 --hours 0.1
     # A voter returns with its real disk just before the leader would replace it.
     echo --mistakes --seed 3469
+    # The sync that releases a journal file fails, the next attempt removes the file, and then the power fails.
+    echo --seed 117 --hours 0.1
     proof_runs "--hours 0.1" "${proofs[@]}"
     proof_runs "--hours 0.02" "${storm_proofs[@]}"
     proof_runs "--tiers --hours 0.1" "${tier_proofs[@]}"
