@@ -1,2 +1,2 @@
 #![no_main]
-ringlog_fuzz::target!(ringlog_tools::cluster::produce::fuzz::INPUTS);
+ringlog_fuzz::target!(ringlog_tools::commands::produce::fuzz::INPUTS);

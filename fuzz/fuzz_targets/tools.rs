@@ -1,5 +1,5 @@
 #![no_main]
 ringlog_fuzz::target!(
     ringlog_tools::top::fuzz::PAGES,
-    ringlog_tools::cluster::fuzz::TEXTS
+    ringlog_tools::commands::fuzz::TEXTS
 );

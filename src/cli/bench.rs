@@ -10,7 +10,7 @@ use crate::bench::error::BenchError;
 use crate::bench::options::Mode;
 use crate::bench::output::Output;
 use crate::io::terminal;
-use crate::tools::cluster::login;
+use crate::tools::commands::login;
 
 /// The benchmark to run.
 #[derive(Clone, Debug, Args)]

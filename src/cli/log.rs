@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use ringlog_client::values::date;
 use serde_json::{Value, json};
 use thiserror::Error;
 
@@ -26,7 +27,6 @@ use crate::log::files::{FileKind, FileName, cut_offset, parse_partition_director
 use crate::log::recovery::{Recovered, recover};
 use crate::log::{ActiveSegment, LogConfig};
 use crate::protocol::records::{BatchView, Record};
-use crate::tools::cluster::values::date;
 use crate::tools::progress::Bar;
 
 #[derive(Clone, Debug, Subcommand)]

@@ -22,8 +22,8 @@ use crate::bench::output::OutputError;
 use crate::boot::BootError;
 use crate::io::terminal;
 use crate::tools::advice::journal::JournalError;
-use crate::tools::cluster::{self, ClusterCommand, CommandError};
-use crate::tools::{debug, generate, health, top};
+use crate::tools::commands::{self, ClusterCommand, CommandError};
+use crate::tools::{cluster, debug, generate, health, top};
 pub(crate) use check::all_findings;
 
 const COMMIT: &str = env!("BUILD_COMMIT");
@@ -170,7 +170,7 @@ pub enum CliError {
     LogLevel(String),
     /// A command for a cluster has failed.
     #[error(transparent)]
-    Cluster(#[from] CommandError),
+    Cluster(#[from] cluster::CommandError),
     /// A segment cannot be read.
     #[error(transparent)]
     Log(#[from] log::LogFileError),
@@ -198,13 +198,21 @@ pub enum CliError {
     Output(#[from] OutputError),
 }
 
+#[doc(hidden)]
+impl From<CommandError> for CliError {
+    fn from(error: CommandError) -> CliError {
+        CliError::Cluster(error.into())
+    }
+}
+
 impl CliError {
     /// Prints the error to stderr. Only wrong settings have several lines: other messages can have a client's line feeds.
     #[doc(hidden)]
     pub fn print(&self) {
         let message = format!("ringlog: {self}");
         match self {
-            CliError::Boot(BootError::Config(_)) | CliError::Cluster(CommandError::Settings(_)) => {
+            CliError::Boot(BootError::Config(_))
+            | CliError::Cluster(cluster::CommandError::Settings(_)) => {
                 message.lines().for_each(terminal::note);
             }
             _ => terminal::note(message),
@@ -219,15 +227,15 @@ pub fn run(cli: Cli, console: ConsoleRoutes) -> Result<ExitCode, CliError> {
     match cli.command {
         None => serve::serve(cli.serve, console),
         Some(Command::Serve(args)) => serve::serve(args, console),
-        Some(Command::Cluster(command)) => Ok(cluster::run(&command)?),
-        Some(Command::Top(args)) => Ok(top::top(&args)?),
+        Some(Command::Cluster(command)) => Ok(commands::run(&command)?),
+        Some(Command::Top(args)) => Ok(top::run(&args)?),
         Some(Command::Check(args)) => Ok(check::check(args)),
         Some(Command::Tune(args)) => tune::tune(&args),
         Some(Command::Log(command)) => Ok(log::log(&command)?),
         Some(Command::Quorum(command)) => quorum::run(&command),
         Some(Command::Health(args)) => Ok(health::health(&args)),
         Some(Command::User(args)) => user::user(&args),
-        Some(Command::Debug(command)) => Ok(debug::debug(&command)?),
+        Some(Command::Debug(command)) => Ok(debug::run(&command)?),
         Some(Command::Generate(command)) => Ok(generate::generate(command, Cli::command())?),
         Some(Command::Bench(args)) => bench::bench(args),
         #[cfg(feature = "sim")]

@@ -28,9 +28,8 @@ use crate::io::worker::block_on;
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::node::ids::fresh_id;
-use crate::protocol::ApiKey;
 use crate::protocol::messages::ApiVersionsResponse;
-use crate::tools::cluster::NOT_CONFIRMED;
+use crate::tools::commands::NOT_CONFIRMED;
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum QuorumCommand {
@@ -317,9 +316,8 @@ fn ask_broker(
     survivor: &Survivor,
 ) -> Result<PeerMetadata, ClientError> {
     let timeout = Duration::from_millis(CONTROLLER_SILENCE_MS_MAX);
-    let mut client =
-        Client::connect_with(address, "ringlog-cli", timeout, &config.peers().brokers)?;
-    let answer = client.call(ApiKey::ApiVersions, &versions_request())?;
+    let mut client = Client::connect(address, "ringlog-cli", timeout, &config.peers().brokers)?;
+    let answer = client.send(&versions_request())?;
     let response: ApiVersionsResponse<'_> = answer.read()?;
     let end = Offset(response.finalized_features_epoch.max(0));
     if end > survivor.log_end().end {

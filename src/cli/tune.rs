@@ -15,7 +15,7 @@ use crate::io::topology::{CoreChoice, choose_among};
 use crate::tools::advice::journal::Journal;
 use crate::tools::advice::steps::{Kind, STEPS, Step};
 use crate::tools::advice::{Change, Finding, Host, Site};
-use crate::tools::cluster::{CommandError, NOT_CONFIRMED};
+use crate::tools::commands::{CommandError, NOT_CONFIRMED};
 
 /// The changes of one step that the text lists, besides those that failed. A step may have several for each core.
 const LINES_PER_STEP: usize = 4;

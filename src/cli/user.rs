@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use ringlog_client::ClientError;
+use ringlog_client::compat::ClientError;
 use serde_json::json;
 use thiserror::Error;
 
@@ -18,7 +18,7 @@ use crate::boot::users::{self};
 use crate::io::{random, terminal};
 use crate::net::users::NewUser;
 use crate::sasl::Secret;
-use crate::tools::cluster::{self, CommandError, ServerArgs};
+use crate::tools::commands::{self, CommandError, ServerArgs};
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct UserArgs {
@@ -99,9 +99,9 @@ pub enum UserError {
 pub(super) fn user(args: &UserArgs) -> Result<ExitCode, CliError> {
     match &args.command {
         Some(UserCommand::Add(user)) => add(&args.server, user),
-        Some(UserCommand::List) | None => Ok(cluster::users::list(&args.server)?),
+        Some(UserCommand::List) | None => Ok(commands::users::list(&args.server)?),
         Some(UserCommand::Remove { name, yes }) => {
-            Ok(cluster::users::remove(&args.server, name, *yes)?)
+            Ok(commands::users::remove(&args.server, name, *yes)?)
         }
     }
 }
@@ -120,8 +120,8 @@ fn add(server: &ServerArgs, args: &AddArgs) -> Result<ExitCode, CliError> {
     };
     let has_set = match args.data_dir.is_some() || args.config.is_some() {
         true => add_stopped(args, &user)?,
-        false => cluster::users::add(server, &user).map_err(|error| match error {
-            CommandError::NoServer(why) => CliError::from(UserError::NoServer(why)),
+        false => commands::users::add(server, &user).map_err(|error| match error {
+            CommandError::NoServer(why) => CliError::from(UserError::NoServer(why.into())),
             error => error.into(),
         })?,
     };
@@ -136,7 +136,7 @@ fn add(server: &ServerArgs, args: &AddArgs) -> Result<ExitCode, CliError> {
 
 fn print_added(user: &NewUser, has_set: bool, as_json: bool) -> io::Result<()> {
     let name = &user.name;
-    let rules: Vec<_> = user.acls.iter().map(cluster::users::rule).collect();
+    let rules: Vec<_> = user.acls.iter().map(commands::users::rule).collect();
     let password = (has_set && !user.replaces).then_some(&user.password.0);
     if as_json {
         return terminal::print_json(
@@ -190,7 +190,7 @@ impl AddArgs {
         ] {
             for pattern in patterns {
                 let (pattern_type, name) =
-                    cluster::acl::pattern(pattern).map_err(UserError::Pattern)?;
+                    commands::acl::pattern(pattern).map_err(UserError::Pattern)?;
                 acls.insert(Acl {
                     resource_type: resource as i8,
                     resource_name: name,

@@ -141,10 +141,8 @@ fn send_backlog(site: &mut Site, args: &CatchupArgs) -> Result<(), BenchError> {
     let sent = site.prepare(crew)?;
     match sent.errors.first_key_value() {
         None => Ok(()),
-        Some((name, times)) => Err(ClientError::Refused {
-            what: "the backlog".to_owned(),
-            why: format!("{name}, {times} times"),
+        Some((name, times)) => {
+            Err(ClientError::refused("the backlog", format!("{name}, {times} times")).into())
         }
-        .into()),
     }
 }

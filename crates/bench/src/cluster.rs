@@ -3,18 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use ringlog_client::leaders::{self, Isolation, LATEST, describe, patiently};
-use ringlog_client::{Client, ClientError, check_with};
+use ringlog_client::leaders::{self, Isolation, LATEST, describe};
+use ringlog_client::retry::retry_until;
+use ringlog_client::topics::new_topic;
+use ringlog_client::{Client, ClientError, compat};
 
 use crate::base::TopicId;
 use crate::dialer::Dialer;
 use crate::error::BenchError;
-use crate::protocol::messages::create_topics::CreatableTopic;
-use crate::protocol::messages::delete_topics::DeleteTopicState;
-use crate::protocol::messages::{
-    CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
-};
-use crate::protocol::{ApiKey, ErrorCode};
+use crate::protocol::ErrorCode;
 
 /// A topic of the run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -116,50 +113,16 @@ pub fn create(
     replication_factor: i16,
     patience: Duration,
 ) -> Result<(), BenchError> {
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name,
-            num_partitions: partitions,
-            replication_factor,
-            ..CreatableTopic::default()
-        }],
-        timeout_ms: patience.as_millis() as i32,
-        validate_only: false,
-    };
-    let answer = client.call(ApiKey::CreateTopics, &request)?;
-    let response: CreateTopicsResponse<'_> = answer.read()?;
-    let what = || format!("creating the topic {name} with {partitions} partitions");
-    for topic in &response.topics {
-        check_with(topic.error_code, topic.error_message, what)?;
-    }
-    Ok(())
+    let topic = new_topic(name, partitions, replication_factor, &[]);
+    let created = client.create_topic(topic, patience.as_millis() as i32, false);
+    let what = format!("creating the topic {name} with {partitions} partitions");
+    Ok(created.map_err(|error| error.during(what))?)
 }
 
 /// Deletes topics.
 pub fn delete(client: &mut Client, names: &[String], patience: Duration) -> Result<(), BenchError> {
-    let state = |name| DeleteTopicState {
-        name: Some(name),
-        ..DeleteTopicState::default()
-    };
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    // Version 6 has the names in another field.
-    let by_state = client.version_of(ApiKey::DeleteTopics)? >= 6;
-    let request = DeleteTopicsRequest {
-        topics: if by_state {
-            names.iter().copied().map(state).collect()
-        } else {
-            Vec::new()
-        },
-        topic_names: if by_state { Vec::new() } else { names },
-        timeout_ms: patience.as_millis() as i32,
-    };
-    let answer = client.call(ApiKey::DeleteTopics, &request)?;
-    let response: DeleteTopicsResponse<'_> = answer.read()?;
-    for topic in &response.responses {
-        let what = || format!("deleting the topic {}", topic.name.unwrap_or_default());
-        check_with(topic.error_code, topic.error_message, what)?;
-    }
-    Ok(())
+    let names = Vec::from_iter(names.iter().map(String::as_str));
+    Ok(client.delete_topics(&names, patience.as_millis() as i32)?)
 }
 
 /// Repeats metadata requests until every partition has a leader, and every leader knows about it.
@@ -168,23 +131,22 @@ pub fn settle(
     names: &[String],
     dialer: &Dialer,
 ) -> Result<Cluster, BenchError> {
-    let cluster = patiently(Instant::now() + dialer.timeout, || {
+    let cluster = retry_until(Instant::now() + dialer.timeout, || {
         find_leaders(client, names)
     })?;
     let deadline = Instant::now() + dialer.timeout;
     for (address, places) in &cluster.led {
         let mut leader = dialer.connect(address)?;
-        patiently(deadline, || {
-            offsets(&mut leader, &cluster.topics, places, LATEST)
+        retry_until(deadline, || {
+            list_offsets(&mut leader, &cluster.topics, places, LATEST)
         })?;
     }
     Ok(cluster)
 }
 
 fn find_leaders(client: &mut Client, names: &[String]) -> Result<Cluster, ClientError> {
-    let not_yet = |why| ClientError::NotYet {
-        what: format!("finding the leaders of {}", names.join(", ")),
-        why,
+    let not_yet = |why: String| {
+        ClientError::not_yet(format!("finding the leaders of {}", names.join(", ")), why)
     };
     let unknown = |name: &str| not_yet(format!("the broker does not know the topic {name}"));
     let asked: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -217,6 +179,15 @@ pub fn offsets(
     topics: &[Topic],
     places: &[Place],
     timestamp: i64,
+) -> Result<Vec<i64>, compat::ClientError> {
+    Ok(list_offsets(leader, topics, places, timestamp)?)
+}
+
+fn list_offsets(
+    leader: &mut Client,
+    topics: &[Topic],
+    places: &[Place],
+    timestamp: i64,
 ) -> Result<Vec<i64>, ClientError> {
     let named = |place: &Place| (topics[place.topic].name.as_str(), place.partition);
     let named: Vec<_> = places.iter().map(named).collect();
@@ -230,9 +201,11 @@ pub fn offsets(
     )?;
     let offset_of = |(name, index): (&str, i32)| {
         let offset = found.get(&(name.to_owned(), index)).copied();
-        offset.ok_or_else(|| ClientError::NotYet {
-            what: format!("asking for the offsets of {name}-{index}"),
-            why: ErrorCode::UnknownTopicOrPartition.name().to_owned(),
+        offset.ok_or_else(|| {
+            ClientError::not_yet(
+                format!("asking for the offsets of {name}-{index}"),
+                ErrorCode::UnknownTopicOrPartition.name().to_owned(),
+            )
         })
     };
     named.into_iter().map(offset_of).collect()

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ringlog_client::{Client, ClientError};
+use ringlog_client::Client;
+use ringlog_client::compat::ClientError;
 
 use crate::CLIENT_ID;
 use crate::metadata::config::PeerSecurity;
@@ -18,6 +19,11 @@ pub struct Dialer {
 
 impl Dialer {
     pub fn connect(&self, address: &str) -> Result<Client, ClientError> {
-        Client::connect_with(address, CLIENT_ID, self.timeout, &self.security)
+        Ok(Client::connect(
+            address,
+            CLIENT_ID,
+            self.timeout,
+            &self.security,
+        )?)
     }
 }

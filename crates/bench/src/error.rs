@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-use ringlog_client::ClientError;
+use ringlog_client::compat::ClientError;
 
 /// The reasons why a run has no result.
 #[derive(Debug, Error)]
@@ -27,4 +27,11 @@ pub enum BenchError {
     /// An error of the machine that generates the load.
     #[error("cannot generate the load: {0}")]
     Generator(#[from] io::Error),
+}
+
+#[doc(hidden)]
+impl From<ringlog_client::ClientError> for BenchError {
+    fn from(error: ringlog_client::ClientError) -> BenchError {
+        BenchError::Client(error.into())
+    }
 }

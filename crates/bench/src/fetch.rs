@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use ringlog_client::error_name;
+use ringlog_client::fetch::{Fetch, FetchPosition};
 use ringlog_client::leaders::{EARLIEST, LATEST};
 use ringlog_client::session::{Answer, Fault, Session};
 
@@ -23,8 +24,8 @@ use crate::limits::INFLATED_BATCH_BYTES_MAX;
 use crate::meter::Meter;
 use crate::outcome::{Flow, Kind};
 use crate::payload::Stamp;
-use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
-use crate::protocol::messages::{FetchRequest, FetchResponse};
+use crate::protocol::messages::FetchResponse;
+use crate::protocol::messages::fetch::PartitionData;
 use crate::protocol::records::{BatchView, Batches};
 use crate::protocol::{ApiKey, ErrorCode};
 
@@ -133,7 +134,7 @@ pub fn lane(
 ) -> Open {
     Box::new(move |hands: &Rc<Hands>| -> Result<Start, BenchError> {
         let mut client = fetching.dialer.connect(&address)?;
-        let version = client.version_of(ApiKey::Fetch)?;
+        let version = client.newest_version(ApiKey::Fetch)?;
         let latest = offsets(&mut client, &fetching.topics, &places, LATEST)?;
         let from = match span {
             Span::Tail(_) => latest.clone(),
@@ -264,39 +265,23 @@ impl Fetcher {
         if self.version < 7 {
             self.session = FetchSession::new(self.slots.len());
         }
-        let mut topics: Vec<FetchTopic<'_>> = Vec::new();
-        let mut last = None;
-        for index in &self.session.changed {
+        let positions = self.session.changed.iter().map(|index| {
             let slot = &self.slots[*index];
-            if last.replace(slot.place.topic) != Some(slot.place.topic) {
-                let topic = &self.fetching.topics[slot.place.topic];
-                topics.push(FetchTopic {
-                    topic: &topic.name,
-                    topic_id: topic.id,
-                    partitions: Vec::new(),
-                });
-            }
-            let partitions = topics.last_mut().map(|topic| &mut topic.partitions);
-            partitions.expect("just pushed").push(FetchPartition {
-                partition: slot.place.partition,
-                fetch_offset: slot.next,
-                partition_max_bytes: PARTITION_BYTES,
-                ..FetchPartition::default()
-            });
-        }
-        let request = FetchRequest {
-            max_wait_ms: self.fetching.max_wait_ms,
-            min_bytes: self.fetching.min_bytes,
-            max_bytes: self.fetching.max_bytes,
-            session_id: if self.version < 7 { 0 } else { self.session.id },
-            session_epoch: if self.version < 7 {
-                -1
-            } else {
-                self.session.epoch
-            },
-            topics,
-            ..FetchRequest::default()
+            let topic = &self.fetching.topics[slot.place.topic];
+            FetchPosition::new(&topic.name, topic.id, slot.place.partition, slot.next)
+        });
+        let fetch = Fetch {
+            wait_ms: self.fetching.max_wait_ms,
+            bytes_max: self.fetching.max_bytes,
+            partition_bytes_max: PARTITION_BYTES,
+            ..Fetch::AT_ONCE
         };
+        let mut request = fetch.request(positions);
+        request.min_bytes = self.fetching.min_bytes;
+        if self.version >= 7 {
+            request.session_id = self.session.id;
+            request.session_epoch = self.session.epoch;
+        }
         session.request(self.version, &request)
     }
 

@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use ringlog_client::leaders::patiently;
+use ringlog_client::retry::retry_until;
 use ringlog_client::session::{Answer, Fault, Session};
-use ringlog_client::{Client, check, error_name};
+use ringlog_client::{Client, error_name};
 
 use crate::base::{ProducerEpoch, ProducerId, TimestampMs};
 use crate::cluster::{Cluster, Place, Topic};
@@ -29,9 +29,7 @@ use crate::outcome::{Kind, Outcome, Watch};
 use crate::pacing::{Cut, Cutter, Cutting, Pace, Turn};
 use crate::payload::{Batch, Identity, Payloads, Shape, Stamp};
 use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
-use crate::protocol::messages::{
-    InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, ProduceResponse,
-};
+use crate::protocol::messages::{ProduceRequest, ProduceResponse};
 use crate::protocol::records::{NO_SEQUENCE, increment_sequence};
 use crate::protocol::{ApiKey, Encoded, ErrorCode, Records};
 use crate::site::Site;
@@ -185,7 +183,7 @@ fn parts(producing: &Producing, cluster: &Cluster) -> Vec<Part> {
 
 fn open(producing: Arc<Producing>, part: Part, hands: &Rc<Hands>) -> Result<Start, BenchError> {
     let mut client = producing.dialer.connect(&part.address)?;
-    let version = client.version_of(ApiKey::Produce)?;
+    let version = client.newest_version(ApiKey::Produce)?;
     let producer = match producing.idempotent {
         true => init_producer(&mut client, producing.bounds.timeout)?,
         false => (ProducerId::NONE, ProducerEpoch(-1)),
@@ -211,24 +209,12 @@ fn open(producing: Arc<Producing>, part: Part, hands: &Rc<Hands>) -> Result<Star
     }))
 }
 
-/// Requests a producer id. As any client would, it retries if the broker has just started.
 fn init_producer(
     client: &mut Client,
     patience: Duration,
 ) -> Result<(ProducerId, ProducerEpoch), BenchError> {
-    // The timeout of transactions has no effect here.
-    let request = InitProducerIdRequest {
-        transactional_id: None,
-        transaction_timeout_ms: i32::MAX,
-        ..InitProducerIdRequest::default()
-    };
-    Ok(patiently(Instant::now() + patience, || {
-        let answer = client.call(ApiKey::InitProducerId, &request)?;
-        let response: InitProducerIdResponse = answer.read()?;
-        check(response.error_code, || "a producer id".to_owned())?;
-        let (id, epoch) = (response.producer_id, response.producer_epoch);
-        Ok((ProducerId(id), ProducerEpoch(epoch)))
-    })?)
+    let producer = retry_until(Instant::now() + patience, || client.init_producer());
+    Ok(producer.map_err(|error| error.during("a producer id".to_owned()))?)
 }
 
 /// The batches of this thread's connections.

@@ -1,21 +1,16 @@
 //! Finds the leaders of partitions, and asks them for offsets.
 
 use std::collections::BTreeMap;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use crate::base::TopicId;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::protocol::messages::metadata::MetadataRequestTopic;
 use crate::protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse,
 };
-use crate::protocol::{ApiKey, ErrorCode};
-use crate::{Answer, Client, ClientError, check};
-
-/// The time between attempts.
-const PAUSE: Duration = Duration::from_millis(50);
+use crate::{Answer, Client, ClientError, Entity, check};
 
 /// Timestamps with a meaning of their own in ListOffsets.
 pub const LATEST: i64 = -1;
@@ -90,19 +85,6 @@ pub struct Metadata {
     pub topics: Vec<Topic>,
 }
 
-/// Repeats a request while the cluster chooses leaders and coordinators, as it does for new topics.
-pub fn patiently<T>(
-    deadline: Instant,
-    mut request: impl FnMut() -> Result<T, ClientError>,
-) -> Result<T, ClientError> {
-    loop {
-        match request() {
-            Err(ClientError::NotYet { .. }) if Instant::now() < deadline => thread::sleep(PAUSE),
-            result => return result,
-        }
-    }
-}
-
 /// Requests the metadata of these topics, or of all, without creating any.
 pub fn ask(client: &mut Client, names: Option<&[&str]>) -> Result<Answer, ClientError> {
     let topic = |name| MetadataRequestTopic {
@@ -114,7 +96,7 @@ pub fn ask(client: &mut Client, names: Option<&[&str]>) -> Result<Answer, Client
         allow_auto_topic_creation: false,
         ..MetadataRequest::default()
     };
-    client.call(ApiKey::Metadata, &request)
+    client.send(&request)
 }
 
 /// The answer to [`ask`]. A missing topic is [`ClientError::Unknown`].
@@ -156,7 +138,7 @@ pub fn describe(client: &mut Client, names: Option<&[&str]>) -> Result<Metadata,
 
 pub fn unknown_topic(name: &str) -> ClientError {
     ClientError::Unknown {
-        kind: "topic",
+        kind: Entity::Topic,
         name: name.to_owned(),
         hint: ": `ringlog topic` lists all topics, and `ringlog topic create` adds one",
     }
@@ -186,7 +168,7 @@ pub fn offsets(
         topics: topics.collect(),
         ..ListOffsetsRequest::default()
     };
-    let answer = leader.call(ApiKey::ListOffsets, &request)?;
+    let answer = leader.send(&request)?;
     let response: ListOffsetsResponse<'_> = answer.read()?;
     let mut found = BTreeMap::new();
     for topic in &response.topics {

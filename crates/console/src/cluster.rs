@@ -1,6 +1,9 @@
 //! `/api/cluster`: the nodes, the quorum, the moves of partitions, and the figures of all brokers together.
 
-use ringlog_client::ClientError;
+use ringlog_client::admin::health::Health;
+use ringlog_client::admin::roster::{Control, Follower, Quorum};
+use ringlog_client::values::now_ms;
+use ringlog_client::{ClientError, Cluster};
 use serde_json::{Value, json};
 
 use super::gaps;
@@ -9,19 +12,12 @@ use super::listing::{answer, listed};
 use super::visitor::Visitor;
 use super::workers::{Brokers, Reply};
 use crate::access::Operation;
-use crate::tools::cluster::health::Health;
-use crate::tools::cluster::nodes::Cluster;
-use crate::tools::cluster::roster::{Control, Follower, Quorum};
-use crate::tools::cluster::values::now_ms;
-use crate::tools::cluster::views::{self, Versions};
+use crate::tools::commands::views::{self, Versions};
 
 /// Set if this broker has not heard a controller for a while. A request to one would then only keep a thread for seconds.
 fn silence(brokers: &Brokers) -> Option<impl Fn() -> ClientError + use<>> {
     let why = brokers.silence()?;
-    Some(move || ClientError::NotYet {
-        what: "asking the active controller".to_owned(),
-        why: why.clone(),
-    })
+    Some(move || ClientError::not_yet("asking the active controller", why.clone()))
 }
 
 pub(super) async fn nodes(brokers: Brokers) -> Reply {
@@ -30,8 +26,8 @@ pub(super) async fn nodes(brokers: Brokers) -> Reply {
     let silence = silence(&brokers);
     let work = move |cluster: &mut Cluster| {
         let health = match &silence {
-            Some(error) => Health::beside(cluster, Control::Lost(error()))?,
-            None => Health::read(cluster)?,
+            Some(error) => Health::beside(cluster, Control::Lost(error().into()))?,
+            None => Health::survey(cluster)?,
         };
         Ok(json!({
             "nodes": views::nodes(cluster, &health, asked)?.json(),

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ringlog_client::Cluster;
+use ringlog_client::admin::letters::Stored;
 use ringlog_schemas::wire::{Framed, KEY_HEADER, SchemaName, VALUE_HEADER};
 use ringlog_schemas::{Schema, Style, hex};
 use serde::Deserialize;
@@ -13,8 +15,6 @@ use serde_json::{Value, json};
 use super::schemas::{Found, Seeker};
 use super::workers::Outcome;
 use crate::limits::{CONSOLE_DECODE_MS_MAX, CONSOLE_SHOWN_BYTES_MAX};
-use crate::tools::cluster::letters::Stored;
-use crate::tools::cluster::nodes::Cluster;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]

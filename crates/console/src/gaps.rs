@@ -1,8 +1,10 @@
 //! Sentences that say what an answer may lack. Its field `gaps` has them.
 
+use ringlog_client::Cluster;
+use ringlog_client::leaders::Topic;
+use ringlog_client::offsets::{Offsets, unknown_ends};
+
 use crate::metadata::ClusterImage;
-use crate::tools::cluster::nodes::{Cluster, Topic};
-use crate::tools::cluster::offsets::{Offsets, unknown_ends};
 
 /// For the brokers that the work so far has done without.
 pub(super) fn of(cluster: &Cluster) -> Vec<String> {

@@ -4,7 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
-use ringlog_client::ClientError;
+use ringlog_client::admin::groups::{Group, read_topics};
+use ringlog_client::admin::members::{Member, members};
+use ringlog_client::fetch::time_of_record;
+use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::offsets::unknown_ends;
+use ringlog_client::values::now_ms;
+use ringlog_client::{ClientError, Cluster};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -18,13 +24,6 @@ use crate::limits::{
     CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP, CONSOLE_ROWS_MAX, CONSOLE_SCAN_MS_MAX,
 };
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
-use crate::tools::cluster::fetch::time_of_record;
-use crate::tools::cluster::group::read_topics;
-use crate::tools::cluster::groups::Group;
-use crate::tools::cluster::members::{Member, members};
-use crate::tools::cluster::nodes::{Cluster, Place, Topic};
-use crate::tools::cluster::offsets::unknown_ends;
-use crate::tools::cluster::values::now_ms;
 
 /// The progress of a group in a partition.
 #[derive(Clone, Copy, Default)]

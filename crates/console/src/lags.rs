@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ringlog_client::values::now_ms;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::Console;
 use super::history::is_recent;
 use crate::metrics::Summary;
-use crate::tools::cluster::values::now_ms;
 
 const INTERVAL: Duration = Duration::from_secs(30);
 

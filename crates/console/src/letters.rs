@@ -3,6 +3,9 @@
 use std::num::NonZeroU32;
 
 use axum::http::StatusCode;
+use ringlog_client::Cluster;
+use ringlog_client::admin::letters::{self, Extent, Letter, Position, Selection};
+use ringlog_client::admin::redrive::{self, Order, REDRIVES_MAX};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -11,9 +14,6 @@ use super::http::{Body, Failure, Paging, Query};
 use super::schemas::Seeker;
 use super::workers::{Brokers, Reply};
 use crate::limits::{CONSOLE_REDRIVE_SECONDS_MAX, CONSOLE_REDRIVES_MAX, CONSOLE_ROWS_MAX};
-use crate::tools::cluster::letters::{self, Extent, Letter, Position, Selection};
-use crate::tools::cluster::nodes::Cluster;
-use crate::tools::cluster::redrive::{self, Order, REDRIVES_MAX};
 
 pub(super) async fn list(brokers: Brokers) -> Reply {
     let work = |cluster: &mut Cluster| {

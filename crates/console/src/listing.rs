@@ -1,13 +1,13 @@
 //! The lists that are tables of commands: users, ACLs, quotas and transactions. Their rows have the fields of `--json`.
 
+use ringlog_client::Cluster;
 use serde_json::{Value, json};
 
 use super::gaps;
 use super::http::{Paging, Query};
 use super::workers::{Brokers, Reply};
 use crate::metadata::topic_name::TRANSACTION_STATE;
-use crate::tools::cluster::nodes::Cluster;
-use crate::tools::cluster::views::{self, Cell, Listed, Table};
+use crate::tools::commands::views::{self, Cell, Listed, Table};
 
 /// The number of rows in which the search finds a text, and one page of them.
 pub(super) fn listed(mut table: Table, paging: &Paging) -> (usize, Table) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
+use ringlog_client::values::{now_ms, size};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -18,8 +19,7 @@ use super::visitor::Visitor;
 use crate::admin::surveyor::Findings;
 use crate::base::NodeId;
 use crate::metadata::{Broker, ClusterImage};
-use crate::tools::cluster::status::is_nearly_full;
-use crate::tools::cluster::values::{now_ms, size};
+use crate::tools::commands::status::is_nearly_full;
 use ringlog_node::metrics::{Cell, ShardMetrics};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);

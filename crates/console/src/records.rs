@@ -3,6 +3,11 @@
 use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
+use ringlog_client::Cluster;
+use ringlog_client::admin::letters::{Extent, Stored};
+use ringlog_client::leaders::Topic;
+use ringlog_client::records::{Line, write_one};
+use ringlog_client::values::Position;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -15,10 +20,6 @@ use crate::base::CollectMap;
 use crate::limits::CONSOLE_PARTITIONS_MAX;
 use crate::protocol::records::Record;
 use crate::protocol::records::search::Filter;
-use crate::tools::cluster::letters::{Extent, Stored};
-use crate::tools::cluster::nodes::{Cluster, Topic};
-use crate::tools::cluster::produce::{Line, write_one};
-use crate::tools::cluster::values::Position;
 
 #[derive(Deserialize)]
 pub(super) struct Search {
@@ -94,7 +95,7 @@ impl Search {
             return Err(Failure::new(StatusCode::NOT_FOUND, why));
         }
         partitions.truncate(CONSOLE_PARTITIONS_MAX);
-        let logs = Extent::of(cluster, &topic)?.offsets;
+        let logs = Extent::read(cluster, &topic)?.offsets;
         let (direction, whole) = self.ranges(cluster, &topic, &logs)?;
         let part = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         let filter = Filter {

@@ -6,14 +6,15 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use ringlog_client::admin::letters::{HEADER_BYTES, Stored};
+use ringlog_client::fetch::{each_batch, fetch_up_to};
+use ringlog_client::leaders::Topic;
+use ringlog_client::{ClientError, Cluster};
+
 use crate::base::CollectMap;
 use crate::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::protocol::records::search::next_match;
 use crate::protocol::records::{BatchView, Record};
-use crate::tools::cluster::CommandError;
-use crate::tools::cluster::fetch::{each_batch, fetch_up_to};
-use crate::tools::cluster::letters::{HEADER_BYTES, Stored};
-use crate::tools::cluster::nodes::{Cluster, Topic};
 
 /// The bytes that one fetch asks for, and the least of them for each partition.
 const FETCH_BYTES: usize = 1 << 20;
@@ -90,7 +91,7 @@ impl<'a> Scan<'a> {
         &mut self,
         cluster: &mut Cluster,
         ranges: &mut Ranges,
-    ) -> Result<Vec<Stored>, CommandError> {
+    ) -> Result<Vec<Stored>, ClientError> {
         let found = match self.direction {
             Direction::Forwards => self.forwards(cluster, ranges)?,
             Direction::Backwards => self.backwards(cluster, ranges)?,
@@ -102,7 +103,7 @@ impl<'a> Scan<'a> {
         &mut self,
         cluster: &mut Cluster,
         ranges: &mut Ranges,
-    ) -> Result<Found, CommandError> {
+    ) -> Result<Found, ClientError> {
         let window = |(index, it): (&i32, &Range<i64>)| (*index, Window::new(it.start, it.clone()));
         let mut windows = ranges.iter().map(window).collect_map();
         self.fill(cluster, &mut windows)?;
@@ -118,7 +119,7 @@ impl<'a> Scan<'a> {
         &mut self,
         cluster: &mut Cluster,
         ranges: &mut Ranges,
-    ) -> Result<Found, CommandError> {
+    ) -> Result<Found, ClientError> {
         let (mut found, mut size) = (Found::new(), 1_i64);
         while !self.is_stopped {
             let mut windows = BTreeMap::new();
@@ -150,7 +151,7 @@ impl<'a> Scan<'a> {
         &mut self,
         cluster: &mut Cluster,
         windows: &mut BTreeMap<i32, Window>,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), ClientError> {
         while !self.is_stopped {
             let open = windows.iter().filter(|(_, window)| self.is_open(window));
             let open = open
@@ -165,7 +166,7 @@ impl<'a> Scan<'a> {
             let mut has_moved = false;
             for leader in leaders {
                 let answer = fetch_up_to(cluster, self.topic, leader, &open, share)?;
-                each_batch(&answer, |index, batch| match windows.get_mut(&index) {
+                each_batch::<ClientError>(&answer, |index, batch| match windows.get_mut(&index) {
                     Some(window) if self.is_open(window) && self.bytes < CONSOLE_SCAN_BYTES_MAX => {
                         has_moved = true;
                         self.take(index, batch, window)
@@ -191,7 +192,7 @@ impl<'a> Scan<'a> {
         partition: i32,
         batch: &BatchView<'_>,
         window: &mut Window,
-    ) -> Result<(), CommandError> {
+    ) -> Result<(), ClientError> {
         let (header, topic) = (batch.header(), self.topic);
         if window.is_new {
             window.is_new = false;
@@ -200,7 +201,7 @@ impl<'a> Scan<'a> {
         }
         let unreadable = |why: &dyn ToString| {
             let (name, at, why) = (&topic.name, header.base_offset, why.to_string());
-            CommandError::Usage(format!(
+            ClientError::Invalid(format!(
                 "Cannot read {name}-{partition} at offset {at}: {why}."
             ))
         };

@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use ringlog_client::ClientError;
+use ringlog_client::admin::letters::Extent;
+use ringlog_client::fetch::{each_batch, fetch_from};
+use ringlog_client::leaders::Topic;
+use ringlog_client::{ClientError, Cluster};
 use ringlog_http::gate::Caller;
 use ringlog_registry::api::{Level, Rights};
 use ringlog_registry::names::{self, DEFAULT_CONTEXT};
@@ -28,10 +31,6 @@ use crate::limits::{
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
 use crate::protocol::messages::FetchResponse;
 use crate::protocol::records::BatchView;
-use crate::tools::cluster::CommandError;
-use crate::tools::cluster::fetch::{each_batch, fetch_from};
-use crate::tools::cluster::letters::Extent;
-use crate::tools::cluster::nodes::{Cluster, Topic};
 
 /// A visitor who may need schemas.
 pub(super) struct Seeker {
@@ -89,10 +88,8 @@ impl Seeker {
         let name = settings.registry().topic;
         let gap = match self.console.replayed.read(cluster, &name) {
             Ok(source) => return Ok(source),
-            Err(CommandError::Client(ClientError::Unknown { .. })) => None,
-            Err(
-                CommandError::Client(ClientError::Refused { why, .. }) | CommandError::Usage(why),
-            ) => {
+            Err(ClientError::Unknown { .. }) => None,
+            Err(ClientError::Refused { why, .. } | ClientError::Invalid(why)) => {
                 let why = why.trim_end_matches('.');
                 Some(format!(
                     "The console cannot read the topic {name} as you: {why}."
@@ -254,7 +251,7 @@ impl Kept {
         }
     }
 
-    fn read(&self, cluster: &mut Cluster, name: &str) -> Result<Source, CommandError> {
+    fn read(&self, cluster: &mut Cluster, name: &str) -> Result<Source, ClientError> {
         let topic = cluster.topic(name)?;
         let replay = {
             let mut kept = lock(&self.0);
@@ -276,10 +273,10 @@ impl Progress {
         &mut self,
         cluster: &mut Cluster,
         topic: &Topic,
-    ) -> Result<Option<String>, CommandError> {
-        let unavailable = |why: &str| CommandError::Usage(why.to_owned());
+    ) -> Result<Option<String>, ClientError> {
+        let unavailable = |why: &str| ClientError::Invalid(why.to_owned());
         let deadline = Instant::now() + Duration::from_millis(CONSOLE_SCAN_MS_MAX);
-        let log = Extent::of(cluster, topic)?.offsets.remove(&0);
+        let log = Extent::read(cluster, topic)?.offsets.remove(&0);
         let log = log.ok_or_else(|| unavailable("it has no leader"))?;
         if self.topic != Some(topic.id) || !(log.start..=log.end).contains(&self.offset) {
             *self = Progress {
@@ -297,7 +294,7 @@ impl Progress {
             if response.responses.iter().all(|it| it.partitions.is_empty()) {
                 return Err(unavailable("you have exceeded a quota"));
             }
-            each_batch(&answer, |_, batch| {
+            each_batch::<ClientError>(&answer, |_, batch| {
                 let is_open = self.offset == from || Instant::now() < deadline;
                 match is_open && self.bytes < bytes_max {
                     true => self.apply(batch),
@@ -319,11 +316,11 @@ impl Progress {
         }
     }
 
-    fn apply(&mut self, batch: &BatchView<'_>) -> Result<(), CommandError> {
+    fn apply(&mut self, batch: &BatchView<'_>) -> Result<(), ClientError> {
         let header = batch.header();
         let inflated = batch.inflate(CONSOLE_SCAN_BYTES_MAX);
         let inflated = inflated.map_err(|why| {
-            CommandError::Usage(format!("at offset {}, {why}", header.base_offset))
+            ClientError::Invalid(format!("at offset {}, {why}", header.base_offset))
         })?;
         self.bytes += inflated.len();
         for record in batch.records(&inflated).map_while(Result::ok) {

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::Cluster;
+use ringlog_client::admin::settings::{Resource, Setting, alter, check_name, describe};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::http::{Body, Failure, Query};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::metadata::config::{Check, broker_config_def, topic_config_def};
-use crate::tools::cluster::config::{Resource, Setting, alter, check_name, describe};
-use crate::tools::cluster::expiry;
-use crate::tools::cluster::nodes::Cluster;
+use crate::tools::commands::expiry;
 
 /// Names by their numbers in DescribeConfigs.
 const SOURCES: [&str; 6] = ["unknown", "topic", "node", "cluster", "file", "default"];

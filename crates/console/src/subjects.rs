@@ -1,6 +1,7 @@
 //! `/api/schemas` and `/api/schema`: the subjects of the registry, their versions, and the difference between two.
 
 use axum::http::StatusCode;
+use ringlog_client::Cluster;
 use ringlog_registry::api::Level;
 use ringlog_registry::limits::SUBJECT_BYTES_MAX;
 use ringlog_registry::names;
@@ -15,7 +16,6 @@ use super::workers::{Brokers, Outcome, Reply};
 use crate::limits::{
     CONSOLE_DIFF_LINES_MAX, CONSOLE_ROWS_MAX, CONSOLE_SCHEMA_BYTES_MAX, CONSOLE_SHOWN_BYTES_MAX,
 };
-use crate::tools::cluster::nodes::Cluster;
 use crate::tools::diff::{self, Kind};
 
 /// The unchanged lines before and after a change.

@@ -3,6 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ringlog_client::admin::groups::lags_by_topic;
+use ringlog_client::admin::settings::{Resource, Setting, describe_each};
+use ringlog_client::admin::tiers::{self, RemoteSizes};
+use ringlog_client::leaders::{Partition, Place, Topic};
+use ringlog_client::offsets::{places, records};
+use ringlog_client::values::now_ms;
+use ringlog_client::{Cluster, topics};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -14,13 +21,6 @@ use crate::admin::surveyor::Findings;
 use crate::base::CollectMap;
 use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP};
 use crate::metadata::ClusterImage;
-use crate::tools::cluster::config::{Resource, Setting, describe_each};
-use crate::tools::cluster::groups::lags_by_topic;
-use crate::tools::cluster::nodes::{Cluster, Partition, Place, Topic};
-use crate::tools::cluster::offsets::{places, records};
-use crate::tools::cluster::tiers::{self, RemoteSizes};
-use crate::tools::cluster::topic;
-use crate::tools::cluster::values::now_ms;
 
 /// The groups that the list of topics names for each, and that one topic names.
 const GROUPS_IN_LIST: usize = 3;
@@ -260,7 +260,7 @@ pub(super) async fn create(brokers: Brokers, Body(new): Body<Creation>) -> Reply
     let mut settings = assignments(&new.settings);
     settings.retain(|it| !it.ends_with('='));
     let work = move |cluster: &mut Cluster| {
-        topic::create(cluster, &new.name, partitions, replicas, &settings)?;
+        topics::create(cluster, &new.name, partitions, replicas, &settings)?;
         Ok(json!({}))
     };
     brokers.ask(work).await
@@ -274,7 +274,7 @@ pub(super) struct Growth {
 
 pub(super) async fn grow(brokers: Brokers, Body(asked): Body<Growth>) -> Reply {
     let work = move |cluster: &mut Cluster| {
-        topic::grow(cluster, &asked.name, asked.partitions)?;
+        topics::grow(cluster, &asked.name, asked.partitions)?;
         Ok(json!({}))
     };
     brokers.ask(work).await
@@ -282,7 +282,7 @@ pub(super) async fn grow(brokers: Brokers, Body(asked): Body<Growth>) -> Reply {
 
 pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
     let work = move |cluster: &mut Cluster| {
-        topic::remove(cluster, &asked.name)?;
+        topics::remove(cluster, &asked.name)?;
         Ok(json!({}))
     };
     brokers.ask(work).await

@@ -1,4 +1,4 @@
-//! Runs the blocking code of the command line on a few threads, so that the admin server always answers probes.
+//! Runs the blocking client on a few threads, so that the admin server always answers probes.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -8,7 +8,7 @@ use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use ringlog_client::{Client, ClientError};
+use ringlog_client::{ClientError, Cluster, Entity, LoginFailure};
 use ringlog_http::route::Route;
 use serde_json::Value;
 use tokio::sync::Semaphore;
@@ -21,8 +21,8 @@ use super::login::route;
 use super::visitor::Visitor;
 use crate::base::lock;
 use crate::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
-use crate::tools::cluster::CommandError;
-use crate::tools::cluster::nodes::Cluster;
+use crate::protocol::ErrorCode;
+use crate::tools::commands::CommandError;
 
 const CLIENT_ID: &str = "ringlog-console";
 
@@ -177,12 +177,8 @@ impl Brokers {
                 outcome => return outcome,
             }
         }
-        let address = route.address.to_string();
-        let first = Client::connect_with(&address, CLIENT_ID, ANSWER_LIMIT, &route.security)?;
-        let (nodes, remote) = (route.nodes.clone(), route.remote.clone());
         let link = Link {
-            cluster: Cluster::around(first, nodes, CLIENT_ID, ANSWER_LIMIT, remote)?
-                .with_first_security(route.security.clone()),
+            cluster: Cluster::via(&route, CLIENT_ID, ANSWER_LIMIT)?,
             route,
             opened: Instant::now(),
         };
@@ -204,20 +200,28 @@ impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Failure {
         let status = match &error {
             ClientError::Slow { .. } => return too_slow(),
+            ClientError::Invalid(why) => return Failure::wrong(why),
             ClientError::Unknown { kind, name, .. } => {
-                let or_down = if *kind == "node" {
+                let or_down = if *kind == Entity::Node {
                     ", or it is down"
                 } else {
                     ""
                 };
-                let why = format!("The {kind} {name} does not exist{or_down}.");
+                let why = format!("The {} {name} does not exist{or_down}.", kind.noun());
                 return Failure::new(StatusCode::NOT_FOUND, why);
             }
-            ClientError::Refused { why, .. } => match why.split(':').next().unwrap_or_default() {
-                "TOPIC_ALREADY_EXISTS" | "NON_EMPTY_GROUP" => StatusCode::CONFLICT,
-                "UNKNOWN_TOPIC_OR_PARTITION" | "GROUP_ID_NOT_FOUND" => StatusCode::NOT_FOUND,
-                name if name.ends_with("_AUTHORIZATION_FAILED") => StatusCode::FORBIDDEN,
-                "SASL_AUTHENTICATION_FAILED" => StatusCode::FORBIDDEN,
+            ClientError::Authentication { failure, .. } => match failure {
+                LoginFailure::Credentials | LoginFailure::Token => StatusCode::FORBIDDEN,
+                LoginFailure::Negotiation => StatusCode::BAD_REQUEST,
+            },
+            ClientError::Refused { .. } if error.is_denied() => StatusCode::FORBIDDEN,
+            ClientError::Refused { code, .. } => match code {
+                Some(ErrorCode::TopicAlreadyExists | ErrorCode::NonEmptyGroup) => {
+                    StatusCode::CONFLICT
+                }
+                Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::GroupIdNotFound) => {
+                    StatusCode::NOT_FOUND
+                }
                 _ => StatusCode::BAD_REQUEST,
             },
             ClientError::NotYet { .. } => StatusCode::SERVICE_UNAVAILABLE,
@@ -239,6 +243,28 @@ impl From<CommandError> for Failure {
         match error {
             CommandError::Client(error) => error.into(),
             other => Failure::wrong(other),
+        }
+    }
+}
+
+#[test]
+fn the_wording_of_an_error_does_not_change_the_status() {
+    for text in ["reworded", "TOPIC_ALREADY_EXISTS: x"] {
+        for (code, status) in [
+            (Some(ErrorCode::NonEmptyGroup), StatusCode::CONFLICT),
+            (Some(ErrorCode::GroupIdNotFound), StatusCode::NOT_FOUND),
+            (
+                Some(ErrorCode::TopicAuthorizationFailed),
+                StatusCode::FORBIDDEN,
+            ),
+            (None, StatusCode::BAD_REQUEST),
+        ] {
+            let error = ClientError::Refused {
+                what: text.to_owned(),
+                why: text.to_owned(),
+                code,
+            };
+            assert_eq!(Failure::from(error).status, status);
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Released paths of items that have moved. Only other programs use them.
 
-pub use ringlog_client::leaders;
+pub use ringlog_client::compat::leaders;
 pub use ringlog_http::provider;
 pub use ringlog_security::{kerberos, tls};
 
 pub mod client {
+    pub use ringlog_client::compat::{Answer, ClientError, check, check_with, open};
     pub use ringlog_client::{
-        ANSWER_BYTES_MAX, Answer, Client, ClientError, blocking, check, check_with, error_name,
-        in_both_readings, open, session,
+        ANSWER_BYTES_MAX, Client, blocking, error_name, in_both_readings, session,
     };
 }
 

@@ -1,13 +1,13 @@
 //! The proxy's codes of errors, where they differ from the registry's.
 
-use ringlog_client::ClientError;
+use ringlog_client::{ClientError, Entity, LoginFailure};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 use crate::fault::{self, Fault, Result};
+use crate::protocol::ErrorCode;
 use crate::schemas::short;
-use crate::tools::cluster::CommandError;
 
 pub(crate) const NO_TOPIC: u32 = 40401;
 pub(crate) const NO_PARTITION: u32 = 40402;
@@ -30,46 +30,38 @@ pub(crate) const KAFKA_PASSING: u32 = 50003;
 pub(crate) fn of_client(error: ClientError) -> Fault {
     let code = match &error {
         ClientError::Unknown {
-            kind: "topic",
+            kind: Entity::Topic,
             name,
             ..
         } => return no_topic(name),
-        ClientError::Refused { why, .. } => match why.split(':').next().unwrap_or_default() {
-            name if name.ends_with("_AUTHORIZATION_FAILED") => fault::FORBIDDEN,
-            "SASL_AUTHENTICATION_FAILED" => fault::NO_LOGIN,
-            // This refusal has no code. The text is from the login between brokers.
-            "it refuses the broker's token" => {
-                return Fault::new(
-                    fault::NO_LOGIN,
-                    "The broker refuses the token. It may have expired: send a new one",
-                );
+        ClientError::Authentication { failure, .. } => match failure {
+            LoginFailure::Credentials => fault::NO_LOGIN,
+            LoginFailure::Token => {
+                let why = "The broker refuses the token. It may have expired: send a new one";
+                return Fault::new(fault::NO_LOGIN, why);
             }
-            "INVALID_TOPIC_EXCEPTION"
-            | "INVALID_GROUP_ID"
-            | "INVALID_RECORD"
-            | "INVALID_TIMESTAMP" => fault::MALFORMED,
-            "MESSAGE_TOO_LARGE" | "RECORD_LIST_TOO_LARGE" | "OFFSET_METADATA_TOO_LARGE" => {
-                fault::BODY_TOO_LARGE
-            }
-            "UNKNOWN_TOPIC_OR_PARTITION" => NO_PARTITION,
-            "REQUEST_TIMED_OUT"
-            | "KAFKA_STORAGE_ERROR"
-            | "NOT_ENOUGH_REPLICAS"
-            | "NOT_ENOUGH_REPLICAS_AFTER_APPEND"
-            | "REBALANCE_IN_PROGRESS" => KAFKA_PASSING,
-            _ => KAFKA,
+            LoginFailure::Negotiation => KAFKA,
         },
-        ClientError::NotYet { .. } => KAFKA_PASSING,
-        other if other.is_absence() => KAFKA_PASSING,
-        _ => KAFKA,
+        _ if error.is_denied() => fault::FORBIDDEN,
+        _ if error.is_transient() => KAFKA_PASSING,
+        _ => error.code().map_or(KAFKA, of_kafka),
     };
-    Fault::new(code, error.to_string().trim_end_matches(" (--timeout)"))
+    Fault::new(code, error.without_option_hint())
 }
 
-pub(crate) fn of_command(error: CommandError) -> Fault {
-    match error {
-        CommandError::Client(error) => of_client(error),
-        other => Fault::new(KAFKA, other),
+fn of_kafka(code: ErrorCode) -> u32 {
+    use ErrorCode as E;
+    match code {
+        E::InvalidTopicException | E::InvalidGroupId | E::InvalidRecord | E::InvalidTimestamp => {
+            fault::MALFORMED
+        }
+        E::MessageTooLarge | E::RecordListTooLarge | E::OffsetMetadataTooLarge => {
+            fault::BODY_TOO_LARGE
+        }
+        E::UnknownTopicOrPartition => NO_PARTITION,
+        // The client does not retry these, but the caller can.
+        E::KafkaStorageError | E::RebalanceInProgress => KAFKA_PASSING,
+        _ => KAFKA,
     }
 }
 
@@ -117,15 +109,34 @@ pub(crate) fn parsed<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T> {
 }
 
 #[test]
-fn refusals_tell_the_client_what_to_do() {
-    for (why, code) in [
-        ("KAFKA_STORAGE_ERROR", KAFKA_PASSING),
-        (
-            "it refuses the broker's token: its log has the reason",
-            fault::NO_LOGIN,
-        ),
+fn refusals_tell_the_client_what_to_do_whatever_their_wording() {
+    for text in [
+        "reworded",
+        "TOPIC_AUTHORIZATION_FAILED: it refuses the broker's token",
     ] {
-        let (what, why) = (String::new(), why.to_owned());
-        assert_eq!(of_client(ClientError::Refused { what, why }).code, code);
+        let refused = |code| ClientError::Refused {
+            what: text.to_owned(),
+            why: text.to_owned(),
+            code,
+        };
+        let login = |failure| ClientError::Authentication {
+            what: text.to_owned(),
+            why: text.to_owned(),
+            failure,
+        };
+        for (error, code) in [
+            (refused(Some(ErrorCode::KafkaStorageError)), KAFKA_PASSING),
+            (refused(Some(ErrorCode::RequestTimedOut)), KAFKA_PASSING),
+            (
+                refused(Some(ErrorCode::GroupAuthorizationFailed)),
+                fault::FORBIDDEN,
+            ),
+            (refused(Some(ErrorCode::InvalidRecord)), fault::MALFORMED),
+            (refused(None), KAFKA),
+            (login(LoginFailure::Token), fault::NO_LOGIN),
+            (login(LoginFailure::Credentials), fault::NO_LOGIN),
+        ] {
+            assert_eq!(of_client(error).code, code);
+        }
     }
 }

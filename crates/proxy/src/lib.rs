@@ -31,7 +31,7 @@ use ringlog_auth::access;
 use ringlog_metadata::{metadata, pattern};
 use ringlog_registry::{self as registry, fault};
 use {ringlog_base as base, ringlog_node as node};
-use {ringlog_protocol as protocol, ringlog_schemas as schemas, ringlog_tools as tools};
+use {ringlog_protocol as protocol, ringlog_schemas as schemas};
 
 use crate::limits::{CONVERSIONS_MAX, DESCRIPTORS_PER_CONSUMER, THREADS};
 use crate::metadata::ClusterImage;

@@ -35,10 +35,6 @@ pub(crate) const SEARCH_WRITES_MAX: usize = 200;
 /// How long a write waits for a silent leader, before it looks for another one and is repeated. That broker may be frozen.
 pub(crate) const LEADER_SILENCE_MAX: Duration = Duration::from_secs(3);
 
-/// The first and the longest pause before a write is repeated.
-pub(crate) const PAUSE_MIN: Duration = Duration::from_millis(20);
-pub(crate) const PAUSE_MAX: Duration = Duration::from_millis(500);
-
 /// How long records wait for their caller's quota. Few clients of HTTP wait longer for an answer.
 pub(crate) const QUOTA_WAIT_MAX: Duration = Duration::from_secs(60);
 

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use ringlog_client::{Client, ClientError};
+use ringlog_client::writer::Writer;
+use ringlog_client::{ClientError, Cluster};
 use ringlog_http::gate::Caller;
 use ringlog_http::rest::Budget;
 use ringlog_http::route::Route;
@@ -15,8 +16,6 @@ use crate::base::lock;
 use crate::codes::of_client;
 use crate::fault::{self, Fault, Result};
 use crate::limits::{BROKER_ANSWER_MAX, LINK_IDLE_MAX, THREADS, WAITING_BYTES_MAX};
-use crate::tools::cluster::nodes::Cluster;
-use crate::tools::cluster::writer::Writer;
 
 const CLIENT_ID: &str = "ringlog-proxy";
 
@@ -88,20 +87,7 @@ impl Links {
 }
 
 pub(crate) fn connect(route: &Route) -> Result<Cluster, ClientError> {
-    let first = Client::connect_with(
-        &route.address.to_string(),
-        CLIENT_ID,
-        BROKER_ANSWER_MAX,
-        &route.security,
-    )?;
-    let cluster = Cluster::around(
-        first,
-        route.nodes.clone(),
-        CLIENT_ID,
-        BROKER_ANSWER_MAX,
-        route.remote.clone(),
-    )?;
-    Ok(cluster.with_first_security(route.security.clone()))
+    Cluster::via(route, CLIENT_ID, BROKER_ANSWER_MAX)
 }
 
 impl Proxy {

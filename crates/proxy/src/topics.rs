@@ -4,19 +4,20 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::Instant;
 
+use ringlog_client::Cluster;
+use ringlog_client::admin::settings::{Resource, describe_visible};
+use ringlog_client::leaders::{EARLIEST, LATEST, Partition, Topic};
 use ringlog_http::gate::Caller;
 use serde_json::{Value, json};
 
 use crate::Proxy;
-use crate::codes::{KAFKA_PASSING, NO_TOPIC, no_partition, no_topic, of_client, of_command};
+use crate::codes::{KAFKA_PASSING, NO_TOPIC, no_partition, no_topic, of_client};
 use crate::fault::{Fault, Result};
 use crate::limits::CREATION_WAIT;
 use crate::metadata::topic_name;
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata::MetadataRequestTopic;
 use crate::protocol::messages::{MetadataRequest, MetadataResponse};
-use crate::protocol::{ApiKey, ErrorCode};
-use crate::tools::cluster::config::{Resource, describe_visible};
-use crate::tools::cluster::nodes::{Cluster, EARLIEST, LATEST, Partition, Topic};
 
 /// What a request wants to know of a topic.
 #[derive(Clone, Copy)]
@@ -92,7 +93,7 @@ pub(crate) fn find_or_create(cluster: &mut Cluster, caller: &Caller, name: &str)
         allow_auto_topic_creation: true,
         ..Default::default()
     };
-    let answer = cluster.ask(ApiKey::Metadata, &request).map_err(of_client)?;
+    let answer = cluster.ask(&request).map_err(of_client)?;
     let response: MetadataResponse<'_> = answer.read().map_err(of_client)?;
     if response
         .topics
@@ -122,7 +123,7 @@ fn describe(cluster: &mut Cluster, name: &str, part: Part) -> Result<Value> {
     Ok(match part {
         Part::Whole => {
             let settings =
-                describe_visible(cluster, &[Resource::Topic(name)], None).map_err(of_command)?;
+                describe_visible(cluster, &[Resource::Topic(name)], None).map_err(of_client)?;
             let configs = Value::from_iter(
                 settings
                     .into_iter()

@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use clap::Args;
-use ringlog_client::ClientError;
+use ringlog_client::compat::ClientError;
 use ringlog_http::client::{self, Bytes, HttpError, Response, header};
 use ringlog_http::health;
 use ringlog_http::provider;
@@ -134,7 +134,8 @@ impl Admin {
         } else {
             GUESS_TIME_LIMIT
         };
-        let socket = ringlog_client::open(&self.address, to_connect).map_err(AdminError::Absent)?;
+        let socket = ringlog_client::open(&self.address, to_connect)
+            .map_err(|why| AdminError::Absent(why.into()))?;
         let exchange = || {
             let mut request = client::get(&self.address, path)?;
             if let Some(value) = authorization {

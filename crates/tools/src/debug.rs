@@ -10,10 +10,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use clap::{Args, Subcommand};
+use ringlog_client::values;
 
 use crate::admin::AdminArgs;
 use crate::base::text::escaped_lines;
-use crate::cluster::{CommandError, login, values};
+use crate::commands::{CommandError, login};
 use crate::io::terminal;
 
 /// The end of the log that a bundle has.
@@ -71,7 +72,13 @@ pub struct BundleArgs {
     output: Option<PathBuf>,
 }
 
-pub fn debug(DebugCommand::Bundle(args): &DebugCommand) -> Result<ExitCode, CommandError> {
+/// Runs the command, and returns the released error type.
+pub fn debug(command: &DebugCommand) -> Result<ExitCode, ringlog_client::compat::CommandError> {
+    Ok(run(command)?)
+}
+
+#[doc(hidden)]
+pub fn run(DebugCommand::Bundle(args): &DebugCommand) -> Result<ExitCode, CommandError> {
     let now = values::date(values::now_ms());
     let named = || format!("ringlog-bundle-{}.txt", now.replace([':', ' '], "-")).into();
     let path = args.output.clone().unwrap_or_else(named);

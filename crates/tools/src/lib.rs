@@ -1,10 +1,13 @@
-//! The commands that need no broker in their process. Most talk to a running cluster, Kafka or Ringlog, and the console builds
-//! on them. [`advice`] judges the host, and [`generate`] prints files.
+//! The commands that need no broker in their process. [`commands`] talk to a running cluster, Kafka or Ringlog, through
+//! [`ringlog_client`]. [`advice`] judges the host, and [`generate`] prints files.
 #![forbid(unsafe_code)]
 
 pub mod admin;
 pub mod advice;
+#[path = "compat.rs"]
 pub mod cluster;
+#[doc(hidden)]
+pub mod commands;
 pub mod debug;
 #[doc(hidden)]
 pub mod diff;

@@ -9,8 +9,9 @@ use ringlog_http::provider;
 use ringlog_security::kerberos::begin_visit;
 use thiserror::Error;
 
-use super::{explained, readings};
+use super::readings;
 use crate::base::MonoMs;
+use crate::error::{LoginFailure, explained};
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
@@ -19,6 +20,7 @@ use crate::protocol::messages::{
 use crate::protocol::{
     DecodeError, Encoded, ErrorCode, Message, Reader, decode_header_for, encode_request,
 };
+use crate::sasl::Mechanism;
 use crate::sasl::client::{Account, Visit, renewal_ms};
 
 /// The first version of the handshake that wraps a login in requests, and the first of those that names its lifetime.
@@ -84,6 +86,8 @@ pub struct Session {
     open: VecDeque<Open>,
     /// The API of the newest request.
     last_api: &'static str,
+    /// How the newest login has failed. The released [`Fault::Refused`] has no field for that.
+    login_failure: Option<LoginFailure>,
 }
 
 #[derive(Default)]
@@ -149,6 +153,10 @@ impl Session {
         self.last_api
     }
 
+    pub(crate) fn login_failure(&self) -> Option<LoginFailure> {
+        self.login_failure
+    }
+
     /// False if the driver must [`prepare`](Self::prepare) the session before its own next request.
     pub fn is_ready(&self, now: MonoMs) -> bool {
         matches!(self.stage, Stage::Ready { renewal } if renewal.is_none_or(|due| now <= due))
@@ -183,7 +191,7 @@ impl Session {
                     true => "the listener does not use SASL".to_owned(),
                     false => format!("the listener offers {}", told.mechanisms.join(", ")),
                 };
-                check(told.error_code, Some(&offered), || login_as(&account))?;
+                self.check_login(told.error_code, Some(&offered), &account)?;
                 let visit = Box::new(begin_visit(&account, &self.host)?);
                 self.continue_login(account, visit, &[], None)?
             }
@@ -194,7 +202,7 @@ impl Session {
                 {
                     readings::refused(written, &account);
                 }
-                check(told.error_code, told.error_message, || login_as(&account))?;
+                self.check_login(told.error_code, told.error_message, &account)?;
                 let renewal = renewal_ms(told.session_lifetime_ms).map(|ms| now.plus_ms(ms));
                 self.continue_login(account, visit, told.auth_bytes, renewal)?
             }
@@ -220,15 +228,33 @@ impl Session {
         heard: &[u8],
         renewal: Option<MonoMs>,
     ) -> Result<(Stage, Option<Vec<u8>>), Fault> {
-        let message = visit.step(heard).map_err(|why| Fault::Refused {
-            what: login_as(&account),
-            why,
+        let message = visit.step(heard).map_err(|why| {
+            self.login_failure = Some(match account.mechanism {
+                Mechanism::OAuthBearer => LoginFailure::Token,
+                _ => LoginFailure::Negotiation,
+            });
+            let what = login_as(&account);
+            Fault::Refused { what, why }
         })?;
         let Some(auth_bytes) = &message else {
             return Ok((Stage::Ready { renewal }, None));
         };
         let frame = self.login_request(&SaslAuthenticateRequest { auth_bytes })?;
         Ok((Stage::AwaitChallenge(account, visit), Some(frame)))
+    }
+
+    fn check_login(
+        &mut self,
+        code: i16,
+        message: Option<&str>,
+        account: &Account,
+    ) -> Result<(), Fault> {
+        self.login_failure = match ErrorCode::from_code(code) {
+            Some(ErrorCode::None) => None,
+            Some(ErrorCode::SaslAuthenticationFailed) => Some(LoginFailure::Credentials),
+            _ => Some(LoginFailure::Negotiation),
+        };
+        check(code, message, || login_as(account))
     }
 
     fn login_request<'m, Q: Message<'m>>(&mut self, request: &Q) -> Result<Vec<u8>, Fault> {

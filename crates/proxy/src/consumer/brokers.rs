@@ -4,13 +4,12 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use ringlog_client::{Answer, Client, ClientError};
+use ringlog_client::{Answer, Client, ClientError, Cluster, LoginFailure};
 use ringlog_http::route::Route;
 
 use crate::limits::{BROKER_ANSWER_MAX, PROMPT_ANSWER_MAX};
 use crate::links;
 use crate::protocol::ErrorCode;
-use crate::tools::cluster::nodes::Cluster;
 
 pub(super) type Outcome<T = ()> = Result<T, ClientError>;
 
@@ -85,9 +84,8 @@ impl Brokers {
     ) -> Outcome<Answer> {
         let began = Instant::now();
         let limit = self.silences.borrow().limit(node, began);
-        let limit = limit.ok_or_else(|| ClientError::NotYet {
-            what: format!("asking node {node}"),
-            why: "it has not answered in time".to_owned(),
+        let limit = limit.ok_or_else(|| {
+            ClientError::not_yet(format!("asking node {node}"), "it has not answered in time")
         })?;
         // The consumer cannot do without its own node.
         if !is_prompt || self.route.nodes.contains(&node) {
@@ -120,19 +118,14 @@ impl Brokers {
         self.cluster = Some(cluster).filter(|it| !it.is_cut_off());
     }
 
-    /// Notes a refused login. That of a token comes without Kafka's error, so it gets one.
+    /// Notes a failed login. The consumer has logged in before, so each kind of failure means that its credentials have expired.
     pub(super) fn heed(&mut self, mut error: ClientError) -> ClientError {
-        let code = ErrorCode::SaslAuthenticationFailed;
-        let has_code = error.is(code);
-        if let ClientError::Refused { what, why } = &mut error
-            && (has_code || what.starts_with("the login"))
-        {
+        if let ClientError::Authentication { why, failure, .. } = &mut error {
             self.is_locked_out = true;
-            if !has_code {
-                *why = format!(
-                    "{}: the token or the password is no longer valid",
-                    code.name()
-                );
+            if *failure != LoginFailure::Credentials {
+                *failure = LoginFailure::Credentials;
+                let name = ErrorCode::SaslAuthenticationFailed.name();
+                *why = format!("{name}: the token or the password is no longer valid");
             }
         }
         error

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::mpsc;
 use std::time::Instant;
 
+use ringlog_client::leaders::{EARLIEST, LATEST, Place};
 use ringlog_http::rest::{Answer, Payload};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -18,7 +19,6 @@ use crate::metadata::topic_name;
 use crate::pattern::Pattern;
 use crate::routes::{Request, no_route, wrong_method};
 use crate::schemas::short;
-use crate::tools::cluster::nodes::{EARLIEST, LATEST, Place};
 
 /// The partitions that one error names.
 const NAMED_MAX: usize = 20;

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use ringlog_client::ClientError;
+use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::{ClientError, Cluster};
 use ringlog_http::route::Route;
 
 use super::brokers::{Brokers, Outcome};
@@ -15,7 +16,6 @@ use crate::formats::Format;
 use crate::limits::{HANDOVER_MAX, ITEMS_MAX, TOPICS_AGE_MAX};
 use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
-use crate::tools::cluster::nodes::{Cluster, Place, Topic};
 
 /// The work of matching a pattern with all topics: enough for a usual one and a million names.
 const PATTERN_STEPS_MAX: usize = 1 << 32;

@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use ringlog_client::{Answer, ClientError, check};
+use ringlog_client::leaders::Place;
+use ringlog_client::{Answer, ClientError, Cluster, check};
 
 use super::brokers::Outcome;
 use super::instance::{Instance, Interest};
@@ -18,7 +19,6 @@ use crate::protocol::messages::{
     JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, SyncGroupRequest, SyncGroupResponse,
 };
 use crate::protocol::{ApiKey, ErrorCode, Message, Reader};
-use crate::tools::cluster::nodes::{Cluster, Place};
 
 const PROTOCOL_TYPE: &str = "consumer";
 const ASSIGNOR: &str = "range";
@@ -47,10 +47,10 @@ impl Instance<'_> {
         let is_prompt = !matches!(api, ApiKey::JoinGroup | ApiKey::SyncGroup);
         let answer = self.ask(|it, cluster| {
             let mut known = it.member.coordinator;
-            cluster.patiently(|cluster| {
+            cluster.retry(|cluster| {
                 let node = known.take().map_or_else(|| it.coordinator(cluster), Ok)?;
                 let answer = it.brokers.call(cluster, (node, is_prompt), &|client| {
-                    client.call_up_to(api, newest, request)
+                    client.send_up_to(newest, request)
                 })?;
                 match check(code(&answer)?, || {
                     format!("{} for the group {}", api.spec().name, it.group)

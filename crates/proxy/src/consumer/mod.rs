@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_client::leaders::{EARLIEST, LATEST};
 use ringlog_http::client::percent_encoded;
 use ringlog_http::gate::Denied;
 use ringlog_http::rest::Answer;
@@ -34,7 +35,6 @@ use crate::protocol::ApiKey;
 use crate::routes::Request;
 use crate::schemas::limits::STACK_BYTES;
 use crate::schemas::short;
-use crate::tools::cluster::nodes::{EARLIEST, LATEST};
 use crate::{Proxy, scratch};
 use commands::Action;
 use instance::{Instance, Settings};

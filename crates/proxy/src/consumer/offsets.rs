@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ringlog_client::Answer;
+use ringlog_client::leaders::{Place, Topic};
 
 use super::instance::Instance;
 use crate::codes::{ILLEGAL_STATE, KAFKA_PASSING, of_client};
@@ -18,7 +19,6 @@ use crate::protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
 use crate::protocol::{ApiKey, ErrorCode};
-use crate::tools::cluster::nodes::{Place, Topic};
 
 /// The newest version of both requests that names topics.
 const BY_NAME: i16 = 9;

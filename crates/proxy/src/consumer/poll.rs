@@ -6,29 +6,26 @@ use std::fmt::Write;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use ringlog_client::fetch::{Fetch, FetchPosition, intact_batches};
+use ringlog_client::leaders::Place;
 use ringlog_client::{Answer, ClientError, check};
 use ringlog_http::rest::{Charge, Purpose};
 
 use super::instance::{Instance, Interest};
 use crate::Proxy;
-use crate::codes::{ILLEGAL_STATE, KAFKA, KAFKA_PASSING, WRONG_FORMAT, of_client, of_command};
+use crate::codes::{ILLEGAL_STATE, KAFKA, KAFKA_PASSING, WRONG_FORMAT, of_client};
 use crate::fault::{self, Fault, Result};
 use crate::formats::{Converter, Format};
 use crate::limits::{
     INFLATED_BYTES_MAX, ITEMS_MAX, POLL_BYTES_MAX, POLL_BYTES_MIN, POLL_JSON_WEIGHT,
     POLL_SHARE_DIVISOR, POLL_WAIT_MAX, POLL_WEIGHT, SENDING_WAIT,
 };
-use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
-use crate::protocol::messages::{FetchRequest, FetchResponse};
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::FetchResponse;
+use crate::protocol::messages::fetch::PartitionData;
 use crate::protocol::records::{BatchView, InflateError, Record};
-use crate::protocol::{ApiKey, ErrorCode};
 use crate::routes::Request;
 use crate::schemas::wire::{KEY_HEADER, VALUE_HEADER};
-use crate::tools::cluster::fetch::intact_batches;
-use crate::tools::cluster::nodes::Place;
-
-/// The first version that names topics by their ids.
-const FETCH_BY_ID: i16 = 13;
 
 /// How long one round over the leaders waits. Between rounds, the consumer sends heartbeats.
 const ROUND: Duration = Duration::from_millis(250);
@@ -215,33 +212,19 @@ impl<'a> Instance<'a> {
         bytes: usize,
     ) -> Result<Answer, ClientError> {
         self.ask(|it, cluster| {
-            let topics = wanted
-                .chunk_by(|a, b| a.0.0 == b.0.0)
-                .filter_map(|of_topic| {
-                    let topic = it.topics.get(&of_topic[0].0.0)?;
-                    let partition =
-                        |((_, partition), fetch_offset): &(Place, i64)| FetchPartition {
-                            partition: *partition,
-                            fetch_offset: *fetch_offset,
-                            partition_max_bytes: bytes as i32,
-                            ..Default::default()
-                        };
-                    Some(FetchTopic {
-                        topic: &topic.name,
-                        topic_id: topic.id,
-                        partitions: of_topic.iter().map(partition).collect(),
-                    })
-                });
-            let request = FetchRequest {
-                max_wait_ms: wait.as_millis() as i32,
-                min_bytes: 1,
-                max_bytes: bytes as i32,
-                topics: topics.collect(),
-                ..Default::default()
+            let positions = wanted.iter().filter_map(|((name, index), offset)| {
+                let topic = it.topics.get(name)?;
+                Some(FetchPosition::new(name, topic.id, *index, *offset))
+            });
+            let fetch = Fetch {
+                wait_ms: wait.as_millis() as i32,
+                bytes_max: bytes as i32,
+                partition_bytes_max: bytes as i32,
+                ..Fetch::AT_ONCE
             };
-            it.brokers.call(cluster, (leader, true), &|client| {
-                client.call_up_to(ApiKey::Fetch, FETCH_BY_ID, &request)
-            })
+            let request = fetch.request(positions);
+            it.brokers
+                .call(cluster, (leader, true), &|client| client.fetch(&request))
         })
     }
 
@@ -332,7 +315,7 @@ impl Polled<'_> {
 
     fn add_all(&mut self, place: &Place, mut next: i64, part: &PartitionData<'_>) -> Result<()> {
         let subjects = ["key", "value"].map(|it| format!("{}-{it}", place.0));
-        for batch in intact_batches(place.1, part.records.as_ref()).map_err(of_command)? {
+        for batch in intact_batches(place.1, part.records.as_ref()).map_err(of_client)? {
             let unreadable = |why: &dyn std::fmt::Display| {
                 Fault::new(
                     KAFKA,

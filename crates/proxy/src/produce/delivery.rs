@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use ringlog_client::leaders::Topic;
+use ringlog_client::retry::Backoff;
+use ringlog_client::writer::Writer;
 use ringlog_http::gate::Caller;
 use ringlog_http::limits::FREE_BODY_BYTES;
 use ringlog_http::rest::Purpose;
@@ -14,12 +17,10 @@ use super::{Prepared, Render, Written, place};
 use crate::codes::{KAFKA_PASSING, no_topic, of_client};
 use crate::fault::{Fault, Result};
 use crate::limits::{
-    BATCH_BYTES, BODY_WEIGHT, LEADER_SILENCE_MAX, PAUSE_MAX, PAUSE_MIN, QUOTA_WAIT_MAX,
-    RESULT_BYTES, SEARCH_WRITES_MAX, WRITE_BYTES,
+    BATCH_BYTES, BODY_WEIGHT, LEADER_SILENCE_MAX, QUOTA_WAIT_MAX, RESULT_BYTES, SEARCH_WRITES_MAX,
+    WRITE_BYTES,
 };
 use crate::links::{Link, waiting_bytes_max};
-use crate::tools::cluster::nodes::Topic;
-use crate::tools::cluster::writer::Writer;
 use crate::{Proxy, scratch, topics};
 
 /// Finds the topic, and converts the records. It owns the request body, whose charge covers the first attempt to write them.
@@ -78,7 +79,9 @@ impl Proxy {
             ..=FREE_BODY_BYTES => begin(),
             _ => scratch::run(begin),
         };
-        let (mut progress, mut pause, mut room) = (self.threads.run(begin).await?, PAUSE_MIN, None);
+        let mut progress = self.threads.run(begin).await?;
+        let mut backoff = Backoff::default();
+        let mut room = None;
         let mut charge = self.budget.charge(Purpose::Request);
         loop {
             let (delivery, bytes) = match progress {
@@ -95,8 +98,7 @@ impl Proxy {
                     .iter()
                     .any(|it| it.is_paused && !it.open.is_empty())
                 {
-                    sleep(pause).await;
-                    pause = PAUSE_MAX.min(2 * pause);
+                    sleep(backoff.next_pause()).await;
                 }
                 self.await_quota(&caller, latest).await
             } else {
@@ -252,7 +254,7 @@ impl Delivery {
         let (may_search, mut has_searched) = (self.searches < SEARCH_WRITES_MAX, false);
         for (leader, (mut lanes, _)) in by_leader {
             let mut offers = Vec::from_iter(lanes.iter_mut().filter_map(|it| it.offer().ok()));
-            let verdicts = match self.writer.offer(
+            let verdicts = match self.writer.write_once(
                 &mut link.cluster,
                 (&self.topic, leader),
                 &mut offers,

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
+use ringlog_client::writer::Batch;
+use ringlog_client::writer::offer::{Offer, Outcome};
+
 use super::{Outgoing, Written};
-use crate::codes::{KAFKA_PASSING, of_client, of_command};
+use crate::codes::{KAFKA_PASSING, of_client};
 use crate::fault::{Fault, Result};
 use crate::limits::BROKER_ANSWER_MAX;
 use crate::protocol::records::{BatchBuilder, Header};
-use crate::tools::cluster::writer::Batch;
-use crate::tools::cluster::writer::offer::{Offer, Outcome};
 
 /// An [`Outcome`] in the proxy's terms.
 #[derive(Clone)]
@@ -101,7 +102,7 @@ impl Lane {
             );
             count += 1;
         }
-        let batch = Batch::build(&batch).map_err(of_command)?;
+        let batch = Batch::from_builder(&batch).map_err(of_client)?;
         Ok((Offer::new(self.partition, batch), count))
     }
 

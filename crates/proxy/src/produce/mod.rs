@@ -7,13 +7,14 @@ mod v3;
 
 use std::sync::atomic::Ordering;
 
+use ringlog_client::leaders::Topic;
+
 use crate::Proxy;
 use crate::base::TimestampMs;
 use crate::codes::no_partition;
 use crate::fault::{self, Fault, Result};
+use crate::protocol::partitioner::partition_of;
 use crate::protocol::records::HEADER_BYTES;
-use crate::tools::cluster::nodes::Topic;
-use crate::tools::cluster::produce::partition_of;
 
 /// The most bytes that the lengths and numbers of a record, or of a header, add to it.
 const OVERHEAD_BYTES: usize = 32;

@@ -272,7 +272,7 @@ fn convert(
         malformed("\"timestamp\" must be a time since 1970, such as 2001-02-03T04:05:06Z")
     })?;
     let timestamp = TimestampMs((time.unix_timestamp_nanos() / 1_000_000) as i64);
-    answer["timestamp"] = crate::tools::cluster::values::date(timestamp.0).into();
+    answer["timestamp"] = ringlog_client::values::date(timestamp.0).into();
     let header = |Header { name, value }| {
         Ok((
             name,

@@ -1,23 +1,27 @@
-//! The registry's connections. Its own broker lets it in through the [`Door`]. At the others, it logs in as that broker does.
+//! The registry's connections. Leaders come from this node's cluster image, so a read needs no Metadata request.
+//!
+//! Its own broker lets it in through the [`Door`]. At the others, it logs in as that broker does.
 
-use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ringlog_client::leaders::{self, Isolation, LATEST};
-use ringlog_client::{Client, ClientError, check_with};
+use ringlog_client::pool::ConnectionPool;
+use ringlog_client::topics::new_topic;
+use ringlog_client::{Client, ClientError};
 use tokio::sync::watch;
 
 use crate::base::{NodeId, PartitionIndex, TopicId};
 use crate::limits::BROKER_ANSWER_MAX;
-use crate::metadata::config::Listener;
+use crate::metadata::config::{Listener, PeerSecurity};
 use crate::metadata::{ClusterImage, Topic};
 use crate::node::services::Door;
-use crate::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
-use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
-use crate::protocol::{ApiKey, ErrorCode};
+use crate::protocol::ErrorCode;
 
 const CLIENT_ID: &str = "ringlog-registry";
+
+/// Stands for the in-process connection in errors.
+const OWN_ADDRESS: &str = "this broker";
 
 /// The replicas of a new topic, if the cluster has so many brokers.
 const REPLICAS: usize = 3;
@@ -25,7 +29,7 @@ const REPLICAS: usize = 3;
 pub(super) struct Brokers {
     door: Door,
     image: watch::Receiver<Arc<ClusterImage>>,
-    clients: BTreeMap<NodeId, Client>,
+    connections: ConnectionPool,
     answer_max: Duration,
     /// True if the controller does not tell whether the topic exists. Each further question would be a denial in its log.
     is_denied: bool,
@@ -36,7 +40,7 @@ impl Brokers {
         Brokers {
             door,
             image,
-            clients: BTreeMap::new(),
+            connections: ConnectionPool::default(),
             answer_max: BROKER_ANSWER_MAX,
             is_denied: false,
         }
@@ -56,44 +60,35 @@ impl Brokers {
 
     pub(super) fn node(&mut self, id: NodeId) -> Result<&mut Client, ClientError> {
         let image = self.image();
-        let (id, settings) = (
-            image.place_of(id).map_or(id, |it| it.broker),
-            image.settings(),
-        );
-        self.clients.retain(|_, it| !it.is_broken());
-        let vacant = match self.clients.entry(id) {
-            Entry::Occupied(known) => return Ok(known.into_mut()),
-            Entry::Vacant(vacant) => vacant,
-        };
-        if id == settings.node_id {
-            let socket = self.door.open().map_err(|why| ClientError::Connect {
-                address: "this broker".to_owned(),
-                why,
-            })?;
-            return Ok(vacant.insert(Client::over(
-                socket,
-                "this broker",
-                CLIENT_ID,
-                self.answer_max,
-                &Default::default(),
-            )?));
-        }
-        let mut endpoints = image.broker(id).into_iter().flat_map(|it| &it.endpoints);
-        let endpoint = endpoints
-            .find(|it| it.listener == settings.inter_broker_listener)
-            .ok_or_else(|| not_yet(format!("broker {id} is away")))?;
-        let address = Listener {
-            name: String::new(),
-            host: endpoint.host.clone(),
-            port: endpoint.port,
-        }
-        .address();
-        Ok(vacant.insert(Client::connect_with(
-            &address,
-            CLIENT_ID,
-            self.answer_max,
-            &settings.peers().brokers,
-        )?))
+        let id = image.place_of(id).map_or(id, |it| it.broker);
+        let settings = image.settings();
+        self.connections.get(id.get(), || {
+            if id == settings.node_id {
+                let socket = self.door.open().map_err(|why| ClientError::Connect {
+                    address: OWN_ADDRESS.to_owned(),
+                    why,
+                })?;
+                let security = PeerSecurity::default();
+                return Client::on_socket(
+                    socket,
+                    OWN_ADDRESS,
+                    CLIENT_ID,
+                    self.answer_max,
+                    &security,
+                );
+            }
+            let mut endpoints = image.broker(id).into_iter().flat_map(|it| &it.endpoints);
+            let endpoint = endpoints
+                .find(|it| it.listener == settings.inter_broker_listener)
+                .ok_or_else(|| not_yet(format!("broker {id} is away")))?;
+            let listener = Listener {
+                name: String::new(),
+                host: endpoint.host.clone(),
+                port: endpoint.port,
+            };
+            let security = &settings.peers().brokers;
+            Client::connect(&listener.address(), CLIENT_ID, self.answer_max, security)
+        })
     }
 
     /// That of the first partition, which has all of a registry's records.
@@ -152,37 +147,14 @@ impl Brokers {
     pub(super) fn create(&mut self, name: &str, validate_only: bool) -> Result<(), ClientError> {
         // A broker that is away for the moment counts, too.
         let replicas = self.image().registrations().count().clamp(1, REPLICAS);
-        let configs = vec![CreatableTopicConfig {
-            name: "cleanup.policy",
-            value: Some("compact"),
-        }];
-        let topics = vec![CreatableTopic {
-            name,
-            num_partitions: 1,
-            replication_factor: replicas as i16,
-            configs,
-            ..CreatableTopic::default()
-        }];
-        let request = CreateTopicsRequest {
-            topics,
-            timeout_ms: patience_ms(),
-            validate_only,
-        };
-        let answer = self.own()?.call(ApiKey::CreateTopics, &request)?;
-        let response: CreateTopicsResponse<'_> = answer.read()?;
-        response.topics.iter().try_for_each(|it| {
-            check_with(it.error_code, it.error_message, || {
-                format!("creating the topic {name}")
-            })
-        })
+        let topic = new_topic(name, 1, replicas as i16, &[("cleanup.policy", "compact")]);
+        self.own()?
+            .create_topic(topic, patience_ms(), validate_only)
     }
 }
 
 pub(super) fn not_yet(why: String) -> ClientError {
-    ClientError::NotYet {
-        what: "using the topic".to_owned(),
-        why,
-    }
+    ClientError::not_yet("using the topic", why)
 }
 
 /// The broker should give up before the connection does.

@@ -6,27 +6,25 @@ use std::sync::{Arc, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_client::fetch::{Fetch, FetchPosition};
 use ringlog_client::leaders::{EARLIEST, LATEST};
 use ringlog_client::{ClientError, check};
 
 use super::brokers::{Brokers, not_yet};
 use super::write::check_retention;
 use super::{Log, Mirror, PRODUCER, WRITE_HEADER};
-use crate::base::{LogLimit, NodeId, PartitionIndex, TopicId};
+use crate::base::{LogLimit, NodeId, PartitionIndex};
 use crate::io::clock;
 use crate::limits::{
     CATCH_UP_MAX, FETCH_BYTES, FETCH_WAIT, INFLATED_BYTES_MAX, RECEIPTS_MAX, RETRY_PAUSE,
 };
 use crate::metadata::Topic;
 use crate::node::services::Door;
-use crate::protocol::messages::fetch::{FetchPartition, FetchTopic, PartitionData};
-use crate::protocol::messages::{FetchRequest, FetchResponse};
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::FetchResponse;
+use crate::protocol::messages::fetch::PartitionData;
 use crate::protocol::records::{BatchView, Batches};
-use crate::protocol::{ApiKey, ErrorCode};
 use crate::state::{Ignored, State};
-
-/// The first version that names a topic by its id.
-const FETCH_BY_ID: i16 = 13;
 
 type Outcome<T = ()> = Result<T, ClientError>;
 
@@ -235,12 +233,12 @@ impl Follower {
             if self.brokers.offset(topic, partition, LATEST)?
                 > self.brokers.offset(topic, partition, EARLIEST)?
             {
-                return Err(ClientError::Refused {
-                    what: format!("using {}", topic.name),
-                    why: format!(
+                return Err(ClientError::refused(
+                    format!("using {}", topic.name),
+                    format!(
                         "its partition {partition} has records, but those of a registry are all in partition 0: check ringlog.registry.topic"
                     ),
-                });
+                ));
             }
         }
         Ok(())
@@ -307,36 +305,24 @@ impl Follower {
     fn fetch(
         &mut self,
         topic: &Topic,
-        fetch_offset: i64,
-        last_fetched_epoch: i32,
+        offset: i64,
+        last_epoch: i32,
         take: &mut dyn FnMut(&mut Follower, &PartitionData<'_>) -> Outcome,
     ) -> Outcome {
-        let partitions = vec![FetchPartition {
-            fetch_offset,
-            last_fetched_epoch,
-            partition_max_bytes: FETCH_BYTES,
-            ..FetchPartition::default()
-        }];
-        let request = FetchRequest {
-            max_wait_ms: FETCH_WAIT.as_millis() as i32,
-            min_bytes: 1,
-            max_bytes: FETCH_BYTES,
-            topics: vec![FetchTopic {
-                topic: &topic.name,
-                topic_id: topic.id,
-                partitions,
-            }],
-            ..FetchRequest::default()
+        let fetch = Fetch {
+            wait_ms: FETCH_WAIT.as_millis() as i32,
+            bytes_max: FETCH_BYTES,
+            partition_bytes_max: FETCH_BYTES,
+            ..Fetch::AT_ONCE
         };
-        let version = if topic.id == TopicId::ZERO {
-            FETCH_BY_ID - 1
-        } else {
-            FETCH_BY_ID
+        let position = FetchPosition {
+            last_epoch,
+            ..FetchPosition::new(&topic.name, topic.id, 0, offset)
         };
         let answer = self
             .brokers
             .leader(topic)?
-            .call_up_to(ApiKey::Fetch, version, &request)?;
+            .fetch(&fetch.request([position]))?;
         let (response, what): (FetchResponse<'_>, _) =
             (answer.read()?, || format!("reading {}", topic.name));
         check(response.error_code, what)?;
@@ -351,9 +337,11 @@ impl Follower {
     fn apply(&mut self, mirror: &mut Mirror, part: &PartitionData<'_>) -> Outcome {
         for batch in batches(part) {
             let header = batch.header();
-            let damaged = |why: &dyn ToString| ClientError::Refused {
-                what: format!("reading the batch at offset {}", header.base_offset),
-                why: why.to_string(),
+            let damaged = |why: &dyn ToString| {
+                ClientError::refused(
+                    format!("reading the batch at offset {}", header.base_offset),
+                    why.to_string(),
+                )
             };
             batch.verify_checksum().map_err(|why| damaged(&why))?;
             let inflated = batch

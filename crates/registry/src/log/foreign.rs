@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ringlog_client::routes::CoordinatorKind;
 use ringlog_client::{ClientError, check_with};
 use ringlog_http::client::{self, HttpError, Limits, header};
 use ringlog_security::tls::client_config;
@@ -20,13 +21,9 @@ use crate::fault::{self, Fault, Result};
 use crate::limits::{BODY_BYTES_MAX, BROKER_ANSWER_MAX, WRITE_MAX};
 use crate::metadata::config::{Listener, PeerTls};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
-use crate::protocol::ApiKey;
-use crate::protocol::messages::{
-    DescribeGroupsRequest, DescribeGroupsResponse, FindCoordinatorRequest, FindCoordinatorResponse,
-};
+use crate::protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse};
 
-/// The newest versions that ask for one coordinator, and that take a missing group for no error.
-const ONE_COORDINATOR: i16 = 3;
+/// The newest version in which a missing group is no error.
 const MISSING_GROUP_IS_DEAD: i16 = 5;
 
 /// The header of a request that a registry has passed on.
@@ -141,24 +138,17 @@ impl Log {
 
 fn ask(brokers: &mut Brokers, group: &str) -> Result<Option<String>, ClientError> {
     let what = || format!("describing the group {group}");
-    let request = FindCoordinatorRequest {
-        key: group,
-        ..FindCoordinatorRequest::default()
-    };
-    let answer = brokers
+    let found = brokers
         .own()?
-        .call_up_to(ApiKey::FindCoordinator, ONE_COORDINATOR, &request)?;
-    let found: FindCoordinatorResponse<'_> = answer.read()?;
-    check_with(found.error_code, found.error_message, what)?;
+        .find_coordinator(CoordinatorKind::Group, group);
+    let coordinator = NodeId(found.map_err(|error| error.during(what()))?);
     let request = DescribeGroupsRequest {
         groups: vec![group],
         include_authorized_operations: false,
     };
-    let answer = brokers.node(NodeId(found.node_id))?.call_up_to(
-        ApiKey::DescribeGroups,
-        MISSING_GROUP_IS_DEAD,
-        &request,
-    )?;
+    let answer = brokers
+        .node(coordinator)?
+        .send_up_to(MISSING_GROUP_IS_DEAD, &request)?;
     let response: DescribeGroupsResponse<'_> = answer.read()?;
     response
         .groups

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringlog_client::{ClientError, check_with};
+use ringlog_client::{ClientError, writer};
 
 use super::brokers::{Brokers, patience_ms};
 use super::{Log, PRODUCER, Position, WRITE_HEADER, WriteId};
@@ -11,10 +11,8 @@ use crate::base::lock;
 use crate::fault::{self, Fault, Result};
 use crate::io::clock;
 use crate::metadata::Topic;
-use crate::protocol::messages::produce::{PartitionProduceData, TopicProduceData};
-use crate::protocol::messages::{ProduceRequest, ProduceResponse};
+use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, Header, increment_sequence};
-use crate::protocol::{ApiKey, ErrorCode, Records};
 use crate::record::{Entry, HIGHEST_ID};
 
 /// The answers to a batch whose sequence number or epoch another one has taken.
@@ -127,7 +125,7 @@ fn judge(error: &ClientError) -> Result<Appended> {
         E::InvalidConfig,
         E::InvalidTopicException,
     ];
-    if OUTRUN.iter().any(|it| error.is(*it)) {
+    if error.is_any(&OUTRUN) {
         Ok(Appended::Decided)
     } else if error.is(E::MessageTooLarge) || error.is(E::RecordListTooLarge) {
         Err(Fault::new(
@@ -139,7 +137,7 @@ fn judge(error: &ClientError) -> Result<Appended> {
             "The registry cannot write its topic: {error}: allow the brokers' user to create, read and write it"
         );
         Err(Fault::new(fault::STORE, why))
-    } else if LASTING.iter().any(|it| error.is(*it)) {
+    } else if error.is_any(&LASTING) {
         Err(Fault::new(
             fault::STORE,
             format_args!("The registry cannot write its topic: {error}"),
@@ -179,30 +177,15 @@ fn batch(
 }
 
 fn produce(brokers: &mut Brokers, topic: &Topic, batch: &[u8]) -> Result<(), ClientError> {
-    let partition_data = vec![PartitionProduceData {
-        index: 0,
-        records: Some(Records::Inline(batch)),
-    }];
-    let topic_data = vec![TopicProduceData {
-        name: &topic.name,
-        topic_id: topic.id,
-        partition_data,
-    }];
-    let request = ProduceRequest {
-        transactional_id: None,
-        acks: -1,
-        timeout_ms: patience_ms(),
-        topic_data,
-    };
-    let answer = brokers.leader(topic)?.call(ApiKey::Produce, &request)?;
-    let response: ProduceResponse<'_> = answer.read()?;
-    let mut parts = response
-        .responses
-        .iter()
-        .flat_map(|it| &it.partition_responses);
-    parts.try_for_each(|it| {
-        check_with(it.error_code, it.error_message, || {
-            format!("writing to {}", topic.name)
-        })
-    })
+    let leader = brokers.leader(topic)?;
+    let (results, _) = writer::produce(
+        leader,
+        (&topic.name, topic.id),
+        &[(0, batch)],
+        patience_ms(),
+    )?;
+    for (_, written, _) in results {
+        written.map_err(|error| error.during(format!("writing to {}", topic.name)))?;
+    }
+    Ok(())
 }

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::values;
+use ringlog_client::values::some;
+
 use super::reading::Reading;
-use super::{Headline, count, name, some};
-use crate::cluster::table::{Cell, Table};
-use crate::cluster::values;
+use super::{Headline, count, name};
+use crate::commands::table::{Cell, Table};
 
 /// The metrics that should be 0, and their meanings.
 const TROUBLES: [(&str, &str); 6] = [

@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use ringlog_client::ClientError;
+use ringlog_client::admin::groups::{Committed, Group, ahead_by_topic};
+use ringlog_client::admin::health::added_replicas;
+use ringlog_client::admin::roster::Control;
+use ringlog_client::leaders::{Partition, Place, Topic};
+use ringlog_client::values::some;
+use ringlog_client::{ClientError, Cluster, values};
 
 use super::broker::Figures;
-use super::{Headline, count, name, some};
-use crate::cluster::groups::{Committed, Group, ahead_by_topic};
-use crate::cluster::health::added_replicas;
-use crate::cluster::nodes::{Cluster, Partition, Place, Topic};
-use crate::cluster::roster::Control;
-use crate::cluster::table::{Cell, Table};
-use crate::cluster::values;
+use super::{Headline, count, name};
+use crate::commands::table::{Cell, Table};
 
 /// A lag moves by about one commit of its group, even if the group keeps up. Clients commit every five seconds by default.
 const COMMIT_INTERVAL_S: f64 = 5.0;

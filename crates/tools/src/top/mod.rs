@@ -15,12 +15,11 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ringlog_client::Cluster;
 
 use super::admin::{Admin, AdminArgs, AdminError};
-use super::cluster::nodes::Cluster;
-use super::cluster::table::Cell;
-use super::cluster::values::some;
-use super::cluster::{CommandError, ServerArgs};
+use super::commands::table::Cell;
+use super::commands::{CommandError, ServerArgs};
 use crate::io::terminal;
 use broker::Figures;
 use cluster::Snapshot;
@@ -52,8 +51,14 @@ pub struct TopArgs {
     rows: usize,
 }
 
+/// Runs the command, and returns the released error type.
+pub fn top(args: &TopArgs) -> Result<ExitCode, ringlog_client::compat::CommandError> {
+    Ok(run(args)?)
+}
+
 /// Shows screens until Ctrl-C, or one screen if the output is JSON or no terminal.
-pub fn top(args: &TopArgs) -> Result<ExitCode, CommandError> {
+#[doc(hidden)]
+pub fn run(args: &TopArgs) -> Result<ExitCode, CommandError> {
     let server = &args.server;
     let mut watch = Watch {
         server,

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::base::text::escaped;
-use crate::cluster::table::Table;
+use crate::commands::table::Table;
 
 /// Moves the cursor to the top, and cuts lines that are too long. Lines are overwritten, because a cleared screen flickers.
 const BEGIN: &str = "\x1b[H\x1b[?7l\x1b[2K";

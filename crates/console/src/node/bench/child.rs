@@ -11,6 +11,8 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringlog_client::values;
+
 use super::link::Link;
 use super::run::{Options, Phase, Run};
 use crate::admin::web::Launch;
@@ -22,7 +24,6 @@ use crate::limits::{
     BENCH_DISK_CHECK_MS, BENCH_DISK_PERCENT_MAX, BENCH_FREE_BYTES_MIN, BENCH_OUTPUT_BYTES_MAX,
     BENCH_PATIENCE_S,
 };
-use crate::tools::cluster::values;
 
 const PATIENCE: Duration = Duration::from_secs(BENCH_PATIENCE_S);
 

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
-use ringlog_client::{ClientError, check_with};
+use ringlog_client::topics::new_topic;
 
-use crate::bench::cluster::delete;
 use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::limits::{BENCH_PATIENCE_S, BENCH_RETENTION_MS};
@@ -13,11 +12,8 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::{
     ClientCertificates, ListenerSecurity, Logins, Place, SecurityProtocol, Tls, client_security,
 };
-use crate::protocol::messages::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
-};
-use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
-use crate::protocol::{ApiKey, ErrorCode};
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::create_topics::CreatableReplicaAssignment;
 use crate::sasl::Mechanism;
 use crate::sasl::http::{Authorization, Basic};
 use crate::sasl::jaas::Entry;
@@ -111,17 +107,7 @@ impl Link {
         }
         let (partitions, retention) = (partitions as i32, BENCH_RETENTION_MS.to_string());
         let configs = [("retention.ms", &*retention), ("cleanup.policy", "delete")];
-        let configs = configs.map(|(name, value)| CreatableTopicConfig {
-            name,
-            value: Some(value),
-        });
-        let mut topic = CreatableTopic {
-            name: &self.topic,
-            num_partitions: partitions,
-            replication_factor: 1,
-            assignments: Vec::new(),
-            configs: configs.into(),
-        };
+        let mut topic = new_topic(&self.topic, partitions, 1, &configs);
         if let Some(node) = self.node {
             let here = |partition_index| CreatableReplicaAssignment {
                 partition_index,
@@ -130,31 +116,16 @@ impl Link {
             (topic.num_partitions, topic.replication_factor) = (-1, -1);
             topic.assignments = (0..partitions).map(here).collect();
         }
-        let request = CreateTopicsRequest {
-            topics: vec![topic],
-            timeout_ms: PATIENCE.as_millis() as i32,
-            validate_only: false,
-        };
         let mut client = self.dialer.connect(&self.address)?;
-        let answer = client.call(ApiKey::CreateTopics, &request)?;
-        for topic in answer.read::<CreateTopicsResponse<'_>>()?.topics {
-            let what = || format!("creating the topic {}", self.topic);
-            check_with(topic.error_code, topic.error_message, what)?;
-        }
-        Ok(())
+        Ok(client.create_topic(topic, PATIENCE.as_millis() as i32, false)?)
     }
 
     /// Succeeds if the topic does not exist.
     pub(super) fn remove_topic(&self) -> Result<(), BenchError> {
         let mut client = self.dialer.connect(&self.address)?;
-        let unknown = ErrorCode::UnknownTopicOrPartition.name();
-        match delete(&mut client, std::slice::from_ref(&self.topic), PATIENCE) {
-            Err(BenchError::Client(ClientError::Refused { why, .. }))
-                if why.starts_with(unknown) =>
-            {
-                Ok(())
-            }
-            result => result,
+        match client.delete_topics(&[&self.topic], PATIENCE.as_millis() as i32) {
+            Err(error) if error.is(ErrorCode::UnknownTopicOrPartition) => Ok(()),
+            result => Ok(result?),
         }
     }
 }

@@ -1,0 +1,124 @@
+//! The requests that depend on the kind of a group: the offsets of share groups, and the lag.
+
+use std::collections::BTreeMap;
+
+use crate::admin::groups::Group;
+use crate::leaders::Place;
+use crate::protocol::messages::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
+use crate::protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup;
+use crate::protocol::messages::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
+};
+use crate::{ClientError, Cluster, check_with};
+
+/// The progress of a share group in a partition.
+#[derive(Clone, Copy, Debug)]
+pub struct Share {
+    /// The oldest record that is not done.
+    pub start: i64,
+    /// The records that are not done, if the broker counts them. Some after `start` may be done.
+    pub lag: Option<i64>,
+}
+
+impl Group {
+    pub fn is_share(&self) -> bool {
+        self.kind.eq_ignore_ascii_case("share")
+    }
+}
+
+impl Cluster {
+    /// The progress of a share group. Other groups have none, and partitions that cannot be read are missing.
+    pub fn shares(&mut self, group: &Group) -> Result<BTreeMap<Place, Share>, ClientError> {
+        let mut shares = BTreeMap::new();
+        if !group.is_share() {
+            return Ok(shares);
+        }
+        let request = DescribeShareGroupOffsetsRequest {
+            groups: vec![DescribeShareGroupOffsetsRequestGroup {
+                group_id: &group.name,
+                topics: None,
+            }],
+        };
+        let what = || format!("reading the offsets of the group {}", group.name);
+        let answer = self.at_group(group, |client| {
+            let answer = client.send(&request)?;
+            for it in answer
+                .read::<DescribeShareGroupOffsetsResponse<'_>>()?
+                .groups
+            {
+                check_with(it.error_code, it.error_message, what)?;
+            }
+            Ok(answer)
+        })?;
+        let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
+        for described in &response.groups {
+            for topic in &described.topics {
+                for it in topic
+                    .partitions
+                    .iter()
+                    .filter(|it| it.error_code == 0 && it.start_offset >= 0)
+                {
+                    let (start, lag) = (it.start_offset, Some(it.lag).filter(|lag| *lag >= 0));
+                    shares.insert(
+                        (topic.topic_name.to_owned(), it.partition_index),
+                        Share { start, lag },
+                    );
+                }
+            }
+        }
+        Ok(shares)
+    }
+
+    /// The records that a group has not finished, in each partition whose end is known.
+    pub fn lags(
+        &mut self,
+        group: &Group,
+        offsets: &BTreeMap<Place, i64>,
+        ends: &BTreeMap<Place, i64>,
+    ) -> Result<BTreeMap<Place, i64>, ClientError> {
+        let shares = self.shares(group)?;
+        let lag = |(place, offset): (&Place, &i64)| {
+            let distance = (ends.get(place)? - offset).max(0);
+            let counted = shares.get(place).and_then(|share| share.lag);
+            Some((place.clone(), counted.unwrap_or(distance)))
+        };
+        Ok(offsets.iter().filter_map(lag).collect())
+    }
+
+    /// Moves the start offsets of a share group.
+    pub fn move_shares(
+        &mut self,
+        group: &Group,
+        offsets: &BTreeMap<Place, i64>,
+    ) -> Result<(), ClientError> {
+        let mut topics: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+        for ((topic, partition), offset) in offsets {
+            topics
+                .entry(topic)
+                .or_default()
+                .push(AlterShareGroupOffsetsRequestPartition {
+                    partition_index: *partition,
+                    start_offset: *offset,
+                });
+        }
+        let topic = |(topic_name, partitions)| AlterShareGroupOffsetsRequestTopic {
+            topic_name,
+            partitions,
+        };
+        let request = AlterShareGroupOffsetsRequest {
+            group_id: &group.name,
+            topics: topics.into_iter().map(topic).collect(),
+        };
+        self.at_group(group, |client| {
+            let answer = client.send(&request)?;
+            let response: AlterShareGroupOffsetsResponse<'_> = answer.read()?;
+            let what = || format!("moving the offsets of the group {}", group.name);
+            check_with(response.error_code, response.error_message, what)?;
+            let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
+            partitions.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        })
+    }
+}

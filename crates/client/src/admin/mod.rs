@@ -1,0 +1,15 @@
+//! The reads and changes that the command line and the console share. Nothing here prints.
+
+pub mod group_kinds;
+pub mod groups;
+pub mod health;
+pub mod letters;
+pub mod members;
+mod originals;
+pub mod reassignments;
+pub mod redrive;
+pub mod redriven;
+pub mod roster;
+pub mod settings;
+pub mod sizes;
+pub mod tiers;

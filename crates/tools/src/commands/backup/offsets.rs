@@ -1,0 +1,48 @@
+//! Reads the offsets of all groups for a backup.
+
+use std::collections::BTreeMap;
+
+use ringlog_client::Cluster;
+use ringlog_client::leaders::Topic;
+use ringlog_client::routes::leaderless;
+
+use super::manifest::SavedGroup;
+use crate::commands::CommandError;
+use crate::metadata::topic_name::CONSUMER_OFFSETS;
+
+/// The offsets of all groups, by topic. Fails if a coordinator is missing, because its groups would be left out unnoticed.
+pub(super) fn of_groups(
+    cluster: &mut Cluster,
+    topics: &[Topic],
+) -> Result<BTreeMap<String, BTreeMap<String, SavedGroup>>, CommandError> {
+    let offsets = topics.iter().find(|it| it.name == CONSUMER_OFFSETS);
+    let groups = cluster.retry(|cluster| {
+        cluster.forget_absences();
+        cluster.refresh(offsets.as_slice())?;
+        let groups = cluster.list_groups()?;
+        let is_led = |topic, index| {
+            cluster
+                .leader(topic, index)
+                .is_some_and(|it| cluster.is_up(it))
+        };
+        match offsets.and_then(|topic| topic.partitions.iter().find(|it| !is_led(topic, it.index)))
+        {
+            Some(partition) => Err(leaderless(CONSUMER_OFFSETS, partition.index)),
+            None => Ok(groups),
+        }
+    })?;
+    let mut committed = cluster.committed(&groups)?;
+    let mut by_topic = BTreeMap::<String, BTreeMap<String, SavedGroup>>::new();
+    for group in groups {
+        for ((topic, index), offset) in committed.remove(&group.name).unwrap_or_default() {
+            let saved = by_topic
+                .entry(topic)
+                .or_default()
+                .entry(group.name.clone())
+                .or_default();
+            saved.is_share = group.is_share();
+            saved.offsets.insert(index, offset);
+        }
+    }
+    Ok(by_topic)
+}

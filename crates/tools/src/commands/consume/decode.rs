@@ -1,0 +1,135 @@
+//! `ringlog consume --decode`: keys and values as JSON, by the schemas that they name.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::commands::registry::{Answer, Failure, Registry};
+use crate::io::terminal;
+use crate::limits::INPUT_NOTES_MAX;
+use crate::protocol::records::Record;
+use crate::schemas::wire::{Framed, KEY_HEADER, SchemaName, VALUE_HEADER};
+use crate::schemas::{Schema, Style};
+
+/// The schemas that are kept, and their texts. Beyond either, the cache begins anew.
+const KEPT_MAX: usize = 2000;
+const KEPT_BYTES_MAX: usize = 32 << 20;
+
+/// One key or value as JSON. A few bytes can stand for much more.
+pub(super) const JSON_BYTES_MAX: usize = 64 << 20;
+
+pub(super) struct Decoder {
+    registry: Registry,
+    topic: String,
+    /// For keys and for values, with the reason if the registry has no such schema.
+    kept: BTreeMap<(&'static str, SchemaName), Result<Schema, String>>,
+    kept_bytes: usize,
+    noted: BTreeSet<(&'static str, Option<SchemaName>)>,
+    /// After it, no record counts as decoded or as left out by a filter.
+    failure: Option<Failure>,
+}
+
+/// The key and the value, each with its schema if it has been decoded.
+#[derive(Default)]
+pub(super) struct Decoded(pub [Option<(SchemaName, String)>; 2]);
+
+impl Decoded {
+    /// The record with JSON in the place of its bytes.
+    pub(super) fn shown<'a>(&'a self, record: &Record<'a>) -> Record<'a> {
+        let [key, value] = self.0.each_ref().map(|it| Some(it.as_ref()?.1.as_bytes()));
+        Record {
+            key: key.or(record.key),
+            value: value.or(record.value),
+            ..*record
+        }
+    }
+}
+
+impl Decoder {
+    pub(super) fn new(registry: Registry, topic: &str) -> Decoder {
+        Decoder {
+            registry,
+            topic: topic.to_owned(),
+            kept: BTreeMap::new(),
+            kept_bytes: 0,
+            noted: BTreeSet::new(),
+            failure: None,
+        }
+    }
+
+    /// `place` is the partition and the offset, for a note.
+    pub(super) fn decode(
+        &mut self,
+        record: &Record<'_>,
+        place: Option<(i32, i64)>,
+    ) -> Answer<Decoded> {
+        self.failure.clone().map_or(Ok(()), Err)?;
+        let sides = [
+            ("key", KEY_HEADER, record.key),
+            ("value", VALUE_HEADER, record.value),
+        ];
+        let mut decoded = Decoded::default();
+        for ((side, header, bytes), out) in sides.into_iter().zip(&mut decoded.0) {
+            let Some(bytes) = bytes else { continue };
+            let header = record.headers.iter().filter(|it| it.key == header).last();
+            let framed = Framed::of(bytes, header.and_then(|it| it.value));
+            let json = match &framed {
+                Some(framed) => self.json(side, framed)?,
+                // Most topics have plain keys.
+                None if side == "key" => continue,
+                None => Err("it names no schema".to_owned()),
+            };
+            let name = framed.map(|it| it.schema);
+            match json {
+                Ok(json) => *out = name.map(|name| (name, json)),
+                Err(why)
+                    if self.noted.len() < INPUT_NOTES_MAX && self.noted.insert((side, name)) =>
+                {
+                    let place =
+                        place.map(|(partition, offset)| format!(" at {partition}@{offset}"));
+                    let place = place.unwrap_or_default();
+                    terminal::note(format!(
+                        "A {side}{place} stays as it is, as do others like it: {why}"
+                    ));
+                }
+                Err(_) => {}
+            }
+        }
+        Ok(decoded)
+    }
+
+    /// The inner error concerns only this record.
+    fn json(&mut self, side: &'static str, framed: &Framed<'_>) -> Answer<Result<String, String>> {
+        let name = framed.schema;
+        if !self.kept.contains_key(&(side, name)) {
+            if self.kept.len() >= KEPT_MAX || self.kept_bytes > KEPT_BYTES_MAX {
+                (self.kept, self.kept_bytes) = (BTreeMap::new(), 0);
+            }
+            let stored = self
+                .registry
+                .named(name, Some(&format!("{}-{side}", self.topic)));
+            let schema = match stored.and_then(|it| self.registry.parse(&it)) {
+                Ok((schema, bytes)) => {
+                    self.kept_bytes += bytes;
+                    Ok(schema)
+                }
+                // Only a registry sends a code. Another web server lacks every schema.
+                Err(
+                    Failure::Refused {
+                        status: 403 | 404 | 422,
+                        code: 1..,
+                        why,
+                    }
+                    | Failure::Unusable(why),
+                ) => Err(why),
+                Err(failure) => return Err(self.failure.insert(failure).clone()),
+            };
+            self.kept.insert((side, name), schema);
+        }
+        Ok(match &self.kept[&(side, name)] {
+            Ok(schema) => {
+                let json = schema.decode(framed, Style::Readable, JSON_BYTES_MAX);
+                json.map_err(|why| format!("it does not fit its schema {name}: {why}"))
+            }
+            Err(why) => Err(format!("its schema {name} is not available: {why}")),
+        })
+    }
+}

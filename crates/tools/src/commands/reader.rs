@@ -1,0 +1,325 @@
+//! Reads ranges of a topic's partitions, and follows their leaders. One that is away does not hold up the others.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use ringlog_client::fetch::{Fetch, intact_batches};
+use ringlog_client::leaders::{EARLIEST, Isolation, Topic};
+use ringlog_client::retry::RetryState;
+use ringlog_client::routes::leaderless;
+use ringlog_client::{ClientError, Cluster, check};
+
+use super::CommandError;
+use crate::base::text::count;
+use crate::io::terminal;
+use crate::limits::STORED_INFLATED_BYTES_MAX;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::FetchResponse;
+use crate::protocol::messages::fetch::AbortedTransaction;
+use crate::protocol::records::search::next_match;
+use crate::protocol::records::{BatchHeader, BatchView, Record};
+
+/// How long a round waits for new records, divided between the nodes.
+const WAIT_MS: i32 = 500;
+
+/// The end of a range that has none.
+pub(super) const ENDLESS: i64 = i64::MAX;
+
+/// A batch with records, and the offsets of it that are wanted.
+pub(super) struct Piece<'a> {
+    pub partition: i32,
+    pub batch: &'a BatchView<'a>,
+    pub wanted: Range<i64>,
+}
+
+impl Piece<'_> {
+    /// Calls `visit` for each wanted record that matches, until it returns false. Then returns the offset after that record.
+    pub(super) fn each_record(
+        &self,
+        matches: &dyn Fn(&Record<'_>) -> bool,
+        mut visit: impl FnMut(&Record<'_>) -> bool,
+    ) -> Result<Option<i64>, CommandError> {
+        let unreadable = |why: &dyn ToString| {
+            let (partition, at, why) = (
+                self.partition,
+                self.batch.header().base_offset,
+                why.to_string(),
+            );
+            CommandError::Usage(format!("cannot read the batch {partition}/{at}: {why}"))
+        };
+        let inflated = self.batch.inflate(STORED_INFLATED_BYTES_MAX);
+        let inflated = inflated.map_err(|why| unreadable(&why))?;
+        let mut records = self.batch.records(&inflated);
+        while let Some(record) = next_match(self.batch, &mut records, &self.wanted, matches, &mut 0)
+            .map_err(|why| unreadable(&why))?
+        {
+            if !visit(&record) {
+                return Ok(Some(self.batch.offset_of(&record).get() + 1));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Takes a piece. It may end the round with the offset at which its partition goes on.
+pub(super) type Visit<'a> = dyn FnMut(Piece<'_>) -> Result<Option<i64>, CommandError> + 'a;
+
+pub(super) struct Reader {
+    pub topic: Topic,
+    /// The offsets that are left in each partition.
+    pub unread: BTreeMap<i32, Range<i64>>,
+    /// The partitions in which the last round has passed over deleted records.
+    pub skipped: Vec<i32>,
+    isolation: Isolation,
+    failures: RetryState,
+    rounds: usize,
+}
+
+/// What a round has met.
+#[derive(Default)]
+struct Round {
+    has_moved: bool,
+    is_stopped: bool,
+    failure: Option<ClientError>,
+    /// The partitions whose next offset the leader lacks.
+    out_of_range: Vec<(i32, ClientError)>,
+}
+
+impl Reader {
+    pub(super) fn new(
+        topic: Topic,
+        unread: BTreeMap<i32, Range<i64>>,
+        isolation: Isolation,
+    ) -> Reader {
+        Reader {
+            topic,
+            unread,
+            skipped: Vec::new(),
+            isolation,
+            failures: RetryState::default(),
+            rounds: 0,
+        }
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.unread.values().all(Range::is_empty)
+    }
+
+    /// The number of offsets that are left.
+    pub(super) fn left(&self) -> u64 {
+        let lengths = self.unread.values().filter(|it| !it.is_empty());
+        lengths
+            .map(|it| it.end.abs_diff(it.start))
+            .fold(0, u64::saturating_add)
+    }
+
+    /// Fetches once from each leader.
+    pub(super) fn round(
+        &mut self,
+        cluster: &mut Cluster,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), CommandError> {
+        self.skipped.clear();
+        let (mut round, mut by_leader) = (Round::default(), BTreeMap::<_, Vec<_>>::new());
+        for (&index, unread) in self.unread.iter().filter(|it| !it.1.is_empty()) {
+            match cluster.leader(&self.topic, index) {
+                Some(leader) => by_leader
+                    .entry(leader)
+                    .or_default()
+                    .push((index, unread.start)),
+                None => round.failure = Some(leaderless(&self.topic.name, index)),
+            }
+        }
+        let is_endless = self.unread.values().any(|it| it.end == ENDLESS);
+        let fetch = Fetch {
+            wait_ms: WAIT_MS / by_leader.len().max(1) as i32,
+            isolation: self.isolation,
+            ..Fetch::AT_ONCE
+        };
+        for (leader, mut from) in by_leader {
+            // A busy partition would otherwise fill every answer.
+            let first = if is_endless {
+                self.rounds % from.len()
+            } else {
+                0
+            };
+            from.rotate_left(first);
+            match cluster
+                .owner(leader, false)
+                .and_then(|it| fetch.send(it, &self.topic, &from))
+            {
+                Ok(answer) => self.take(cluster, &answer.read()?, &mut round, visit)?,
+                Err(error) if cluster.is_retriable(&error) => round.failure = Some(error),
+                Err(error) => return Err(error.into()),
+            }
+            if round.is_stopped {
+                return Ok(());
+            }
+        }
+        self.rounds += 1;
+        self.skip_deleted(cluster, &mut round)?;
+        if !round.has_moved && !is_endless && !self.is_done() {
+            round.failure.get_or_insert_with(|| {
+                ClientError::not_yet(
+                    format!("reading {} to its end", self.topic.name),
+                    "its leaders send no more records",
+                )
+            });
+        }
+        match round.failure {
+            None => self.failures = RetryState::default(),
+            Some(error) => {
+                if !round.has_moved {
+                    cluster.back_off(&mut self.failures, error)?;
+                }
+                cluster.refresh(&[&self.topic])?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take(
+        &mut self,
+        cluster: &Cluster,
+        response: &FetchResponse<'_>,
+        round: &mut Round,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), CommandError> {
+        check(response.error_code, || "reading records".to_owned())?;
+        for part in response.responses.iter().flat_map(|it| &it.partitions) {
+            let partition = part.partition_index;
+            match check(part.error_code, || format!("reading partition {partition}")) {
+                Ok(()) => {}
+                Err(error) if error.is(ErrorCode::OffsetOutOfRange) => {
+                    round.out_of_range.push((partition, error))
+                }
+                Err(error) if cluster.is_retriable_at_leader(&error) => round.failure = Some(error),
+                Err(error) => return Err(error.into()),
+            }
+            let Some(unread) = self.unread.get_mut(&partition) else {
+                continue;
+            };
+            let mut aborted =
+                Aborted::new(part.aborted_transactions.as_deref().unwrap_or_default());
+            for batch in intact_batches(partition, part.records.as_ref())? {
+                let (header, wanted) = (*batch.header(), unread.clone());
+                let has_wanted = header.base_offset.get() < wanted.end
+                    && wanted.start < header.next_offset().get();
+                if aborted.spares(&header) && has_wanted {
+                    let piece = Piece {
+                        partition,
+                        batch: &batch,
+                        wanted,
+                    };
+                    if let Some(next) = visit(piece)? {
+                        (unread.start, round.is_stopped) = (next, true);
+                        return Ok(());
+                    }
+                }
+                let next = header.next_offset().get().min(unread.end);
+                round.has_moved |= next > unread.start;
+                unread.start = next.max(unread.start);
+            }
+        }
+        Ok(())
+    }
+
+    /// Goes on at the start of each partition whose next records were deleted meanwhile.
+    fn skip_deleted(
+        &mut self,
+        cluster: &mut Cluster,
+        round: &mut Round,
+    ) -> Result<(), CommandError> {
+        if round.out_of_range.is_empty() {
+            return Ok(());
+        }
+        let starts = cluster.offsets([&self.topic], EARLIEST)?;
+        for (index, error) in round.out_of_range.drain(..) {
+            let (name, unread) = (&self.topic.name, self.unread.get_mut(&index));
+            let Some((start, unread)) = starts.get(&(name.clone(), index)).zip(unread) else {
+                round.failure = Some(leaderless(name, index));
+                continue;
+            };
+            // Otherwise an unclean election has removed the end of the log.
+            if *start <= unread.start {
+                return Err(error.into());
+            }
+            let next = unread.end.min(*start);
+            let lost = count(next.abs_diff(unread.start));
+            terminal::note(format!(
+                "{name}-{index}: {lost} records from offset {} on were deleted before they were read.",
+                unread.start
+            ));
+            (unread.start, round.has_moved) = (next, true);
+            self.skipped.push(index);
+        }
+        Ok(())
+    }
+}
+
+/// The aborted transactions in the batches of one answer.
+struct Aborted {
+    /// The first offset and the producer of those that have not begun, the earliest at the end.
+    ahead: Vec<(i64, i64)>,
+    open: BTreeSet<i64>,
+}
+
+impl Aborted {
+    fn new(told: &[AbortedTransaction]) -> Aborted {
+        let mut ahead = Vec::from_iter(told.iter().map(|it| (it.first_offset, it.producer_id)));
+        ahead.sort_unstable_by(|a, b| b.cmp(a));
+        Aborted {
+            ahead,
+            open: BTreeSet::new(),
+        }
+    }
+
+    /// Passes the next batch. True if it has records that count.
+    fn spares(&mut self, header: &BatchHeader) -> bool {
+        while let Some((_, producer)) = self.ahead.pop_if(|it| it.0 <= header.last_offset().get()) {
+            self.open.insert(producer);
+        }
+        let producer = header.producer_id.get();
+        if header.attributes.is_control() {
+            self.open.remove(&producer);
+            return false;
+        }
+        !(header.attributes.is_transactional() && self.open.contains(&producer))
+    }
+}
+
+#[test]
+fn a_producer_counts_again_after_its_abort() {
+    use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
+    use crate::protocol::records::BatchBuilder;
+    let told = [(7, 4), (7, 1)].map(|(producer_id, first_offset)| AbortedTransaction {
+        producer_id,
+        first_offset,
+    });
+    let mut aborted = Aborted::new(&told);
+    // The producer, whether the batch is a marker, and whether it counts.
+    let log = [
+        (7, true, false),
+        (7, false, false),
+        (8, false, true),
+        (7, true, false),
+        (7, false, false),
+        (7, true, false),
+        (7, false, true),
+    ];
+    for (offset, (producer, is_marker, counts)) in (0..).zip(log) {
+        let batch = BatchBuilder::new()
+            .base_offset(Offset(offset))
+            .transactional();
+        let mut batch = batch.producer(ProducerId(producer), ProducerEpoch(0), 0);
+        batch.push(TimestampMs(0), None, None, &[]);
+        let batch = if is_marker { batch.control() } else { batch }
+            .build()
+            .unwrap();
+        assert_eq!(
+            aborted.spares(&BatchHeader::parse(&batch).unwrap()),
+            counts,
+            "{offset}"
+        );
+    }
+}

@@ -1,0 +1,274 @@
+//! The way to a registry: its addresses, its login and its TLS, with the names of Confluent's clients.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use ringlog_http::client::{Bytes, HttpError, Limits, Request, Response, Uri, header};
+use ringlog_http::provider;
+use ringlog_security::tls;
+
+use crate::admin::authorization;
+use crate::metadata::config::librdkafka::{self, Named};
+use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
+use crate::metadata::config::{PeerSecurity, PeerTls, client_security};
+use crate::net::settings::{self, Given, Variables, client};
+
+const DEFAULT_PORT: u16 = 8081;
+const PREFIX: &str = "schema.registry.";
+const STORES: [&[&str]; 2] = [
+    &["ssl.truststore.", "ssl.ca."],
+    &["ssl.keystore.", "ssl.certificate.", "ssl.key."],
+];
+
+type Sender = dyn Fn(Request<Bytes>, Limits) -> Result<Response<Bytes>, HttpError> + Sync;
+
+/// `USER:PASSWORD`.
+type Account = Vec<u8>;
+
+/// One address of a registry.
+pub(super) struct Door {
+    /// Without the password, and without a slash at its end.
+    pub url: String,
+    pub has_login: bool,
+    pub send: Box<Sender>,
+}
+
+#[derive(Clone)]
+enum Login {
+    Header(String),
+    /// That of the brokers, whose token may change.
+    Inherited(Box<PeerSecurity>),
+}
+
+/// The addresses in `urls`, or else in the file, or else on the host of the first server.
+pub(super) fn doors(
+    urls: Option<&str>,
+    file: Option<&Path>,
+    servers: &str,
+) -> Result<Vec<Door>, String> {
+    let named = file.map(read).transpose()?.unwrap_or_default();
+    let urls = urls.or(named.get("schema.registry.url").map(String::as_str));
+    let login = login(&named, file)?;
+    if urls.is_none() && matches!(&login, Some(Login::Inherited(it)) if it.tls.is_some()) {
+        return Err("the credentials for the brokers would reach the registry without TLS: name its https:// address with --registry URL or schema.registry.url".into());
+    }
+    let first = servers.split(',').next().unwrap_or_default().trim();
+    let host = first.rsplit_once(':').map_or(first, |it| it.0);
+    let mut doors = Vec::new();
+    for (url, account) in split(urls.unwrap_or(&format!("{host}:{DEFAULT_PORT}")))? {
+        let login = account.map(|it| basic(&it)).or(login.clone());
+        let tls = match url.starts_with("https") {
+            true => Some(Arc::new(tls::client_config(&encryption(&named, file)?)?)),
+            false => None,
+        };
+        let has_login = login.is_some();
+        let send = move |mut request: Request<Bytes>, limits| {
+            let value = login.as_ref().and_then(|it| match it {
+                Login::Header(value) => Some(value.clone()),
+                Login::Inherited(security) => authorization(security),
+            });
+            if let Some(value) = value {
+                let headers = request.headers_mut();
+                headers.insert(
+                    header::AUTHORIZATION,
+                    value.parse().map_err(HttpError::invalid)?,
+                );
+            }
+            ringlog_http::client::request(request, tls.clone(), limits)
+        };
+        doors.push(Door {
+            url,
+            has_login,
+            send: Box::new(send),
+        });
+    }
+    Ok(doors)
+}
+
+/// The settings of the file that concern a registry, with the values from `config.providers`.
+fn read(file: &Path) -> Result<Named, String> {
+    let failed = |why| format!("--command-config {why}");
+    let text = settings::read_text(file).map_err(|it| failed(format!("{}: {it}", file.display())));
+    let given = settings::written(file, &librdkafka::as_properties(&text?.text));
+    let (mut given, mut named) = (given.map_err(failed)?, Named::new());
+    let starts = [PREFIX, "basic.auth.", "bearer.auth.", "ssl."];
+    let is_wanted = |it: &mut Given| starts.iter().any(|start| it.name.starts_with(start));
+    let wanted = Vec::from_iter(given.extract_if(.., is_wanted));
+    given.retain(|it| it.name.starts_with("config.providers"));
+    for Given { place, name, value } in wanted {
+        // Providers fill in only the settings of brokers, so each value takes the place of a password.
+        const STAND_IN: &str = "ssl.key.password";
+        given.push(Given {
+            place,
+            name: STAND_IN.to_owned(),
+            value,
+        });
+        let provided = settings::provide(&mut given, &Variables::of_process());
+        provided.map_err(|all| failed(all.join("; ").replace(STAND_IN, &name)))?;
+        named.extend(given.pop().map(|it| (name, it.value.trim().to_owned())));
+    }
+    // An empty algorithm turns the check of the host off.
+    named.retain(|name, value| !value.is_empty() || name.ends_with(".algorithm"));
+    Ok(named)
+}
+
+fn login(named: &Named, file: Option<&Path>) -> Result<Option<Login>, String> {
+    let get = |name: &str| named.get(&format!("{PREFIX}{name}")).or(named.get(name));
+    let inherits = |name| get(name).is_some_and(|it| it.to_uppercase().ends_with("_INHERIT"));
+    let sources = [
+        "basic.auth.credentials.source",
+        "bearer.auth.credentials.source",
+    ];
+    if let Some((source, file)) = sources.into_iter().find(|it| inherits(it)).zip(file) {
+        let security = of_brokers(file)?;
+        provider::await_token(&security)?;
+        if authorization(&security).is_none() {
+            return Err(format!(
+                "{source} asks for the credentials for the brokers, but {} has no password or token for them: set basic.auth.user.info instead",
+                file.display()
+            ));
+        }
+        return Ok(Some(Login::Inherited(Box::new(security))));
+    }
+    let token = get("bearer.auth.token").map(|it| Login::Header(format!("Bearer {it}")));
+    Ok(get("basic.auth.user.info")
+        .map(|it| basic(it.as_bytes()))
+        .or(token))
+}
+
+/// A command that connects to the brokers prints the warnings itself.
+fn of_brokers(file: &Path) -> Result<PeerSecurity, String> {
+    let read = client::read(file, &Variables::of_process());
+    Ok(read.map_err(|why| format!("--command-config {why}"))?.0)
+}
+
+fn basic(account: &[u8]) -> Login {
+    Login::Header(format!("Basic {}", BASE64_STANDARD.encode(account)))
+}
+
+/// The settings `schema.registry.ssl.*`, and `ssl.*` for the rest.
+fn encryption(all: &Named, file: Option<&Path>) -> Result<PeerTls, String> {
+    let own = all
+        .iter()
+        .filter_map(|(name, value)| Some((name.strip_prefix(PREFIX)?.to_owned(), value.clone())));
+    let own: Named = own.filter(|it| it.0.starts_with("ssl.")).collect();
+    if let Some(file) = file.filter(|_| own.is_empty())
+        && let Some(tls) = of_brokers(file)?.tls
+    {
+        return Ok(tls);
+    }
+    let mut named = all.clone();
+    // The type or the password of another store would not fit.
+    for store in STORES {
+        let is_part = |name: &String| store.iter().any(|it| name.starts_with(it));
+        if own.keys().any(is_part) {
+            named.retain(|name, _| !is_part(name));
+        }
+    }
+    named.extend(own);
+    librdkafka::translate(&mut named)?;
+    for (name, javas) in librdkafka::FILES {
+        if let Some(path) = named
+            .get(name)
+            .filter(|_| !named.contains_key("ssl.keystore.location"))
+        {
+            let pem = settings::read_text(path)
+                .map_err(|why| format!("{name}: cannot read {path}: {why}"))?;
+            named.entry(javas.to_owned()).or_insert(pem.text);
+        }
+    }
+    if !named.contains_key("ssl.truststore.certificates") {
+        let location = named.entry("ssl.truststore.location".into());
+        location.or_insert(SYSTEM_AUTHORITIES.into());
+    }
+    named.insert("security.protocol".into(), "SSL".into());
+    let security = client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1))))?;
+    security
+        .tls
+        .ok_or_else(|| "the settings for TLS are missing".to_owned())
+}
+
+/// Each URL of a list, and its account. People write any character there, so no error repeats the text.
+fn split(list: &str) -> Result<Vec<(String, Option<Account>)>, String> {
+    let mut urls: Vec<String> = Vec::new();
+    let pieces = Vec::from_iter(list.split(','));
+    for (at, piece) in pieces.iter().copied().enumerate() {
+        let mut before_next_url = pieces[at..].iter().take_while(|it| !it.contains("://"));
+        match urls.last_mut() {
+            Some(last) if before_next_url.any(|it| it.contains('@')) => {
+                *last += &format!(",{piece}")
+            }
+            _ if piece.trim().is_empty() => {}
+            _ => urls.push(piece.to_owned()),
+        }
+    }
+    let one = |url: &String| {
+        let (scheme, rest) = url.trim().split_once("://").unwrap_or(("http", url.trim()));
+        let (account, place) = rest
+            .rsplit_once('@')
+            .map_or((None, rest), |it| (Some(it.0), it.1));
+        let url = format!(
+            "{}://{}",
+            scheme.to_lowercase(),
+            place.trim_end_matches('/')
+        );
+        let uri: Uri = url.parse().ok()?;
+        let is_web = matches!(uri.scheme_str()?, "http" | "https") && !url.contains(['?', '#']);
+        let is_whole = uri.port().is_some() || uri.authority()?.as_str() == uri.host()?;
+        (is_web && is_whole).then(|| (url, account.map(unescaped)))
+    };
+    let all: Option<Vec<_>> = urls.iter().map(one).collect();
+    let why = "the address of the registry is no URL: write it like http://HOST:8081";
+    all.filter(|it| !it.is_empty())
+        .ok_or_else(|| why.to_owned())
+}
+
+fn unescaped(text: &str) -> Vec<u8> {
+    let mut parts = text.split('%');
+    let mut bytes = Vec::from(parts.next().unwrap_or_default());
+    for part in parts {
+        let digits = part.get(..2).filter(|it| !it.starts_with('+'));
+        match digits.and_then(|it| u8::from_str_radix(it, 16).ok()) {
+            Some(byte) => bytes.extend([byte].into_iter().chain(part.bytes().skip(2))),
+            None => bytes.extend(format!("%{part}").bytes()),
+        }
+    }
+    bytes
+}
+
+/// A URL that is shown has no account, and stays the same.
+#[cfg(any(test, fuzzing))]
+pub(in crate::commands) fn fuzz_urls([list]: [&str; 1]) -> bool {
+    let Ok(urls) = split(list) else { return false };
+    for (url, _) in urls.into_iter().filter(|it| !it.0.contains(',')) {
+        assert_eq!(split(&url), Ok(vec![(url, None)]));
+    }
+    true
+}
+
+#[test]
+fn a_password_never_stays_in_a_url() {
+    let url = |url: &str, account: Option<&str>| (url.to_owned(), account.map(Vec::from));
+    assert_eq!(
+        split("HTTPS://ann:1,/@%40%z@a/sr/, http://[::1]:8081,").unwrap(),
+        [
+            url("https://a/sr", Some("ann:1,/@@%z")),
+            url("http://[::1]:8081", None)
+        ]
+    );
+    assert_eq!(
+        split("a:1,b:2").unwrap(),
+        [url("http://a:1", None), url("http://b:2", None)]
+    );
+    for wrong in [
+        "",
+        "ftp://a",
+        "http://ann:secret",
+        "http://a b",
+        "http://a?b",
+    ] {
+        assert!(split(wrong).is_err(), "{wrong}");
+    }
+}

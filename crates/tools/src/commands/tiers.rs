@@ -1,0 +1,131 @@
+//! The state of tiered storage, for `ringlog status` and for plans that delete records.
+
+use std::collections::BTreeMap;
+
+use ringlog_client::admin::reassignments::adding;
+use ringlog_client::admin::settings::{Resource, describe_visible};
+use ringlog_client::admin::tiers::{ENABLE, figure, is_tiered};
+use ringlog_client::leaders::{COPIES_FAIL, Isolation, Partition, Topic, offsets};
+use ringlog_client::values::some;
+use ringlog_client::{ClientError, Cluster};
+
+use super::{CommandError, operate};
+use crate::base::{Offset, PartitionIndex, TopicPartition};
+use crate::metadata::topic_name::REMOTE_LOG_METADATA;
+use crate::protocol::ErrorCode;
+
+/// True if each broker that is up says that it has a store.
+pub(super) fn has_store(cluster: &mut Cluster) -> Result<bool, CommandError> {
+    let names = ["remote.log.storage.system.enable", "ringlog.remote.url"];
+    let nodes = Vec::from_iter(cluster.nodes().into_iter().filter(|it| cluster.is_up(*it)));
+    for node in nodes {
+        let settings = describe_visible(cluster, &[Resource::Node(node)], Some(&names))?;
+        let mut settings = settings.iter().flatten().flatten();
+        if settings.all(|it| matches!(it.value.as_deref(), None | Some("" | "false"))) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// The size of each finished remote segment of a topic. This reads `__remote_log_metadata`, because the leader of an untiered topic
+/// gives the same answer whether it has no remote segments or has not learned of them yet.
+pub(super) fn segment_sizes(
+    cluster: &mut Cluster,
+    topic: &Topic,
+) -> Result<Vec<u64>, CommandError> {
+    let index = match cluster.topic(REMOTE_LOG_METADATA) {
+        // Brokers delete only the finished segments that this topic lists.
+        Err(ClientError::Unknown { .. }) => return Ok(Vec::new()),
+        index => index?,
+    };
+    let catalog = operate::reindex::read_index(cluster, &index)?;
+    let segments = topic.partitions.iter().flat_map(|it| {
+        let id = TopicPartition {
+            topic: topic.id,
+            partition: PartitionIndex(it.index),
+        };
+        catalog.of(id).reaching(Offset::ZERO)
+    });
+    Ok(segments.map(|it| u64::from(it.size_bytes)).collect())
+}
+
+/// The problems of tiered storage, as sentences.
+pub(super) fn trouble(cluster: &mut Cluster, topics: &[Topic]) -> Vec<String> {
+    let all = [
+        store_failures(cluster, topics),
+        index_shortage(cluster, topics),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+/// A sentence if `__remote_log_metadata` survives fewer failures than a topic whose records it describes.
+fn index_shortage(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
+    let index = topics.iter().find(|it| it.name == REMOTE_LOG_METADATA)?;
+    let fewest = index.partitions.iter().map(|it| it.replicas.len()).min()?;
+    let has_more = |topic: &&Topic| topic.partitions.iter().any(|it| it.replicas.len() > fewest);
+    let larger = Vec::from_iter(topics.iter().filter(|it| !it.is_internal).filter(has_more));
+    if larger.is_empty() {
+        return None;
+    }
+    let resources = Vec::from_iter(larger.iter().map(|it| Resource::Topic(&it.name)));
+    let settings = describe_visible(cluster, &resources, Some(&[ENABLE])).ok()?;
+    let tiered = larger.into_iter().zip(settings);
+    let tiered = tiered.filter(|it| it.1.as_deref().is_some_and(is_tiered));
+    // During a move, a partition has both its old and its new replicas.
+    let adding = adding(cluster).unwrap_or_default();
+    let replicas = |topic: &Topic, partition: &Partition| {
+        let added = adding.get(&(topic.name.clone(), partition.index));
+        partition
+            .replicas
+            .len()
+            .saturating_sub(added.map_or(0, Vec::len))
+    };
+    let counts = tiered.flat_map(|(topic, _)| {
+        topic
+            .partitions
+            .iter()
+            .map(move |it| (replicas(topic, it), &topic.name))
+    });
+    let (most, name) = counts.max().filter(|it| it.0 > fewest)?;
+    Some(format!(
+        "{REMOTE_LOG_METADATA} has {}, but the tiered topic {name} has {most}: run `ringlog cluster replicas {REMOTE_LOG_METADATA} {most} --yes`",
+        some(fewest, "replica")
+    ))
+}
+
+/// A sentence if leaders cannot use their store. Each is asked once: the rest of the status says more about one that refuses.
+fn store_failures(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
+    let has_list = topics.iter().any(|it| it.name == REMOTE_LOG_METADATA);
+    if !has_list && !has_store(cluster).ok()? {
+        return None;
+    }
+    let mut led = BTreeMap::<i32, Vec<(&str, i32)>>::new();
+    for topic in topics {
+        for it in &topic.partitions {
+            led.entry(it.leader)
+                .or_default()
+                .push((&topic.name, it.index));
+        }
+    }
+    led.retain(|leader, _| cluster.is_up(*leader));
+    let ask = |(leader, partitions): (i32, Vec<_>)| {
+        let (client, wanted) = (
+            cluster.reach(leader, true).ok()?,
+            (COPIES_FAIL, Isolation::Uncommitted),
+        );
+        offsets(client, &partitions, wanted, &mut |_, error| {
+            error != ErrorCode::None
+        })
+        .ok()
+    };
+    let answers = led.into_iter().filter_map(ask).flatten();
+    let failing = answers.filter(|it| figure(it.1) == Some(1)).count();
+    let why = || {
+        format!(
+            "remote storage fails for {}, see the brokers' logs",
+            some(failing, "partition")
+        )
+    };
+    (failing > 0).then(why)
+}

@@ -1,0 +1,405 @@
+//! `ringlog topic`.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use clap::{Args, Subcommand};
+use ringlog_client::Cluster;
+use ringlog_client::admin::groups::{Group, lag, lags_by_topic};
+use ringlog_client::admin::settings::{Resource, Setting, describe_visible, overrides};
+use ringlog_client::admin::tiers::{ENABLE, is_tiered};
+use ringlog_client::leaders::{EARLIEST, Place, Topic};
+use ringlog_client::offsets::{Offsets, places, records, unknown_ends};
+use ringlog_client::topics::{create, delete_before, grow, remove};
+use ringlog_client::values::Position;
+
+use super::table::{Cell, Table};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs, expiry, name_before_command};
+use crate::io::terminal;
+use crate::metadata::topic_name::REMOTE_LOG_METADATA;
+use crate::protocol::ErrorCode;
+
+#[derive(Clone, Debug, Args)]
+pub struct TopicArgs {
+    #[command(flatten)]
+    server: ServerArgs,
+    /// Describe this topic instead of listing all topics.
+    name: Option<String>,
+    #[command(subcommand)]
+    command: Option<TopicCommand>,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+enum TopicCommand {
+    /// List all topics (the default).
+    List,
+    /// Describe a topic. Same as `ringlog topic NAME`.
+    Describe { name: String },
+    /// Create a topic.
+    Create {
+        name: String,
+        /// The number of partitions [default: the broker's num.partitions].
+        #[arg(short, long, value_name = "N", default_value_t = -1, hide_default_value = true)]
+        partitions: i32,
+        /// The replication factor [default: the broker's default.replication.factor].
+        #[arg(short, long, value_name = "N", default_value_t = -1, hide_default_value = true)]
+        replicas: i16,
+        /// Topic settings, such as retention=3d or cleanup.policy=compact.
+        #[arg(value_name = "NAME=VALUE")]
+        settings: Vec<String>,
+    },
+    /// Change the settings of a topic. NAME= restores the default.
+    Set {
+        name: String,
+        /// The settings to change, such as retention=7d.
+        #[arg(value_name = "NAME=VALUE", required = true)]
+        settings: Vec<String>,
+        /// Do not ask for confirmation before a change that deletes records. The command asks only in a terminal.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Increase the number of partitions of a topic to the given total.
+    Grow { name: String, partitions: i32 },
+    /// Delete the oldest records of a topic.
+    Trim(Trim),
+    /// Delete a topic and its records.
+    Delete {
+        name: String,
+        /// Apply the change. Without --yes, the command only prints its plan.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Clone, Debug, Args)]
+struct Trim {
+    name: String,
+    /// Trim only these partitions.
+    #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
+    partition: Vec<i32>,
+    /// Delete the records before this offset or time, such as 2h-ago or latest.
+    #[arg(long, value_parser = Position::parse, required_unless_present = "by")]
+    before: Option<Position>,
+    /// Advance the start of each partition by this number of offsets.
+    #[arg(long, visible_alias = "shift-by", value_name = "N", value_parser = clap::value_parser!(i64).range(0..), conflicts_with = "before")]
+    by: Option<i64>,
+    /// Apply the change. Without --yes, the command only prints its plan.
+    #[arg(long)]
+    yes: bool,
+}
+
+pub fn run(args: &TopicArgs) -> Result<ExitCode, CommandError> {
+    let server = &args.server;
+    server.on_cluster(|cluster| match (&args.command, &args.name) {
+        (None, None) => all(server, cluster),
+        (None, Some(name)) => one(server, cluster, name),
+        (Some(command), None) => perform(server, cluster, command),
+        (Some(_), Some(name)) => Err(name_before_command(name)),
+    })
+}
+
+fn perform(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    command: &TopicCommand,
+) -> Result<ExitCode, CommandError> {
+    let name = match command {
+        TopicCommand::List => return all(server, cluster),
+        TopicCommand::Describe { name } => name,
+        TopicCommand::Create {
+            name,
+            partitions,
+            replicas,
+            settings,
+        } => {
+            create(cluster, name, *partitions, *replicas, settings)?;
+            match cluster.await_partitions(name, *partitions) {
+                Err(error) if error.is(ErrorCode::TopicAuthorizationFailed) => {
+                    terminal::note(format!("Created {name}. You may not describe it."));
+                    return Ok(ExitCode::SUCCESS);
+                }
+                shown => shown?,
+            }
+            name
+        }
+        TopicCommand::Set {
+            name,
+            settings,
+            yes,
+        } => {
+            return expiry::set(server, cluster, Resource::Topic(name), settings, *yes);
+        }
+        TopicCommand::Grow { name, partitions } => {
+            grow(cluster, name, *partitions)?;
+            cluster.await_partitions(name, *partitions)?;
+            name
+        }
+        TopicCommand::Trim(asked) => return trim(server, cluster, asked),
+        TopicCommand::Delete { name, yes } => return delete(server, cluster, name, *yes),
+    };
+    one(server, cluster, name)
+}
+
+/// They come last, so that the tables of topics without tiers lack them.
+const REMOTE_COLUMNS: [&str; 2] = ["remote_size", "copy_lag"];
+
+fn cells(bytes: [Option<u64>; 2]) -> [Cell; 2] {
+    bytes.map(|it| it.map_or(Cell::None, Cell::Bytes))
+}
+
+fn all(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
+    let topics = cluster.topics()?;
+    let mut topics: Vec<_> = topics.into_iter().filter(|it| !it.is_internal).collect();
+    let [starts, ends] = cluster.extents(&mut topics)?;
+    unknown_ends(&topics, &ends)
+        .into_iter()
+        .for_each(terminal::note);
+    let sizes = cluster.visible_sizes()?;
+    let settings = shown_settings(cluster, &topics)?;
+    let mut worst = worst_lags(cluster, &ends)?;
+    let is_tiered = |topic: &&Topic| settings.get(&topic.name).is_some_and(|it| is_tiered(it));
+    let remote = cluster.remote_sizes(topics.iter().filter(is_tiered))?;
+    let row = |topic: &Topic| {
+        let [remote_size, copy_lag] = cells(remote.of_topic(topic));
+        vec![
+            Cell::text(&topic.name),
+            Cell::Count(topic.partitions.len() as i64),
+            records(topic, &starts, &ends).map_or(Cell::None, Cell::Count),
+            match sizes.is_empty() {
+                true => Cell::None,
+                false => Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),
+            },
+            (settings.get(&topic.name).and_then(|it| kept_for(it))).unwrap_or(Cell::None),
+            worst.remove(&topic.name).map_or(Cell::None, Cell::Text),
+            remote_size,
+            copy_lag,
+        ]
+    };
+    let rows = topics.iter().map(row).collect();
+    let table = Table {
+        columns: &[
+            "topic",
+            "partitions",
+            "records",
+            "size",
+            "kept_for",
+            "group_lags",
+            REMOTE_COLUMNS[0],
+            REMOTE_COLUMNS[1],
+        ],
+        rows,
+    };
+    server.show(&server.sparse(table, &REMOTE_COLUMNS))
+}
+
+/// The groups that read each topic, with their lag: the three that are furthest behind.
+fn worst_lags(
+    cluster: &mut Cluster,
+    ends: &BTreeMap<Place, i64>,
+) -> Result<BTreeMap<String, String>, CommandError> {
+    let groups = cluster.groups()?;
+    let by_topic = lags_by_topic(&cluster.visible_committed(&groups)?, ends);
+    let shown = by_topic.into_iter().map(|(topic, lags)| {
+        let worst = lags
+            .iter()
+            .take(3)
+            .map(|(lag, group)| format!("{group} ({lag})"));
+        (topic, worst.collect::<Vec<_>>().join(", "))
+    });
+    Ok(shown.collect())
+}
+
+/// The settings that say how long and where each topic keeps its records.
+fn shown_settings(
+    cluster: &mut Cluster,
+    topics: &[Topic],
+) -> Result<BTreeMap<String, Vec<Setting>>, CommandError> {
+    let resources: Vec<_> = topics.iter().map(|it| Resource::Topic(&it.name)).collect();
+    let described = describe_visible(
+        cluster,
+        &resources,
+        Some(&["retention.ms", "cleanup.policy", ENABLE]),
+    )?;
+    let values = topics.iter().zip(described);
+    Ok(values
+        .filter_map(|(topic, settings)| Some((topic.name.clone(), settings?)))
+        .collect())
+}
+
+fn kept_for(settings: &[Setting]) -> Option<Cell> {
+    let value = |name: &str| settings.iter().find(|it| it.name == name)?.value.clone();
+    if value("cleanup.policy").as_deref() == Some("compact") {
+        return Some(Cell::text("compacted"));
+    }
+    Some(match value("retention.ms")?.parse::<i64>().ok()? {
+        -1 => Cell::text("forever"),
+        ms => Cell::Duration(ms),
+    })
+}
+
+fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCode, CommandError> {
+    let mut topic = cluster.topic(name)?;
+    let [starts, ends] = cluster.extents(std::slice::from_mut(&mut topic))?;
+    let sizes = cluster.visible_sizes()?;
+    let settings = shown_settings(cluster, std::slice::from_ref(&topic))?;
+    let remote =
+        cluster.remote_sizes(settings.values().filter(|it| is_tiered(it)).map(|_| &topic))?;
+    let offset = |offsets: &BTreeMap<Place, i64>, place: &Place| {
+        offsets
+            .get(place)
+            .map_or(Cell::None, |offset| Cell::Count(*offset))
+    };
+    let rows = topic.partitions.iter().map(|partition| {
+        let place = (name.to_owned(), partition.index);
+        let [remote_size, copy_lag] = cells(remote.of(&place));
+        vec![
+            Cell::Count(partition.index.into()),
+            match partition.leader {
+                -1 => Cell::text("none: offline"),
+                leader => Cell::Count(leader.into()),
+            },
+            Cell::list(&partition.replicas),
+            Cell::list(&partition.isr),
+            offset(&starts, &place),
+            offset(&ends, &place),
+            sizes
+                .get(&place)
+                .map_or(Cell::None, |bytes| Cell::Bytes(*bytes)),
+            Cell::Nodes(
+                partition
+                    .replicas
+                    .iter()
+                    .copied()
+                    .filter(|it| !cluster.is_up(*it))
+                    .collect(),
+            ),
+            remote_size,
+            copy_lag,
+        ]
+    });
+    let table = Table {
+        columns: &[
+            "partition",
+            "leader",
+            "replicas",
+            "in_sync",
+            "start",
+            "end",
+            "size",
+            "down",
+            REMOTE_COLUMNS[0],
+            REMOTE_COLUMNS[1],
+        ],
+        rows: rows.collect(),
+    };
+    if !server.json {
+        let settings = overrides(cluster, Resource::Topic(name))?;
+        for setting in settings {
+            terminal::print_line(setting.line())?;
+        }
+    }
+    server.show(&server.sparse(server.sparse(table, &REMOTE_COLUMNS), &["down"]))
+}
+
+/// A topic with only these partitions, or with all if none is named.
+pub(super) fn narrow(mut topic: Topic, partitions: &[i32]) -> Result<Topic, CommandError> {
+    if let Some(index) = partitions.iter().find(|it| topic.partition(**it).is_none()) {
+        let (name, last) = (&topic.name, topic.partitions.len().saturating_sub(1));
+        return Err(CommandError::Usage(format!(
+            "{name} has no partition {index}: its last is {last}"
+        )));
+    }
+    topic
+        .partitions
+        .retain(|it| partitions.is_empty() || partitions.contains(&it.index));
+    Ok(topic)
+}
+
+/// Fails unless these offsets have all partitions of a topic.
+pub(super) fn check_led(topic: &Topic, offsets: &Offsets) -> Result<(), CommandError> {
+    match places(topic).find(|it| !offsets.contains_key(it)) {
+        Some((name, index)) => Err(CommandError::Usage(format!(
+            "{name}-{index} has no leader: wait for one, or name the other partitions with --partition"
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn trim(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    asked: &Trim,
+) -> Result<ExitCode, CommandError> {
+    let (name, yes) = (&asked.name, asked.yes);
+    let topic = narrow(cluster.topic(name)?, &asked.partition)?;
+    let starts = cluster.offsets([&topic], EARLIEST)?;
+    let mut wanted = cluster.positions(&topic, asked.before.unwrap_or(Position::Latest))?;
+    check_led(&topic, &starts).and(check_led(&topic, &wanted))?;
+    for (place, offset) in &mut wanted {
+        let shifted = asked.by.map(|by| starts[place].saturating_add(by));
+        *offset = shifted.unwrap_or(*offset).min(*offset).max(starts[place]);
+    }
+    let rows = wanted.iter().map(|(place, offset)| {
+        let start = starts[place];
+        [place.1.into(), start, *offset, offset - start]
+            .map(Cell::Count)
+            .into()
+    });
+    let plan = Table {
+        columns: &["partition", "start", "new_start", "deleted_records"],
+        rows: rows.collect(),
+    };
+    if !server.is_confirmed(yes, &plan)? {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    for ((_, index), offset) in wanted {
+        delete_before(cluster, &topic, index, offset)?;
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn delete(
+    server: &ServerArgs,
+    cluster: &mut Cluster,
+    name: &str,
+    yes: bool,
+) -> Result<ExitCode, CommandError> {
+    let mut topic = cluster.topic(name)?;
+    let [starts, ends] = cluster.extents(std::slice::from_mut(&mut topic))?;
+    let groups = cluster.groups()?;
+    let committed = cluster.visible_committed(&groups)?;
+    let reads = |group: &&Group| {
+        let offsets = committed.get(&group.name);
+        offsets.is_some_and(|offsets| offsets.keys().any(|(topic, _)| topic == name))
+    };
+    let readers: Vec<_> = groups
+        .iter()
+        .filter(reads)
+        .map(|it| it.name.clone())
+        .collect();
+    let uncounted = places(&topic).find(|it| !starts.contains_key(it) || !ends.contains_key(it));
+    if let Some((_, index)) = &uncounted {
+        terminal::note(format!(
+            "Warning: {name}-{index} has no leader that answers. Its records cannot be counted, but they are deleted, too."
+        ));
+    }
+    let plan = Table {
+        columns: &["topic", "partitions", "deleted_records", "read_by_groups"],
+        rows: vec![vec![
+            Cell::text(name),
+            Cell::Count(topic.partitions.len() as i64),
+            uncounted.map_or(Cell::Count(lag(&starts, &ends)), |_| Cell::None),
+            Cell::text(readers.join(", ")),
+        ]],
+    };
+    if name == REMOTE_LOG_METADATA {
+        terminal::note(
+            "Warning: without this topic, no broker finds the records of any topic in remote storage.",
+        );
+    }
+    if !server.is_confirmed(yes, &plan)? {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    remove(cluster, name)?;
+    Ok(ExitCode::SUCCESS)
+}

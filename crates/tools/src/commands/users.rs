@@ -1,0 +1,290 @@
+//! The users of a running cluster, and their rules.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use ringlog_client::{ClientError, Cluster, Entity, check_with};
+
+use super::table::{Cell, Table};
+use super::{CommandError, NOT_CONFIRMED, ServerArgs};
+use crate::access::{ALLOW, ANY, Acl, PREFIXED, names};
+use crate::limits::SCRAM_ITERATIONS_MIN;
+use crate::net::users::{NewUser, salted};
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::alter_user_scram_credentials::{
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, ScramCredentialDeletion,
+    ScramCredentialUpsertion,
+};
+use crate::protocol::messages::create_acls::{AclCreation, CreateAclsRequest, CreateAclsResponse};
+use crate::protocol::messages::delete_acls::{
+    DeleteAclsFilter, DeleteAclsRequest, DeleteAclsResponse,
+};
+use crate::protocol::messages::{
+    DescribeAclsRequest, DescribeAclsResponse, DescribeUserScramCredentialsRequest,
+    DescribeUserScramCredentialsResponse,
+};
+use crate::sasl::Mechanism;
+use crate::sasl::scram::Hash;
+
+/// A user with a password, with rules, or with both.
+#[derive(Default)]
+struct User {
+    hashes: Vec<Hash>,
+    acls: Vec<Acl>,
+}
+
+impl User {
+    fn logins(&self) -> Cell {
+        joined(
+            self.hashes
+                .iter()
+                .map(|it| Mechanism::Scram(*it).to_string()),
+        )
+    }
+}
+
+const COLUMNS: &[&str] = &["user", "logins", "rules"];
+
+/// Adds a user and the rules. Returns true if the password was set. The rules come first: a failure then leaves no user
+/// whose password nobody has seen.
+pub fn add(server: &ServerArgs, user: &NewUser) -> Result<bool, CommandError> {
+    let mut cluster = server.connect()?;
+    let sets_password = user.replaces || !credentials(&mut cluster)?.contains_key(&user.name);
+    if !user.acls.is_empty() {
+        create_acls(&mut cluster, &user.acls)?;
+    }
+    for hash in [Hash::Sha256, Hash::Sha512]
+        .iter()
+        .filter(|_| sets_password)
+    {
+        let (salt, salted_password) = salted(*hash, &user.password.0);
+        let request = AlterUserScramCredentialsRequest {
+            deletions: Vec::new(),
+            upsertions: vec![ScramCredentialUpsertion {
+                name: &user.name,
+                mechanism: hash.code(),
+                iterations: SCRAM_ITERATIONS_MIN,
+                salt: &salt,
+                salted_password: &salted_password,
+            }],
+        };
+        alter(&mut cluster, &request)?;
+    }
+    Ok(sets_password)
+}
+
+pub fn list(server: &ServerArgs) -> Result<ExitCode, CommandError> {
+    server.show(&table(&users(&mut server.connect()?)?))
+}
+
+/// Removes the password and the permissions. Denials stay, because the name may still log in otherwise.
+pub fn remove(server: &ServerArgs, name: &str, yes: bool) -> Result<ExitCode, CommandError> {
+    let mut cluster = server.connect()?;
+    let unknown = || ClientError::Unknown {
+        kind: Entity::Other("user"),
+        name: name.to_owned(),
+        hint: "",
+    };
+    let mut user = users(&mut cluster)?.remove(name).ok_or_else(unknown)?;
+    user.acls.retain(|acl| acl.permission_type == ALLOW);
+    let plan = BTreeMap::from([(name.to_owned(), user)]);
+    if !server.is_confirmed(yes, &table(&plan))? {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    // The rules come first, because they also stop connections that are open.
+    if !plan[name].acls.is_empty() {
+        delete_acls(&mut cluster, &plan[name].acls)?;
+    }
+    for hash in &plan[name].hashes {
+        let mechanism = hash.code();
+        let request = AlterUserScramCredentialsRequest {
+            deletions: vec![ScramCredentialDeletion { name, mechanism }],
+            upsertions: Vec::new(),
+        };
+        alter(&mut cluster, &request)?;
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// A rule in few words, such as `Read Topic orders*`.
+pub fn rule(acl: &Acl) -> String {
+    let denial = if acl.permission_type == ALLOW {
+        ""
+    } else {
+        "Deny "
+    };
+    let operation = names::operation(acl.operation);
+    let (resource, name) = (names::resource(acl.resource_type), &acl.resource_name);
+    let star = if acl.pattern_type == PREFIXED {
+        "*"
+    } else {
+        ""
+    };
+    let rule = format!("{denial}{operation} {resource} {name}{star}");
+    match &*acl.host {
+        "*" => rule,
+        host => format!("{rule} from {host}"),
+    }
+}
+
+fn joined(texts: impl Iterator<Item = String>) -> Cell {
+    let mut texts = Vec::from_iter(texts);
+    texts.sort();
+    match texts.is_empty() {
+        true => Cell::None,
+        false => Cell::Text(texts.join(", ")),
+    }
+}
+
+fn table(users: &BTreeMap<String, User>) -> Table {
+    let row = |(name, user): (&String, &User)| {
+        let rules = joined(user.acls.iter().map(rule));
+        vec![Cell::text(name), user.logins(), rules]
+    };
+    Table {
+        columns: COLUMNS,
+        rows: users.iter().map(row).collect(),
+    }
+}
+
+/// The users with the numbers of their rules. One may have thousands.
+pub(super) fn counted(cluster: &mut Cluster, has_rules: bool) -> Result<Table, ClientError> {
+    let users = match has_rules {
+        true => users(cluster)?,
+        false => credentials(cluster)?,
+    };
+    let row = |(name, user): (String, User)| {
+        let rules = Cell::Count(user.acls.len() as i64);
+        vec![Cell::Text(name), user.logins(), rules]
+    };
+    Ok(Table {
+        columns: COLUMNS,
+        rows: users.into_iter().map(row).collect(),
+    })
+}
+
+fn users(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {
+    let mut users = credentials(cluster)?;
+    for acl in describe_acls(cluster)?.unwrap_or_default() {
+        if let Some(name) = acl.principal.strip_prefix("User:") {
+            users.entry(name.to_owned()).or_default().acls.push(acl);
+        }
+    }
+    Ok(users)
+}
+
+/// All rules, or `None` if the cluster has no authorizer.
+pub(super) fn describe_acls(cluster: &mut Cluster) -> Result<Option<Vec<Acl>>, ClientError> {
+    let request = DescribeAclsRequest {
+        resource_type_filter: ANY,
+        resource_name_filter: None,
+        pattern_type_filter: ANY,
+        principal_filter: None,
+        host_filter: None,
+        operation: ANY,
+        permission_type: ANY,
+    };
+    let answer = cluster.ask(&request)?;
+    let response: DescribeAclsResponse<'_> = answer.read()?;
+    if response.error_code == ErrorCode::SecurityDisabled.code() {
+        return Ok(None);
+    }
+    let what = || "listing the rules".to_owned();
+    check_with(response.error_code, response.error_message, what)?;
+    let mut acls = Vec::new();
+    for resource in &response.resources {
+        for acl in &resource.acls {
+            acls.push(Acl {
+                resource_type: resource.resource_type,
+                resource_name: resource.resource_name.to_owned(),
+                pattern_type: resource.pattern_type,
+                principal: acl.principal.to_owned(),
+                host: acl.host.to_owned(),
+                operation: acl.operation,
+                permission_type: acl.permission_type,
+            });
+        }
+    }
+    Ok(Some(acls))
+}
+
+/// The users with a password.
+fn credentials(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {
+    let request = DescribeUserScramCredentialsRequest { users: None };
+    let answer = cluster.ask(&request)?;
+    let response: DescribeUserScramCredentialsResponse<'_> = answer.read()?;
+    let what = || "listing the users".to_owned();
+    check_with(response.error_code, response.error_message, what)?;
+    let users = response.results.iter().map(|found| {
+        let infos = found.credential_infos.iter();
+        let user = User {
+            hashes: infos.filter_map(|it| Hash::by_code(it.mechanism)).collect(),
+            acls: Vec::new(),
+        };
+        (found.user.to_owned(), user)
+    });
+    Ok(users.collect())
+}
+
+/// Kafka takes only one change of a user in each request.
+fn alter(
+    cluster: &mut Cluster,
+    request: &AlterUserScramCredentialsRequest<'_>,
+) -> Result<(), ClientError> {
+    let answer = cluster.ask(request)?;
+    let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
+    response.results.iter().try_for_each(|it| {
+        let what = || format!("changing the password of {}", it.user);
+        check_with(it.error_code, it.error_message, what)
+    })
+}
+
+pub(super) fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
+    let creations = acls.iter().map(|acl| AclCreation {
+        resource_type: acl.resource_type,
+        resource_name: &acl.resource_name,
+        resource_pattern_type: acl.pattern_type,
+        principal: &acl.principal,
+        host: &acl.host,
+        operation: acl.operation,
+        permission_type: acl.permission_type,
+    });
+    let request = CreateAclsRequest {
+        creations: creations.collect(),
+    };
+    let answer = cluster.ask(&request)?;
+    let response: CreateAclsResponse<'_> = answer.read()?;
+    response.results.iter().zip(acls).try_for_each(|(it, acl)| {
+        let said = match it.error_code == ErrorCode::SecurityDisabled.code() {
+            true => Some("the cluster lets everyone do everything: set authorizer.class.name"),
+            false => it.error_message,
+        };
+        check_with(it.error_code, said, || format!("the rule {}", rule(acl)))
+    })
+}
+
+/// Removes exactly these rules, and none that was added since they were read.
+pub(super) fn delete_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
+    let filters = acls.iter().map(|acl| DeleteAclsFilter {
+        resource_type_filter: acl.resource_type,
+        resource_name_filter: Some(&acl.resource_name),
+        pattern_type_filter: acl.pattern_type,
+        principal_filter: Some(&acl.principal),
+        host_filter: Some(&acl.host),
+        operation: acl.operation,
+        permission_type: acl.permission_type,
+    });
+    let request = DeleteAclsRequest {
+        filters: filters.collect(),
+    };
+    let answer = cluster.ask(&request)?;
+    let response: DeleteAclsResponse<'_> = answer.read()?;
+    for (result, acl) in response.filter_results.iter().zip(acls) {
+        let what = || format!("removing the rule {}", rule(acl));
+        check_with(result.error_code, result.error_message, what)?;
+        for acl in &result.matching_acls {
+            check_with(acl.error_code, acl.error_message, what)?;
+        }
+    }
+    Ok(())
+}
