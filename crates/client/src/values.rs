@@ -229,6 +229,24 @@ pub fn size(bytes: u64) -> String {
     format!("{value:.decimals$} {}", units[unit])
 }
 
+/// Like [`size`], but a whole number of a binary unit is shown as that, such as `10 MiB`.
+pub fn size_limit(bytes: u64) -> String {
+    let units = [
+        ("TiB", 1 << 40),
+        ("GiB", 1 << 30),
+        ("MiB", 1 << 20),
+        ("KiB", 1 << 10),
+    ];
+    let is_decimal = bytes.is_multiple_of(1_000_000);
+    let binary = units
+        .into_iter()
+        .find(|(_, unit)| bytes.is_multiple_of(*unit) && (1..1024).contains(&(bytes / unit)));
+    match binary {
+        Some((name, unit)) if !is_decimal => format!("{} {name}", bytes / unit),
+        _ => size(bytes),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -309,6 +327,8 @@ mod tests {
     #[test]
     fn figures_are_short() {
         assert_eq!(size(999), "999 B");
+        let limits = [10 << 20, 500 << 20, 16_000_000, 1_000_000_000, 0].map(size_limit);
+        assert_eq!(limits, ["10 MiB", "500 MiB", "16 MB", "1.0 GB", "0 B"]);
         assert_eq!(size(1_234_567), "1.2 MB");
         assert_eq!(size(640_000_000_000), "640 GB");
         assert_eq!(duration(604_800_000), "7 d");

@@ -190,6 +190,8 @@ fn members(broker: &Broker) {
 
 fn quotas(broker: &Broker) {
     let listed = || rows(broker, "quota", &["user", "client", "quota", "limit"]);
+    let plan = run(broker, "quota set --user ann produce=10MiB", "");
+    assert!(plan.contains("10 MiB"), "{plan}");
     let set = "quota set --user ann --default-client produce=2MB requests=12.5";
     assert!(run(broker, set, "").ends_with("Add --yes to do this.\n2"));
     assert_eq!(listed(), json!([]));

@@ -216,7 +216,7 @@ fn row(entity: &Entity, key: &str, values: &[Option<f64>]) -> Vec<Cell> {
     let name = KINDS.iter().find(|it| it.1 == key).map_or(key, |it| it.0);
     let value = |value: &Option<f64>| match *value {
         None => Cell::None,
-        Some(bytes) if is_size(key) => Cell::Bytes(bytes as u64),
+        Some(bytes) if is_size(key) => Cell::ByteLimit(bytes as u64),
         Some(number) => Cell::Number(number),
     };
     entity

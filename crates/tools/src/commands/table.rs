@@ -21,6 +21,8 @@ pub enum Cell {
     Id(i64),
     Number(f64),
     Bytes(u64),
+    /// A size that somebody has configured, so it keeps a binary unit.
+    ByteLimit(u64),
     /// A duration in milliseconds.
     Duration(i64),
     /// Node ids. JSON has them as an array.
@@ -48,6 +50,7 @@ impl Cell {
             Cell::Id(id) => id.to_string(),
             Cell::Number(number) => number.to_string(),
             Cell::Bytes(bytes) => values::size(*bytes),
+            Cell::ByteLimit(bytes) => values::size_limit(*bytes),
             Cell::Duration(ms) => values::duration(*ms),
             Cell::Nodes(ids) if !ids.is_empty() => Cell::list(ids).shown(),
             Cell::Nodes(_) | Cell::None => "-".to_owned(),
@@ -59,7 +62,7 @@ impl Cell {
             Cell::Text(text) => Value::from(text.as_str()),
             Cell::Count(number) | Cell::Id(number) | Cell::Duration(number) => Value::from(*number),
             Cell::Number(number) => Value::from(*number),
-            Cell::Bytes(bytes) => Value::from(*bytes),
+            Cell::Bytes(bytes) | Cell::ByteLimit(bytes) => Value::from(*bytes),
             Cell::Nodes(ids) => Value::from(ids.clone()),
             Cell::None => Value::Null,
         }
