@@ -8,6 +8,7 @@ mod dead_letters;
 pub(crate) mod deleting_settings;
 mod input;
 mod other_registries;
+mod outages;
 mod schemas;
 
 use std::io::{self, Write};

@@ -27,6 +27,8 @@ pub struct Cluster {
     /// How long a request is repeated after its first failure.
     pub(crate) patience: Duration,
     pub(crate) report_wait: fn(&ClientError),
+    /// The number of requests that have failed for the whole patience.
+    pub(crate) expirations: u64,
     /// No request begins after this time.
     pub(crate) deadline: Option<Instant>,
     /// The addresses that the user has named. Without any, `first` is the caller's, and is never replaced.
@@ -138,6 +140,7 @@ impl Cluster {
         Cluster {
             patience: dialer.timeout,
             dialer,
+            expirations: 0,
             deadline: None,
             servers,
             first,

@@ -131,7 +131,10 @@ impl Cluster {
     ) -> Result<T, ClientError> {
         let mut state = RetryState::default();
         loop {
+            let expirations = self.expirations;
             match request(self) {
+                // A nested request has used up the patience already. Another attempt would double the wait.
+                Err(error) if self.expirations != expirations => return Err(error),
                 Err(error) if self.is_retriable(&error) => self.back_off(&mut state, error)?,
                 result => return result,
             }
@@ -159,7 +162,11 @@ impl Cluster {
         let handshake = ApiKey::ApiVersions.spec().name;
         let is_loss = matches!(error, ClientError::Lost { what, .. } if what != handshake);
         state.losses = if is_loss { state.losses + 1 } else { 0 };
-        if self.is_past_deadline() || state.age() > self.patience || state.losses == LOSSES_MAX {
+        let has_expired = state.age() > self.patience;
+        if has_expired && !self.patience.is_zero() {
+            self.expirations += 1;
+        }
+        if self.is_past_deadline() || has_expired || state.losses == LOSSES_MAX {
             return Err(error);
         }
         state.first_failure.get_or_insert_with(Instant::now);

@@ -40,15 +40,21 @@ impl Gaps {
             }) => {
                 format!("the topic {name} does not exist, or was deleted during this run")
             }
-            CommandError::Client(error)
-                if cluster.is_retriable(&error) || error.is(ErrorCode::KafkaStorageError) =>
-            {
-                // The same broker probably keeps further topics offline.
-                cluster.set_patience(cluster.timeout() / 10);
+            CommandError::Client(error) if note_outage(cluster, &error) => {
                 format!("{name} is left for a later run, because {error}")
             }
             error => format!("{name} is not saved: {error}"),
         };
         self.add(name, why);
     }
+}
+
+/// Returns true if the error is an outage that has outlasted the retries. It probably affects further requests, so they wait only
+/// briefly until the backup begins to read records.
+pub(super) fn note_outage(cluster: &mut Cluster, error: &ClientError) -> bool {
+    let is_outage = cluster.is_retriable(error) || error.is(ErrorCode::KafkaStorageError);
+    if is_outage {
+        cluster.set_patience(cluster.timeout() / 10);
+    }
+    is_outage
 }

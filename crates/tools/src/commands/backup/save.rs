@@ -17,7 +17,7 @@ use ringlog_client::{ClientError, Cluster};
 use super::directory::{self, Folders};
 use super::draft::draft;
 use super::files::{self, Appender, check_present};
-use super::gaps::Gaps;
+use super::gaps::{Gaps, note_outage};
 use super::manifest::{Manifest, Part, SavedTopic, failed};
 use super::replay::Stream;
 use super::replay::view;
@@ -117,6 +117,9 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     let topics = Vec::from_iter(all.iter().filter(|it| copy.wants(it, &args.topics)));
     // Offsets from before the ends never point beyond the backup.
     let mut groups = offsets::of_groups(cluster, &all);
+    if let Err(CommandError::Client(error)) = &groups {
+        note_outage(cluster, error);
+    }
     let resources = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
     let mut readers = Vec::new();
     for (topic, settings) in topics.iter().zip(describe_each(cluster, &resources, None)?) {
