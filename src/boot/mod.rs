@@ -326,8 +326,12 @@ pub(crate) fn run_placed(
         ready_line,
     };
     drop(probes);
-    let ended =
-        crate::control::run::run_beside(start, images, started.services, promotion.flatten());
+    let ended = crate::control::run::run_with_services(
+        start,
+        images,
+        started.services,
+        promotion.flatten(),
+    );
     voter.iter().for_each(|it| block_on(it.0.stop()));
     audit.iter().for_each(|audit| audit.finish());
     Ok(match ended? {

@@ -94,12 +94,12 @@ pub enum Ending {
 /// Runs the control thread on the current thread until the broker shuts down.
 pub fn run(start: ControlStart) -> Result<(), ControlError> {
     let images = watch::Sender::new(start.controller.image().clone());
-    run_beside(start, images, Vec::new(), None).map(drop)
+    run_with_services(start, images, Vec::new(), None).map(drop)
 }
 
 /// The same with services, which get each new state of the cluster from `images`. The broker also stops if `restart` fires.
 #[doc(hidden)]
-pub fn run_beside(
+pub fn run_with_services(
     start: ControlStart,
     images: watch::Sender<Arc<ClusterImage>>,
     services: Vec<Arc<dyn Service>>,
