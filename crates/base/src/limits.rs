@@ -38,7 +38,7 @@ pub const SHARD_DESCRIPTORS: usize = 48;
 /// The fewest descriptors of a shard: its own, and some for segments and connections.
 pub const SHARD_DESCRIPTORS_MIN: usize = SHARD_DESCRIPTORS + 32;
 
-/// Connections of the admin server. A further one replaces the one that has been idle for longest.
+/// Connections of the admin server. A further one replaces the one whose last request is the oldest.
 pub const ADMIN_CONNECTIONS_MAX: usize = 64;
 
 /// The assigned partitions that are read for all members of a group. Each has a copy of its topic's name, and the

@@ -22,7 +22,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::io::dial::dial;
-use crate::io::tls::faults::explained;
+use crate::io::tls::faults::{Fault, explained};
 
 pub type AnyError = Box<dyn Error + Send + Sync>;
 
@@ -37,7 +37,7 @@ pub enum HttpError {
     #[error(transparent)]
     Connect(io::Error),
     /// The connection broke, or the response is not HTTP.
-    #[error(transparent)]
+    #[error("{}", cause_of(.0))]
     Exchange(#[from] hyper::Error),
     #[error("no answer within {}", seconds_or_ms(*.0))]
     Timeout(Duration),
@@ -48,6 +48,20 @@ pub enum HttpError {
 impl HttpError {
     pub fn invalid(why: impl Into<AnyError>) -> HttpError {
         HttpError::InvalidRequest(why.into())
+    }
+}
+
+/// For a failed read or write, hyper's own message is only "connection error". With TLS 1.3, that includes a rejected certificate.
+fn cause_of(error: &hyper::Error) -> String {
+    let Some(cause) = error.source().and_then(|it| it.downcast_ref::<io::Error>()) else {
+        return error.to_string();
+    };
+    match cause
+        .get_ref()
+        .and_then(|it| it.downcast_ref::<rustls::Error>())
+    {
+        Some(tls) => Fault(tls.clone()).to_string(),
+        None => cause.to_string(),
     }
 }
 
@@ -271,6 +285,24 @@ mod tests {
             Duration::from_millis(50),
         );
         assert_eq!(stalled.unwrap_err().to_string(), "no answer within 50 ms");
+    }
+
+    #[test]
+    fn a_broken_connection_names_its_cause() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        // Closing a socket with unread bytes resets the connection.
+        std::thread::spawn(move || listener.accept().unwrap().0.peek(&mut [0]));
+        let socket = std::net::TcpStream::connect(&address).unwrap();
+        let failed = request_over(
+            socket,
+            get(&address, "/").unwrap(),
+            None,
+            Duration::from_secs(60),
+            4,
+        );
+        let message = failed.unwrap_err().to_string();
+        assert!(message.contains("Connection reset"), "{message}");
     }
 
     #[test]

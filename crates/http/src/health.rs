@@ -1,11 +1,5 @@
-//! What the health pages of the admin port tell programs, in addition to their status.
+//! The responses of the admin port's health pages that programs recognize.
 
-use hyper::Response;
-
-/// Marks the response of a broker that is not ready because the controllers have fenced it.
-pub const FENCED_HEADER: (&str, &str) = ("ringlog-fenced", "true");
-
-pub fn is_fenced<B>(response: &Response<B>) -> bool {
-    let (name, value) = FENCED_HEADER;
-    response.headers().get(name).is_some_and(|it| it == value)
-}
+/// The body of `/health/ready` while the controllers have fenced the broker. `ringlog health` compares it, also with brokers of
+/// other releases, so it must not change.
+pub const FENCED_BODY: &str = "not ready: the controllers have fenced this broker\n";

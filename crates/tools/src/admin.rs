@@ -115,7 +115,7 @@ impl Admin {
         let response = self.get("/health/ready", HEALTH_TIME_LIMIT, None, None)?;
         match response.status().as_u16() {
             200 => Ok(Readiness::Ready),
-            503 if health::is_fenced(&response) => Ok(Readiness::Fenced),
+            503 if response.body() == health::FENCED_BODY => Ok(Readiness::Fenced),
             503 => Ok(Readiness::StartingOrStopping),
             status => Err(self.failed(format!("HTTP status {status}"))),
         }
@@ -178,4 +178,22 @@ pub(crate) fn authorization(security: &PeerSecurity) -> Option<String> {
         .filter(|it| it.kerberos.is_none())?;
     let both = format!("{}:{}", account.user, account.password.0);
     Some(format!("Basic {}", BASE64_STANDARD.encode(both)))
+}
+
+#[test]
+fn a_fenced_broker_of_any_release_is_recognized() {
+    use std::io::{BufRead, BufReader, Write};
+
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let admin = Some(listener.local_addr().unwrap().to_string());
+    std::thread::spawn(move || {
+        let socket = listener.accept().unwrap().0;
+        BufReader::new(&socket)
+            .lines()
+            .find(|line| line.as_ref().unwrap().is_empty());
+        let response = "HTTP/1.1 503 Service Unavailable\r\n\r\nnot ready: the controllers have fenced this broker\n";
+        (&socket).write_all(response.as_bytes()).unwrap();
+    });
+    let admin = AdminArgs { admin }.beside("", PeerSecurity::default());
+    assert!(admin.readiness().unwrap() == Readiness::Fenced);
 }

@@ -131,4 +131,4 @@ impl Contact {
     }
 }
 
-pub(super) const FENCED: &str = "the controllers have fenced this broker";
+const FENCED: &str = "the controllers have fenced this broker";

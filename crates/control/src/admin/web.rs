@@ -14,7 +14,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::from_fn;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use axum::routing::get;
 use hyper_util::service::TowerToHyperService;
 use ringlog_http::gate::{self, Gate};
@@ -28,7 +28,6 @@ use tokio::time::sleep;
 
 use super::exposition::{self, Format};
 use super::surveyor::Surveyor;
-use super::vitals::FENCED;
 use crate::io::supervisor;
 use crate::limits::{ADMIN_CONNECTION_MS_MAX, ADMIN_CONNECTIONS_MAX, ADMIN_HEAD_BYTES_MAX};
 use crate::metadata::ClusterImage;
@@ -184,21 +183,18 @@ async fn metrics(State(pages): State<Pages>, headers: HeaderMap) -> impl IntoRes
     }
 }
 
-async fn ready(State(pages): State<Pages>) -> Response {
+async fn ready(State(pages): State<Pages>) -> impl IntoResponse {
     // A broker without controllers still serves its partitions, so clients must keep finding it.
     if !pages.ready.load(Ordering::Relaxed) {
-        return not_ready().into_response();
-    }
-    if pages.surveyor.vitals().read().is_fenced {
-        let text = format!("not ready: {FENCED}\n");
-        return (
+        not_ready()
+    } else if pages.surveyor.vitals().read().is_fenced {
+        (
             StatusCode::SERVICE_UNAVAILABLE,
-            [health::FENCED_HEADER],
-            text,
+            health::FENCED_BODY.to_owned(),
         )
-            .into_response();
+    } else {
+        (StatusCode::OK, "ready\n".to_owned())
     }
-    "ready\n".into_response()
 }
 
 async fn in_cluster(State(pages): State<Pages>) -> impl IntoResponse {

@@ -1,5 +1,5 @@
 //! The service behind the REST interfaces of the registry and the proxy. It authenticates each request, keeps its body within the
-//! memory budget, and passes it to a [`Handler`]. Unlike on the admin port, connections stay open, because clients pool them.
+//! memory budget, and passes it to a [`Handler`]. Its connections have no maximum lifetime, because clients pool them.
 
 mod body;
 mod browsers;

@@ -32,8 +32,8 @@ impl OpenConnections {
         lock(&self.tasks).len()
     }
 
-    /// Serves a new connection in its own task. If `limit` connections are already open, this closes the one that has been idle
-    /// for longest. It waits until that socket is closed, so that a burst of connections cannot exhaust the file descriptors.
+    /// Serves a new connection in its own task. If `limit` connections are already open, this closes the one whose last
+    /// request is the oldest. It waits until that socket is closed, so that a burst of connections cannot exhaust the file descriptors.
     pub(super) async fn admit<F>(self: &Arc<Self>, limit: usize, serve: impl FnOnce(Activity) -> F)
     where
         F: Future<Output = ()> + Send + 'static,

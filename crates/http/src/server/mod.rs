@@ -48,7 +48,7 @@ pub enum TlsMode {
 }
 
 pub struct ConnectionLimits {
-    /// Above this number, a new connection replaces the one that has been idle for longest. So idle or slow clients never lock
+    /// Above this number, a new connection replaces the one whose last request is the oldest. So idle or slow clients never lock
     /// others out.
     pub connections_max: usize,
     /// The size of the request line and the headers.

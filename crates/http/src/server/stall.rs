@@ -1,4 +1,4 @@
-//! Ends a connection whose client takes no more of its answer. The answer would otherwise keep its room for ever.
+//! Closes a connection whose client stops reading its response. The response would otherwise hold its memory forever.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
