@@ -63,19 +63,14 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Calls `item` for each item of an array or a map. Items can have no bytes, so `item` must limit the work.
-    pub(super) fn items(&mut self, mut item: impl FnMut(&mut Self) -> Result<()>) -> Result<()> {
-        loop {
-            let count = self.long()?;
-            if count == 0 {
-                return Ok(());
-            }
-            // A negative count is followed by the size of the block, for readers that skip it.
-            if count < 0 {
-                self.long()?;
-            }
-            (0..count.unsigned_abs()).try_for_each(|_| item(self))?;
+    /// Reads the number of items in the next block of an array or a map. An empty block ends the collection.
+    pub(super) fn block(&mut self) -> Result<usize> {
+        let count = self.long()?;
+        // A negative count is followed by the size of the block, for readers that skip it.
+        if count < 0 {
+            self.long()?;
         }
+        Ok(usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX))
     }
 
     pub(super) fn finish(self) -> Result<()> {

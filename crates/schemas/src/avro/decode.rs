@@ -15,6 +15,8 @@ const SYMBOLS: &str = "enum symbols";
 
 impl Avro {
     pub(crate) fn decode(&self, bytes: &[u8], style: Style, room: usize) -> Result<String> {
+        // Items can have no bytes, so a short record can claim billions of them. The check rejects it before anything is printed.
+        self.check(bytes, &mut Budget::for_decoding(bytes.len()))?;
         let mut printer = Printer {
             schema: self,
             style,
@@ -22,19 +24,18 @@ impl Avro {
             out: String::new(),
             trials: Budget::for_values(bytes.len()),
         };
-        let mut reader = Reader(bytes);
-        printer.value(self.root, &mut reader, 0)?;
-        reader.finish()?;
+        printer.value(self.root, &mut Reader(bytes))?;
         Ok(printer.out)
     }
 
     pub(crate) fn check(&self, bytes: &[u8], budget: &mut Budget) -> Result<()> {
-        budget.spend(bytes.len() / 256)?;
+        budget.spend(1 + bytes.len() / 256)?;
         let mut reader = Reader(bytes);
         self.skip(self.root, &mut reader, budget, 0)?;
         reader.finish()
     }
 
+    /// Each value costs one step. Its container pays that in advance, so a huge count fails at once.
     fn skip(
         &self,
         id: TypeId,
@@ -42,7 +43,6 @@ impl Avro {
         budget: &mut Budget,
         depth: usize,
     ) -> Result<()> {
-        budget.spend(1)?;
         let depth = deeper(depth)?;
         match &self.types[id].kind {
             Kind::Null => Ok(()),
@@ -55,18 +55,30 @@ impl Avro {
             Kind::String => reader.string().map(drop),
             Kind::Fixed(size) => reader.fixed(*size).map(drop),
             Kind::Enum { symbols, .. } => reader.index(symbols.len(), SYMBOLS).map(drop),
-            Kind::Array(of) => reader.items(|reader| self.skip(*of, reader, budget, depth)),
-            Kind::Map(of) => reader.items(|reader| {
-                reader.string()?;
-                self.skip(*of, reader, budget, depth)
-            }),
+            Kind::Array(of) | Kind::Map(of) => {
+                let has_keys = matches!(self.types[id].kind, Kind::Map(_));
+                while let count @ 1.. = reader.block()? {
+                    budget.spend(count)?;
+                    for _ in 0..count {
+                        if has_keys {
+                            reader.string()?;
+                        }
+                        self.skip(*of, reader, budget, depth)?;
+                    }
+                }
+                Ok(())
+            }
             Kind::Union(branches) => {
+                budget.spend(1)?;
                 let branch = branches[reader.index(branches.len(), BRANCHES)?];
                 self.skip(branch, reader, budget, depth)
             }
-            Kind::Record { fields, .. } => fields
-                .values()
-                .try_for_each(|field| self.skip(field.of, reader, budget, depth)),
+            Kind::Record { fields, .. } => {
+                budget.spend(fields.len())?;
+                fields
+                    .values()
+                    .try_for_each(|field| self.skip(field.of, reader, budget, depth))
+            }
         }
     }
 }
@@ -74,7 +86,6 @@ impl Avro {
 struct Printer<'a> {
     schema: &'a Avro,
     style: Style,
-    /// The limit of the output. Each value prints something, so this also limits the work.
     room: usize,
     out: String,
     /// For finding out which unions can do without the name of their branch. After that, all get it.
@@ -82,8 +93,8 @@ struct Printer<'a> {
 }
 
 impl Printer<'_> {
-    fn value(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
-        let depth = deeper(depth)?;
+    /// [`Avro::check`] has limited the depth and the number of values.
+    fn value(&mut self, id: TypeId, reader: &mut Reader<'_>) -> Result<()> {
         match &self.schema.types[id].kind {
             Kind::Null => self.out.push_str("null"),
             Kind::Boolean => _ = write!(self.out, "{}", reader.boolean()?),
@@ -106,19 +117,21 @@ impl Printer<'_> {
             }
             Kind::Array(of) => {
                 self.out.push('[');
-                reader.items(|reader| {
-                    write_comma(&mut self.out);
-                    self.value(*of, reader, depth)
-                })?;
+                while let count @ 1.. = reader.block()? {
+                    for _ in 0..count {
+                        write_comma(&mut self.out);
+                        self.value(*of, reader)?;
+                    }
+                }
                 self.out.push(']');
             }
-            Kind::Map(of) => self.map(*of, reader, depth)?,
-            Kind::Union(branches) => self.union(id, branches, reader, depth)?,
+            Kind::Map(of) => self.map(*of, reader)?,
+            Kind::Union(branches) => self.union(id, branches, reader)?,
             Kind::Record { fields, .. } => {
                 self.out.push('{');
                 for (name, field) in fields {
                     write_key(name, &mut self.out);
-                    self.value(field.of, reader, depth)?;
+                    self.value(field.of, reader)?;
                 }
                 self.out.push('}');
             }
@@ -130,18 +143,19 @@ impl Printer<'_> {
     }
 
     /// Prints the entries sorted by key. As in Java, the last value of a repeated key wins.
-    fn map(&mut self, of: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<()> {
+    fn map(&mut self, of: TypeId, reader: &mut Reader<'_>) -> Result<()> {
         let begin = self.out.len();
         let mut entries = BTreeMap::new();
         self.out.push('{');
-        reader.items(|reader| {
-            let key = reader.string()?;
-            write_key(key, &mut self.out);
-            let value_begin = self.out.len();
-            self.value(of, reader, depth)?;
-            entries.insert(key, value_begin - begin..self.out.len() - begin);
-            Ok(())
-        })?;
+        while let count @ 1.. = reader.block()? {
+            for _ in 0..count {
+                let key = reader.string()?;
+                write_key(key, &mut self.out);
+                let value_begin = self.out.len();
+                self.value(of, reader)?;
+                entries.insert(key, value_begin - begin..self.out.len() - begin);
+            }
+        }
         let unsorted = self.out.split_off(begin);
         self.out.push('{');
         for (key, value) in entries {
@@ -152,20 +166,14 @@ impl Printer<'_> {
         Ok(())
     }
 
-    fn union(
-        &mut self,
-        id: TypeId,
-        branches: &[TypeId],
-        reader: &mut Reader<'_>,
-        depth: usize,
-    ) -> Result<()> {
+    fn union(&mut self, id: TypeId, branches: &[TypeId], reader: &mut Reader<'_>) -> Result<()> {
         let index = reader.index(branches.len(), BRANCHES)?;
         let branch = &self.schema.types[branches[index]];
         let begin = self.out.len();
-        self.value(branches[index], reader, depth)?;
+        self.value(branches[index], reader)?;
         let needs_label = branch.kind != Kind::Null
             && (self.style == Style::Standard
-                || self.schema.has_rivals(branches) && !self.chooses(id, index, begin));
+                || self.schema.is_ambiguous(branches) && !self.chooses(id, index, begin));
         if needs_label {
             let mut key = "{".to_owned();
             write_key(branch.label(), &mut key);

@@ -41,7 +41,7 @@ impl Avro {
     }
 
     /// True if a union has several branches besides null. Only then can a value need the name of its branch.
-    pub(super) fn has_rivals(&self, branches: &[TypeId]) -> bool {
+    pub(super) fn is_ambiguous(&self, branches: &[TypeId]) -> bool {
         let mut others = branches
             .iter()
             .filter(|it| !matches!(self.types[**it].kind, Kind::Null));
@@ -167,7 +167,7 @@ impl<'a> Encoder<'a, '_> {
             return Err(invalid("not a record"));
         };
         self.budget.spend(given.len())?;
-        // To drop it would lose data.
+        // Dropping an unknown field would lose data.
         if let Some(unknown) = given.keys().find(|it| !fields.contains_key(*it)) {
             return Err(invalid(format_args!(
                 "{} has no field {}",
@@ -224,8 +224,8 @@ impl<'a> Encoder<'a, '_> {
             bare.sort_by_cached_key(|at| distance(&types[branches[*at]].kind, value));
         }
         // A map may have one key that is also the name of a branch. It counts as that name where decoding would write one.
-        let is_name_first =
-            !self.is_default && (self.style == Style::Standard || self.schema.has_rivals(branches));
+        let is_name_first = !self.is_default
+            && (self.style == Style::Standard || self.schema.is_ambiguous(branches));
         let (first, last) = if is_name_first {
             (named, None)
         } else {

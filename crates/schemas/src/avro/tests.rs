@@ -3,6 +3,7 @@
 use crate::SchemaType::Avro;
 use crate::Style::{Readable, Standard};
 use crate::testing::{assert_refused, many, quotes};
+use crate::wire::Framed;
 
 fn record(fields: &str) -> String {
     format!("{{'type':'record','name':'R','fields':[{fields}]}}")
@@ -336,6 +337,8 @@ fn small_inputs_cannot_ask_for_endless_work() {
     let nulls = Avro.of("{'type':'array','items':'null'}");
     assert_refused(nulls.read(b"\xfe\xff\xff\x7f\0", Readable), "steps");
     assert_refused(nulls.read(b"\xfe\xff\x0f\0", Readable), "steps");
+    let unchecked = Framed::of(b"\0\0\0\0\x01\xfe\xff\xff\x7f\0", None).unwrap();
+    assert_refused(nulls.decode(&unchecked, Readable, 1000), "steps");
     assert_refused(
         nulls.read(b"\xfe\x0f\0", Readable),
         "more than 1000 bytes as JSON",
