@@ -1,5 +1,5 @@
-//! Names that are no settings. Kafka ignores them, so they cause only a warning. A mistake in the name of one of Ringlog's own
-//! settings stops the start, and so does a [near miss](super::near_misses) of a protection.
+//! Names that are not settings. Kafka ignores them, so they cause only a warning. A mistake in the name of one of Ringlog's own
+//! settings stops the start, and so does a [near miss](super::near_misses) of a security setting.
 
 use std::fmt;
 
@@ -14,7 +14,7 @@ use crate::limits::LISTENER_NAME_WORDS_MAX;
 /// Longer names are lines of something else. A comparison takes time for each pair of letters.
 pub(super) const NAME_BYTES_MAX: usize = 200;
 
-/// The letters in which a slip differs from a name.
+/// The letters in which a typo differs from a name.
 pub(super) const SLIP_LETTERS_MAX: usize = 3;
 
 /// Lines that people copy from the file of another schema registry.

@@ -78,7 +78,7 @@ pub(crate) mod streams_group_topology_description_update;
 pub mod sync_group;
 pub mod to_control;
 pub(crate) mod txn_offset_commit;
-/// A released path. Shards forward UnregisterBroker like every other administrative request.
+/// Kept for programs that use this released path. Shards forward UnregisterBroker like every other administrative request.
 pub mod unregister_broker {
     pub use super::to_control::handle;
 }

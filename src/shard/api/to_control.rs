@@ -27,7 +27,8 @@ macro_rules! define_check_decodes {
 
 admin_apis!(define_check_decodes);
 
-/// Rejects a request that is malformed or too large. The check is here because only shards count requests against the limits.
+/// Rejects a malformed request, and on a single node one that names too many partitions. The check is here because only shards count
+/// requests against the limits.
 fn check(shard: &Shard, request: &Request) -> Result<(), Response> {
     match request.header.api {
         ApiKey::ElectLeaders if shard.image().is_alone() => {

@@ -30,7 +30,7 @@ use crate::metadata::controller::{
 use crate::metadata::{ApplyError, ClusterImage, ImageUpdate, Topic, relocated};
 use crate::node::calls::control::{ControlCall, ControlReply, ControlRequest, IsrAltered};
 use crate::node::ids::{fresh_id, fresh_ids};
-use crate::protocol::ErrorCode;
+use crate::protocol::{ApiKey, ErrorCode};
 
 /// One thing that the driver must do.
 #[derive(Debug)]
@@ -106,9 +106,11 @@ impl Controller {
     /// Adds requests from shards.
     pub fn on_requests(&mut self, requests: Vec<ControlRequest>, effects: &mut Vec<Effect>) {
         for request in requests {
-            let unchanged = match self.proposed.is_empty() {
-                true => None,
-                false => self.answer_if_unchanged(&request),
+            // A request in the queue shares the next proposal, and waits for its sync.
+            let unchanged = if !self.proposed.is_empty() || never_changes(&request) {
+                self.answer_if_unchanged(&request)
+            } else {
+                None
             };
             match unchanged {
                 Some(reply) => self.wait_for_shards(&request, reply),
@@ -258,6 +260,24 @@ impl Controller {
             effects.push(Effect::Reply { to, token, reply });
         }
     }
+}
+
+/// True for the requests about leaders, replicas and voters. A single node has nothing to choose, so it only responds.
+fn never_changes(request: &ControlRequest) -> bool {
+    let ControlCall::Forward(forwarded) = &request.call else {
+        return false;
+    };
+    matches!(
+        forwarded.api,
+        ApiKey::DescribeQuorum
+            | ApiKey::ElectLeaders
+            | ApiKey::AlterPartitionReassignments
+            | ApiKey::ListPartitionReassignments
+            | ApiKey::AddRaftVoter
+            | ApiKey::RemoveRaftVoter
+            | ApiKey::UnregisterBroker
+            | ApiKey::UnregisterController
+    )
 }
 
 /// Logs a warning for new topics whose settings need features that Ringlog lacks.

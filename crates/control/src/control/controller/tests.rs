@@ -9,11 +9,12 @@ use crate::metadata::topic_name;
 use crate::node::calls::control::{
     CoordinatorTopic, ForwardError, ForwardedResponse, MissingTopics, NextProducerIds,
 };
+use crate::protocol::Message;
+use crate::protocol::messages::DescribeQuorumRequest;
 use crate::protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use crate::protocol::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
-use crate::protocol::{ApiKey, Message};
 
 const NOW: TimestampMs = TimestampMs(1_700_000_000_000);
 
@@ -228,6 +229,16 @@ fn while_a_change_is_written_only_other_changes_wait() {
     apply(&mut controller, 0);
     let last = apply(&mut controller, 1);
     assert_eq!(told(&last), ["3 to 0", "5 to 0", "6 to 1"]);
+}
+
+#[test]
+fn describe_quorum_does_not_wait_for_a_change_in_the_same_batch() {
+    let describe = forward(1, &DescribeQuorumRequest::default());
+    let batch = vec![request(0, 1, auto_create("a")), request(1, 2, describe)];
+    assert_eq!(
+        told(&ask(&mut with_a_slow_disk(), batch)),
+        ["propose 1", "2 to 1"]
+    );
 }
 
 #[test]

@@ -92,3 +92,31 @@ pub(in crate::control) fn rejection<'a>(
         ..Default::default()
     }
 }
+
+#[test]
+fn a_rejection_fits_every_version() {
+    use crate::protocol::Message;
+    use crate::protocol::messages::elect_leaders::TopicPartitions;
+
+    let asked = ElectLeadersRequest {
+        topic_partitions: Some(vec![TopicPartitions {
+            topic: "t",
+            partitions: vec![0],
+        }]),
+        ..Default::default()
+    };
+    let denied = ErrorCode::ClusterAuthorizationFailed;
+    for (version, of_request) in [(0, 0), (1, denied.code()), (2, denied.code())] {
+        let bytes = rejection(&asked, version, denied, None)
+            .to_bytes(version)
+            .unwrap();
+        let response =
+            ElectLeadersResponse::decode(&mut crate::protocol::Reader::new(&bytes), version)
+                .unwrap();
+        let of_partition = response.replica_election_results[0].partition_result[0].error_code;
+        assert_eq!(
+            (response.error_code, of_partition),
+            (of_request, denied.code())
+        );
+    }
+}

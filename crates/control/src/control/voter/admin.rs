@@ -45,7 +45,7 @@ impl<'a> ActiveController<'a> {
         }
         let office = &self.active.office;
         if let Some(refusal) = refusal(api, asked, office, is_forwarded) {
-            // A search in an empty image costs nothing.
+            // Use an empty image, so that a denied request does no work.
             let empty = Arc::new(ClusterImage::empty(self.machine.shared.config.clone()));
             return reject(Draft::denying(empty, refusal), api, asked);
         }
@@ -55,7 +55,7 @@ impl<'a> ActiveController<'a> {
         self.decide_within_quota(api, asked)
     }
 
-    /// Decides a request whose right on the cluster has been checked. A second check would repeat the event in the audit log.
+    /// Decides a request whose cluster permission has been checked. A second check would repeat the event in the audit log.
     pub(super) fn decide_authorized(mut self, api: ApiKey, asked: &Asked) -> Frame {
         let request = forwarded(api, asked, Access::new(None, api));
         Ok(self.run_handler(&request)?.frame.buf)

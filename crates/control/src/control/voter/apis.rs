@@ -121,7 +121,7 @@ fn refuse_elections(asked: &Asked, error: ErrorCode) -> Frame {
     ))
 }
 
-/// The API of an administrative request whose rights only its handler checks. The others need one right on the cluster, and are
+/// The API of an administrative request whose permissions only its handler checks. The others need one cluster permission, and are
 /// in [`Api`].
 pub(super) fn of_clients(key: i16) -> Option<ApiKey> {
     ApiKey::from_code(key).filter(|it| FORWARDED.contains(it) && Api::of(key).is_none())

@@ -94,7 +94,7 @@ impl Office {
         decided
     }
 
-    /// Takes the changes of a draft that began at the head. After an error, nothing has changed.
+    /// Takes the changes of a draft that is based on `self.head`. After an error, nothing has changed.
     pub(super) fn accept(&mut self, draft: Draft) -> Result<(), String> {
         let (head, mut batches) = (draft.image().clone(), Vec::new());
         let mut version = self.head.metadata_version();
