@@ -156,7 +156,7 @@ impl ClientError {
         }
     }
 
-    /// The error code in the broker's response.
+    /// The error code in the broker's response to the request. A failed authentication has a [`LoginFailure`] instead.
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
             ClientError::Refused { code, .. } | ClientError::NotYet { code, .. } => *code,

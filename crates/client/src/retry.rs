@@ -10,7 +10,7 @@ use crate::{ClientError, Cluster};
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 
-/// Long work is this many times as patient as a short command. Kafka's controllers need about 12 seconds for a failover.
+/// Long-running commands retry for this multiple of the timeout. Kafka's controllers need about 12 seconds for a failover.
 const PERSISTENCE: u32 = 6;
 
 /// After this time, long work reports what it is waiting for.
@@ -124,7 +124,7 @@ impl Cluster {
         self.report_wait = report;
     }
 
-    /// Repeats a request until it succeeds, or fails for a reason that stays. It must do no harm to repeat it.
+    /// Repeats a request until it succeeds, or fails with a non-retriable error. The request must be idempotent.
     pub fn retry<T>(
         &mut self,
         mut request: impl FnMut(&mut Cluster) -> Result<T, ClientError>,

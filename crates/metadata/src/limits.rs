@@ -201,8 +201,7 @@ pub(crate) const ABSENT_REPLICA_WAIT_MS: i64 = 5_000;
 pub(crate) const STARTING_REPLICA_WAIT_MS: i64 = 30_000;
 
 /// How long it waits for the report of an active broker, which normally precedes the next heartbeat. Earlier releases send none.
-#[doc(hidden)]
-pub const LOG_END_WAIT_MS: i64 = 10_000;
+pub(crate) const LOG_END_WAIT_MS: i64 = 10_000;
 
 /// The leader epochs of a replica in such a report. A replica that is further ahead cannot show that it continues another log.
 #[doc(hidden)]

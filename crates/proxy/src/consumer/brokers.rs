@@ -118,7 +118,7 @@ impl Brokers {
         self.cluster = Some(cluster).filter(|it| !it.is_cut_off());
     }
 
-    /// Notes a failed login. The consumer has logged in before, so each kind of failure means that its credentials have expired.
+    /// Notes a failed login. The consumer has logged in before, so a failure is treated as expired credentials.
     pub(super) fn heed(&mut self, mut error: ClientError) -> ClientError {
         if let ClientError::Authentication { why, failure, .. } = &mut error {
             self.is_locked_out = true;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
 
 use ringlog_client::admin::reassignments::under_way;
 use ringlog_client::leaders::{ACCEPT_LOSS, Partition, Place, Topic};
@@ -17,7 +16,6 @@ use super::moves::reassign;
 use crate::commands::table::{Cell, Table};
 use crate::commands::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
-use crate::limits::LOG_END_WAIT_MS;
 use crate::metadata::most_complete;
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::protocol::ErrorCode;
@@ -265,25 +263,17 @@ fn accept_losses(cluster: &mut Cluster, plan: &[UncleanElection]) -> Result<(), 
     Ok(())
 }
 
-/// Ringlog's controller rejects an election while it waits for the brokers to report their logs. It uses the same error code if no
-/// replica can lead, so that error is final only after the controller's wait has ended.
+/// Ringlog's controller rejects an election while it waits for the brokers to report their logs, and a failover restarts that wait.
+/// The plan has a live replica for each partition, so this error is retried like a temporary one.
 fn elect_all(cluster: &mut Cluster, plan: &[UncleanElection]) -> Result<(), ClientError> {
     let places = Vec::from_iter(plan.iter().map(|it| it.place.clone()));
-    let wait = Duration::from_millis(LOG_END_WAIT_MS.unsigned_abs());
-    let mut first_refusal: Option<Instant> = None;
-    cluster.retry(|cluster| {
-        let is_final = first_refusal.is_some_and(|it| it.elapsed() > wait);
-        match elect(cluster, &places, true) {
-            Err(ClientError::Refused {
-                what,
-                why,
-                code: Some(ErrorCode::EligibleLeadersNotAvailable),
-            }) if !is_final => {
-                first_refusal.get_or_insert_with(Instant::now);
-                Err(ClientError::not_yet(what, why))
-            }
-            elected => elected,
-        }
+    cluster.retry(|cluster| match elect(cluster, &places, true) {
+        Err(ClientError::Refused {
+            what,
+            why,
+            code: Some(ErrorCode::EligibleLeadersNotAvailable),
+        }) => Err(ClientError::not_yet(what, why)),
+        elected => elected,
     })
 }
 
