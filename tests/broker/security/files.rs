@@ -42,6 +42,21 @@ fn run(broker: &Broker, home: &Path, file: impl AsRef<[u8]>, line: &str) -> Resu
 }
 
 #[test]
+fn a_client_file_without_credentials_is_told_to_add_them() {
+    let home = tempfile::tempdir().expect("a directory");
+    let users = format!("{MODULE} user_bob=\"builder\";");
+    let broker = start(with_logins().set(USERS, &users));
+    let error = run(
+        &broker,
+        home.path(),
+        "security.protocol=PLAINTEXT\n",
+        "topic",
+    )
+    .unwrap_err();
+    assert!(error.contains("if the listener requires SASL"), "{error}");
+}
+
+#[test]
 fn a_jaas_file_serves_the_broker_and_every_kind_of_client_file_logs_in() {
     let home = tempfile::tempdir().expect("a directory");
     let (home, bob) = (home.path(), "username=\"bob\" password=\"builder\";");

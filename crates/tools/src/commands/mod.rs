@@ -46,6 +46,7 @@ use thiserror::Error;
 
 use crate::io::terminal;
 use crate::metadata::config::PeerSecurity;
+use crate::protocol::ApiKey;
 use context::Context;
 use table::Table;
 
@@ -171,11 +172,15 @@ impl ServerArgs {
     pub(super) fn connect(&self) -> Result<Cluster, CommandError> {
         let (address, security) = (self.address()?, self.security()?);
         let is_plain = Context::of(self)?.command_config.is_none();
+        let has_account = security.account.is_some();
         let mut cluster =
             Cluster::connect(&address, self.timeout, security).map_err(|error| match error {
                 ClientError::Lost { .. } | ClientError::Protocol { .. } if is_plain => {
                     CommandError::NotLetIn(error)
                 }
+                ClientError::Lost { what, .. } if !has_account && what == ApiKey::Metadata.spec().name => CommandError::Usage(format!(
+                    "{error}: if the listener requires SASL, set security.protocol, sasl.mechanism and the credentials in the --command-config file"
+                )),
                 ClientError::Connect { .. } => CommandError::NoServer(error),
                 _ => error.into(),
             })?;
