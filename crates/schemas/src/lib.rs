@@ -279,7 +279,10 @@ impl Schema {
     /// A record's bytes as JSON of at most `room` bytes.
     pub fn decode(&self, framed: &wire::Framed<'_>, style: Style, room: usize) -> Result<String> {
         match &self.parsed {
-            Parsed::Avro(schema) => schema.decode(framed.payload, style, room),
+            Parsed::Avro(schema) => {
+                let mut budget = Budget::for_decoding(framed.payload.len(), self.text_bytes);
+                schema.decode(framed.payload, style, room, &mut budget)
+            }
             Parsed::Json(_) => json_schema::decode(framed.payload, room),
             Parsed::Protobuf(schema) => schema.decode(framed, style, room),
         }

@@ -44,7 +44,7 @@ pub const COMPARISON_STEPS_MAX: usize = 5_000_000;
 pub const VALUE_STEPS_MIN: usize = 100_000;
 pub const VALUE_STEPS_PER_BYTE: usize = 32;
 
-/// The base for an Avro record that is only decoded. Consumers also read records that no broker has validated.
+/// The minimum for an Avro record that is decoded. Consumers also read records that no broker has validated.
 pub(crate) const DECODING_STEPS_MIN: usize = 1_200_000;
 
 /// Each byte of a record gets one more step for so many bytes of its schema. A short value can meet all alternatives or defaults.
@@ -82,11 +82,14 @@ impl Budget {
         budget
     }
 
-    pub(crate) fn for_decoding(bytes: usize) -> Budget {
-        let steps = VALUE_STEPS_PER_BYTE
-            .saturating_mul(bytes)
-            .saturating_add(DECODING_STEPS_MIN);
-        Budget::new(steps, "the decoding of the value")
+    /// At least the budget that validates the same record.
+    pub(crate) fn for_decoding(bytes: usize, schema_bytes: usize) -> Budget {
+        let mut validation = Budget::for_values(bytes);
+        validation.allow_for(schema_bytes);
+        Budget::new(
+            validation.total.max(DECODING_STEPS_MIN),
+            "the decoding of the value",
+        )
     }
 
     /// A second call with the same size adds nothing.

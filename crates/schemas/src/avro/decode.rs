@@ -14,9 +14,15 @@ const BRANCHES: &str = "union branches";
 const SYMBOLS: &str = "enum symbols";
 
 impl Avro {
-    pub(crate) fn decode(&self, bytes: &[u8], style: Style, room: usize) -> Result<String> {
+    pub(crate) fn decode(
+        &self,
+        bytes: &[u8],
+        style: Style,
+        room: usize,
+        budget: &mut Budget,
+    ) -> Result<String> {
         // Items can have no bytes, so a short record can claim billions of them. The check rejects it before anything is printed.
-        self.check(bytes, &mut Budget::for_decoding(bytes.len()))?;
+        self.check(bytes, budget)?;
         let mut printer = Printer {
             schema: self,
             style,

@@ -355,6 +355,22 @@ fn small_inputs_cannot_ask_for_endless_work() {
 }
 
 #[test]
+fn a_record_that_passes_validation_can_be_decoded() {
+    let fields = format!(
+        "{{'name':'a','type':'string','doc':'{}'}},{{'name':'b','type':{{'type':'array','items':'null'}}}}",
+        "d".repeat(10_000)
+    );
+    let mut payload = Vec::new();
+    super::binary::write_bytes(&[b'a'; 1000], &mut payload);
+    super::binary::write_len(2_000_000, &mut payload);
+    payload.push(0);
+    assert_refused(
+        Avro.of(&record(&fields)).read(&payload, Readable),
+        "bytes as JSON",
+    );
+}
+
+#[test]
 fn large_schemas_work() {
     let wide = Avro.of(&record(&many(5000, ",", |at| {
         format!("{{'name':'f{at}','type':['null','int']}}")
