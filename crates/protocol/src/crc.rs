@@ -7,16 +7,25 @@ use crc_fast::{CrcAlgorithm, Digest};
 const VECTOR_BYTES_MIN: usize = 2048;
 
 /// The checksum of `bytes`.
+#[inline]
 pub fn crc32c(bytes: &[u8]) -> u32 {
     crc32c_append(0, bytes)
 }
 
 /// Extends `checksum` to cover `bytes` as well.
 #[doc(hidden)]
+#[inline]
 pub fn crc32c_append(checksum: u32, bytes: &[u8]) -> u32 {
     if bytes.len() < VECTOR_BYTES_MIN || !has_avx512() {
-        return ::crc32c::crc32c_append(checksum, bytes);
+        ::crc32c::crc32c_append(checksum, bytes)
+    } else {
+        append_with_vectors(checksum, bytes)
     }
+}
+
+/// The digest is large. Inlined, it would make short inputs pay for its stack frame.
+#[inline(never)]
+fn append_with_vectors(checksum: u32, bytes: &[u8]) -> u32 {
     let mut digest = Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!checksum));
     digest.update(bytes);
     digest.finalize() as u32

@@ -29,10 +29,13 @@ impl<T: 'static> Lease<Vec<T>> {
         list.reserve(self, additional);
     }
 
-    #[inline]
+    /// Always inlined, so that the element is built in place instead of being copied.
+    #[inline(always)]
     pub fn push(&mut self, element: T) {
-        self.reserve(1);
-        Vec::push(self, element);
+        let list = self.list;
+        let elements: &mut Vec<T> = self;
+        list.reserve(elements, 1);
+        elements.push(element);
     }
 
     #[inline]

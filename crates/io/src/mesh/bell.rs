@@ -84,6 +84,7 @@ impl Bell {
         self.senders.fetch_or(bit_of(from), Ordering::Release);
     }
 
+    #[inline]
     pub(super) fn has_senders(&self) -> bool {
         self.senders.load(Ordering::Relaxed) != 0
     }

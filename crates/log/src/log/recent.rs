@@ -61,9 +61,18 @@ impl RecentBatches {
     /// Most readers want the newest batches, and each step of a binary search would miss the processor's cache.
     fn partition_point(&self, is_before: impl Fn(&RecentBatch) -> bool) -> usize {
         const NEWEST: usize = 4;
-        match self.batches.iter().rev().take(NEWEST).position(&is_before) {
-            Some(after) => self.batches.len() - after,
-            None => self.batches.partition_point(is_before),
+        let len = self.batches.len();
+        if self.batches.back().is_none_or(&is_before) {
+            return len;
+        }
+        match len.checked_sub(NEWEST) {
+            Some(near) if is_before(&self.batches[near]) => {
+                let mut candidates = near + 1..len - 1;
+                candidates
+                    .find(|at| !is_before(&self.batches[*at]))
+                    .unwrap_or(len - 1)
+            }
+            _ => self.batches.partition_point(is_before),
         }
     }
 
@@ -91,6 +100,24 @@ impl RecentBatches {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_batch_is_found_in_windows_of_every_size() {
+        let mut recent = RecentBatches::default();
+        for len in 1..10 {
+            recent.push(RecentBatch {
+                base_offset: Offset(len - 1),
+                last_offset: Offset(len - 1),
+                position: 0,
+                size_bytes: 70,
+                max_timestamp: TimestampMs(0),
+            });
+            for offset in 0..=len {
+                let expected = (offset < len).then_some(offset as usize);
+                assert_eq!(recent.find(Offset(offset)), expected, "{offset} of {len}");
+            }
+        }
+    }
 
     #[test]
     fn a_window_that_was_full_frees_its_memory() {

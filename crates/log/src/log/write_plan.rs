@@ -294,10 +294,10 @@ impl WriteQueue {
 
     fn is_sync_due(&self, lane: &Lane) -> bool {
         let written = self.written_offset;
-        let wanted = self.wanted.front().filter(|_| !self.is_for_journal(lane));
         let is_ready = |end| end <= written || (written > self.synced_offset && self.is_stuck());
-        let awaited =
-            wanted.copied().is_some_and(is_ready) || self.segment_sync_end().is_some_and(is_ready);
+        let is_wanted =
+            self.wanted.front().copied().is_some_and(is_ready) && !self.is_for_journal(lane);
+        let awaited = is_wanted || self.segment_sync_end().is_some_and(is_ready);
         awaited && !lane.is_to_seal() && !self.are_syncs_blocked()
     }
 

@@ -84,10 +84,12 @@ impl Effects {
     }
 
     /// Takes the effects out, oldest first.
+    #[inline]
     pub fn drain(&mut self) -> impl Iterator<Item = Effect> {
         self.list.drain(..)
     }
 
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }
@@ -97,9 +99,8 @@ impl Effects {
         &self.list
     }
 
+    #[inline(always)]
     pub(super) fn push(&mut self, effect: Effect) {
-        // Most events have only a few effects.
-        self.list.reserve(4);
         self.list.push(effect);
     }
 

@@ -247,15 +247,18 @@ impl WriteQueue {
 
     #[inline]
     fn plan_records(&self) -> Option<JournalOp> {
-        let lane = self.lanes.front().filter(|it| self.is_for_journal(it))?;
+        let lane = self.lanes.front()?;
         let is_syncing = |wanted: &Offset| self.sync.is_some_and(|sync| *wanted <= sync.up_to);
         let wants_sync = self.wanted.back().is_some_and(|it| !is_syncing(it));
         let is_needed = wants_sync || self.kept().0 < lane.end_offset;
+        if !is_needed || !self.is_for_journal(lane) {
+            return None;
+        }
         // Neither the later write to the segment nor a replay may fail for lack of space.
         let has_place =
             u64::from(lane.appended) <= lane.reserved || has(Defect::JournalNeedsNoSpace);
         let may_precede = self.journal.may_precede_files && lane.appended <= self.journal.bytes_max;
-        (is_needed && (has_place || may_precede) && !self.poisoned).then(|| JournalOp {
+        ((has_place || may_precede) && !self.poisoned).then(|| JournalOp {
             segment: lane.segment,
             from: self.next_entry_from(lane),
             to: lane.appended,

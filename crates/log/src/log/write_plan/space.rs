@@ -15,7 +15,6 @@ impl WriteQueue {
         // A segment that waits for its seal needs space, too. The seal itself shows whether the disk has some.
         let lane = self.lanes.front().filter(|lane| !lane.is_to_seal())?;
         let needed = page_up(u64::from(lane.appended));
-        let limit = self.segment_bytes.max(needed);
         let growth = lane.reserved.saturating_sub(lane.growth_from.into());
         let step = match lane.reserved {
             // The journal may take the first records of a partition before they have this space.
@@ -24,7 +23,10 @@ impl WriteQueue {
         };
         // After a start or a release, a file may end with its records. Leave it so until new ones arrive.
         let low = lane.appended != lane.growth_from && needed + step / 4 > lane.reserved;
-        let to = if lane.complete {
+        let limit = self.segment_bytes.max(needed);
+        let to = if !low {
+            lane.reserved
+        } else if lane.complete {
             needed
         } else if self.reserve_whole {
             limit
@@ -32,7 +34,7 @@ impl WriteQueue {
             let step = step.min(self.step_max);
             page_up(lane.reserved.max(needed).saturating_add(step)).min(limit)
         };
-        if !low || to <= lane.reserved {
+        if to <= lane.reserved {
             // No reservation is waiting, so none could report that space is free again.
             self.space = Space::Enough;
             return None;
