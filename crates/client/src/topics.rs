@@ -140,6 +140,7 @@ impl Cluster {
     }
 }
 
+#[doc(hidden)]
 impl Client {
     pub fn create_topic(
         &mut self,
