@@ -261,6 +261,7 @@ pub(crate) fn run_placed(
     for warning in duties.stale_users(&image) {
         tracing::warn!("{warning}");
     }
+    users::warn_of_absent(&image);
     gate::announce(image.settings(), exposed);
     // Settings that were changed at run time may name other files.
     let certificates = certificates::reload(certificates, image.settings(), true);

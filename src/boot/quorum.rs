@@ -10,7 +10,7 @@ use super::data_dir::partition_in;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::images::Duties;
 use super::recover::METADATA_DIRECTORY;
-use super::{BootConfig, BootError};
+use super::{BootConfig, BootError, users};
 use crate::access::Principal;
 use crate::admin::web::{self, Launch};
 use crate::control::run::ControlError;
@@ -55,7 +55,7 @@ pub(super) fn listen(
             config,
             sockets,
             certificates.clone(),
-            duties.first_users(),
+            [duties.first_users(), users::initial(config)].concat(),
             audit,
         )?,
         told,

@@ -8,27 +8,68 @@ use super::recover::METADATA_DIRECTORY;
 use crate::control::metadata_log::MetadataLog;
 use crate::io::clock;
 use crate::kraft::Record;
-use crate::limits::SCRAM_ITERATIONS_MIN;
-use crate::metadata::config::BrokerConfig;
+use crate::metadata::config::{BrokerConfig, INITIAL_USERS};
 use crate::metadata::{Broker, ClusterImage};
-use crate::net::users::{NewUser, salted};
+use crate::net::users::{self, NewUser};
 use crate::node::ids::fresh_id;
 use crate::sasl::scram::Hash;
 
 const HASHES: [Hash; 2] = [Hash::Sha256, Hash::Sha512];
 
 /// The records of a user's password.
-pub(super) fn credentials(user: &NewUser) -> impl Iterator<Item = Record> {
-    HASHES.iter().map(|hash| {
-        let (salt, salted) = salted(*hash, &user.password.0);
-        let credential = hash.credential(&user.name, &salt, SCRAM_ITERATIONS_MIN, &salted);
-        Record::UserScramCredential(credential)
-    })
+pub(super) fn credentials(user: &NewUser) -> impl Iterator<Item = Record> + use<> {
+    let credentials = users::credentials(&user.name, &user.password.0);
+    credentials.into_iter().map(Record::UserScramCredential)
+}
+
+/// The records of the users in `ringlog.scram.initial.users`.
+pub(super) fn initial(config: &BrokerConfig) -> Vec<Record> {
+    let credentials = config.initial_credentials().into_iter();
+    credentials.map(Record::UserScramCredential).collect()
+}
+
+/// Adds the users in `ringlog.scram.initial.users` to a single node that has never started.
+pub(super) fn add_initial(config: &BrokerConfig) -> Result<(), BootError> {
+    match initial(config) {
+        records if records.is_empty() => Ok(()),
+        records => append(config.clone(), |_| records),
+    }
+}
+
+/// Warns if `ringlog.scram.initial.users` names a user whom the cluster lacks, because the setting then seems to have failed.
+pub(super) fn warn_of_absent(image: &ClusterImage) {
+    let mut credentials = image.settings().initial_credentials().into_iter();
+    if let Some(absent) = credentials.find(|it| image.credential(it.mechanism, &it.name).is_none())
+    {
+        tracing::warn!(
+            target: "ringlog::boot",
+            user = absent.name,
+            "this user in {INITIAL_USERS} does not exist, because the setting applies only to a new cluster: \
+             create the user with `ringlog user add`, or remove it from the setting"
+        );
+    }
 }
 
 /// Adds a user and the rules. Returns true if the password was set. Fails while the broker runs, because the data directory is
 /// locked.
 pub(crate) fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootError> {
+    let mut sets_password = false;
+    append(config, |image| {
+        let exists = |hash: &Hash| image.credential(hash.code(), &user.name).is_some();
+        sets_password = user.replaces || !HASHES.iter().any(exists);
+        let acls = user.acls.iter().filter(|acl| !image.acls().contains(acl));
+        let acls = acls.map(|acl| Record::AccessControlEntry(acl.record(fresh_id())));
+        let credentials = credentials(user).filter(|_| sets_password);
+        credentials.chain(acls).collect()
+    })?;
+    Ok(sets_password)
+}
+
+/// Appends records to the metadata log of a single node that is not running.
+fn append(
+    config: BrokerConfig,
+    records: impl FnOnce(&ClusterImage) -> Vec<Record>,
+) -> Result<(), BootError> {
     let broker = Broker {
         id: config.node_id,
         endpoints: Vec::new(),
@@ -46,16 +87,9 @@ pub(crate) fn add(config: BrokerConfig, user: &NewUser) -> Result<bool, BootErro
         data_dirs.begin()?;
     }
     let (mut log, image) = loaded.lead(now)?;
-    let exists = |hash: &Hash| image.credential(hash.code(), &user.name).is_some();
-    let sets_password = user.replaces || !HASHES.iter().any(exists);
-    let acls = user.acls.iter().filter(|acl| !image.acls().contains(acl));
-    let acls = acls.map(|acl| Record::AccessControlEntry(acl.record(fresh_id())));
-    let records: Vec<Record> = credentials(user)
-        .filter(|_| sets_password)
-        .chain(acls)
-        .collect();
+    let records = records(&image);
     if !records.is_empty() {
         log.append(&[records], now)?;
     }
-    Ok(sets_password)
+    Ok(())
 }

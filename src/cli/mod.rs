@@ -68,7 +68,7 @@ enum Command {
     /// Collect diagnostics for a bug report.
     #[command(subcommand)]
     Debug(debug::DebugCommand),
-    /// Generate a dashboard, alert rules, deployment files, shell completion or man pages.
+    /// Generate a secured cluster, a dashboard, alert rules, deployment files, shell completion or man pages.
     #[command(subcommand)]
     Generate(generate::GenerateCommand),
     /// Benchmark any Kafka-compatible broker.

@@ -16,8 +16,10 @@ use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceTy
 use crate::base::text;
 use crate::boot::users::{self};
 use crate::io::{random, terminal};
-use crate::net::users::NewUser;
-use crate::sasl::Secret;
+use crate::metadata::config::INITIAL_USERS;
+use crate::metadata::config::properties::escape;
+use crate::net::users::{NewUser, credentials};
+use crate::sasl::{Secret, verifier};
 use crate::tools::commands::{self, CommandError, ServerArgs};
 
 #[derive(Clone, Debug, Args)]
@@ -34,6 +36,14 @@ enum UserCommand {
     ///
     /// In the names of topics, groups and transactional IDs, a trailing * matches a prefix.
     Add(Box<AddArgs>),
+    /// Print the password hashes of a user, for the setting ringlog.scram.initial.users of a new cluster.
+    Hash {
+        /// The name of the user.
+        name: String,
+        /// A file whose first line is the password, or - for standard input.
+        #[arg(long, value_name = "FILE", default_value = "-")]
+        password_file: PathBuf,
+    },
     /// List all users and their ACLs (the default).
     List,
     /// Delete a user's password and Allow ACLs.
@@ -87,8 +97,13 @@ pub enum UserError {
     NoName,
     #[error("{0}")]
     Pattern(String),
-    #[error("the controllers of the cluster keep its users: give --server instead, while it runs")]
+    #[error(
+        "the controllers of the cluster keep its users: give --server instead, while it runs. For a new cluster, see `ringlog user hash`"
+    )]
     InCluster,
+    #[doc(hidden)]
+    #[error("the name of an initial user must not be empty, or contain a comma or a blank")]
+    NoInitialName,
     #[error(
         "{0}: name a running broker with --server, or a stopped one with --config or --data-dir"
     )]
@@ -99,6 +114,10 @@ pub enum UserError {
 pub(super) fn user(args: &UserArgs) -> Result<ExitCode, CliError> {
     match &args.command {
         Some(UserCommand::Add(user)) => add(&args.server, user),
+        Some(UserCommand::Hash {
+            name,
+            password_file,
+        }) => hash(name, password_file, args.server.json),
         Some(UserCommand::List) | None => Ok(commands::users::list(&args.server)?),
         Some(UserCommand::Remove { name, yes }) => {
             Ok(commands::users::remove(&args.server, name, *yes)?)
@@ -131,6 +150,23 @@ fn add(server: &ServerArgs, args: &AddArgs) -> Result<ExitCode, CliError> {
         );
     }
     print_added(&user, has_set, server.json).map_err(CommandError::from)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn hash(name: &str, password_file: &Path, as_json: bool) -> Result<ExitCode, CliError> {
+    if !verifier::can_name(name) {
+        return Err(UserError::NoInitialName.into());
+    }
+    if password_file.as_os_str() == "-" && terminal::is_interactive() {
+        terminal::note("Type the password, and then press Enter and Ctrl-D.");
+    }
+    let entries = credentials(name, &password(password_file)?).map(|it| verifier::format(&it));
+    let value = entries.join(",");
+    let printed = match as_json {
+        true => terminal::print_json(json!({ "user": name, "value": value })),
+        false => terminal::print_line(format!("{INITIAL_USERS}={}", escape(&value))),
+    };
+    printed.map_err(CommandError::from)?;
     Ok(ExitCode::SUCCESS)
 }
 

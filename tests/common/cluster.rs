@@ -157,6 +157,11 @@ impl Cluster {
         self.nodes[&id].log.text_since_start()
     }
 
+    pub fn pid(&self, id: i32) -> u32 {
+        let process = self.nodes[&id].process.as_ref();
+        process.expect("the node runs").id()
+    }
+
     /// Creates topics until snapshots have replaced all earlier metadata records. The controller serves records from memory until
     /// the second snapshot after them is complete, which the third one shows.
     pub fn replace_metadata_log(&self) {
@@ -171,8 +176,7 @@ impl Cluster {
     }
 
     pub fn signal(&self, id: i32, signal: &str) {
-        let process = self.nodes[&id].process.as_ref();
-        send_signal(process.expect("the node runs").id(), signal);
+        send_signal(self.pid(id), signal);
     }
 
     /// Waits until a node fails by itself with this text in its log.

@@ -59,12 +59,17 @@ impl Http {
 
     /// The same client with https, and perhaps with a keystore of the tests' certificates.
     pub fn encrypted(&self, keystore: Option<&str>) -> Http {
-        let (truststore, keystore) = (certificate("authority.pem"), keystore.map(certificate));
+        let keystore = keystore.map(certificate);
+        self.trusting(&certificate("authority.pem"), keystore.as_deref())
+    }
+
+    /// The same with the paths of any stores.
+    pub fn trusting(&self, truststore: &str, keystore: Option<&str>) -> Http {
         let mut settings = vec![
             ("security.protocol", "SSL"),
-            ("ssl.truststore.location", &truststore),
+            ("ssl.truststore.location", truststore),
         ];
-        settings.extend(keystore.as_deref().map(|it| ("ssl.keystore.location", it)));
+        settings.extend(keystore.map(|it| ("ssl.keystore.location", it)));
         let tls = client_security(&settings).unwrap().tls.unwrap();
         Http {
             tls: Some(Arc::new(client_config(&tls).unwrap())),

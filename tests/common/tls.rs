@@ -29,13 +29,22 @@ pub fn store(name: &str) -> String {
 /// Connects with a truststore, and perhaps a keystore, from that folder. The first use of the stream does the handshake.
 pub fn connect(address: SocketAddr, truststore: &str, keystore: Option<&str>) -> TlsStream {
     let (truststore, keystore) = (certificate(truststore), keystore.map(certificate));
+    open(address, "localhost", &truststore, keystore.as_deref())
+}
+
+/// The same with the paths of any stores. The server's certificate must name its IP address.
+pub fn connect_with(address: SocketAddr, truststore: &str, keystore: Option<&str>) -> TlsStream {
+    open(address, &address.ip().to_string(), truststore, keystore)
+}
+
+fn open(address: SocketAddr, host: &str, truststore: &str, keystore: Option<&str>) -> TlsStream {
     let mut settings = vec![
         ("security.protocol", "SSL"),
-        ("ssl.truststore.location", &truststore),
+        ("ssl.truststore.location", truststore),
     ];
-    settings.extend(keystore.as_deref().map(|it| ("ssl.keystore.location", it)));
+    settings.extend(keystore.map(|it| ("ssl.keystore.location", it)));
     let tls = client_security(&settings).expect("valid").tls.expect("TLS");
-    let session = client_session(&tls, "localhost").expect("readable");
+    let session = client_session(&tls, host).expect("readable");
     let socket = TcpStream::connect(address).expect("it listens");
     socket.set_read_timeout(Some(PATIENCE)).expect("a socket");
     StreamOwned::new(session, socket)

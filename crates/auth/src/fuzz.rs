@@ -1,9 +1,10 @@
-//! Fuzz entries of the rules that find a user's name, and of the hosts in ACLs. An input has a rule, and a line to apply it to.
+//! Fuzz entries of the rules that find a user's name, of the hosts in ACLs, and of password hashes. An input with a rule also has a
+//! line to apply it to.
 
 use crate::access::Range;
 use crate::base::fuzz::{Parser, lines, texts};
 use crate::certificates;
-use crate::sasl::kerberos;
+use crate::sasl::{kerberos, verifier};
 
 pub const RULES: &[Parser] = &[
     Parser {
@@ -27,6 +28,15 @@ pub const RULES: &[Parser] = &[
     Parser {
         entry: |bytes| fuzz_range(bytes).is_some(),
         seeds: || texts(&["10.1.0.7/16", "2001:db8::7/128", "::ffff:10.0.0.1/0"]),
+    },
+    Parser {
+        entry: |bytes| fuzz_verifiers(bytes).is_some(),
+        seeds: || {
+            let key = "WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=";
+            texts(&[&format!(
+                "an.administrator@example.org:SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==${key}:{key}, "
+            )])
+        },
     },
 ];
 
@@ -56,6 +66,14 @@ fn fuzz_range(bytes: &[u8]) -> Option<()> {
     let range = Range::parse(text).ok()?;
     let (address, _) = text.split_once('/').expect("a range has a length");
     assert!(range.contains(address.parse().expect("a range has an address")));
+    Some(())
+}
+
+/// Credentials are the same after they have been printed and parsed again.
+fn fuzz_verifiers(bytes: &[u8]) -> Option<()> {
+    let credentials = verifier::parse(str::from_utf8(bytes).ok()?).ok()?;
+    let printed = Vec::from_iter(credentials.iter().map(verifier::format));
+    assert_eq!(verifier::parse(&printed.join(",")), Ok(credentials));
     Some(())
 }
 

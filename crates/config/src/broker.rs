@@ -250,6 +250,7 @@ impl BrokerConfig {
         self.check_admin()?;
         self.check_services()?;
         self.check_cluster_id()?;
+        self.check_initial_users()?;
         self.check_share_groups()?;
         // Kafka 3 then kept all records of compacted topics.
         if self.log_cleaner_enable && self.number("log.cleaner.threads") == Some(0) {

@@ -38,6 +38,7 @@ mod group_settings;
 pub mod guards;
 mod host;
 mod identity;
+mod initial_users;
 #[doc(hidden)]
 pub mod java;
 mod kerberos;
@@ -112,6 +113,8 @@ pub use dynamic::THROTTLED_RATES;
 pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
 #[doc(hidden)]
 pub use identity::{CLUSTER_ID, is_cluster_id};
+#[doc(hidden)]
+pub use initial_users::INITIAL_USERS;
 #[doc(hidden)]
 pub use listener::listener_names;
 pub use listener::{Listener, security_protocol};

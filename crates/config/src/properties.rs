@@ -40,6 +40,18 @@ pub fn parse(text: &str) -> Result<Vec<Property>, BadEscape> {
     Ok(properties)
 }
 
+/// Writes a value so that [`parse`] and Java read it back unchanged. The result is ASCII.
+#[doc(hidden)]
+pub fn escape(value: &str) -> String {
+    let escaped = |(index, unit): (usize, u16)| match u8::try_from(unit) {
+        Ok(b'\\') => "\\\\".to_owned(),
+        Ok(b' ') if index > 0 => " ".to_owned(),
+        Ok(byte) if byte.is_ascii_graphic() => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    value.encode_utf16().enumerate().map(escaped).collect()
+}
+
 /// Splits a text into lines. They end with a line feed, a carriage return, or both.
 fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
     text.split('\n').flat_map(|line| {
@@ -186,5 +198,19 @@ mod tests {
             let text = format!("b=1\n{wrong}");
             assert_eq!(parse(&text), Err(BadEscape { line: 2 }));
         }
+    }
+}
+
+#[test]
+fn an_escaped_value_is_read_back() {
+    for value in [
+        "",
+        " a b ",
+        "CN=M\u{fc}ller\\, Inc.\\",
+        "a\nb=c\r\t#\u{1f600}",
+    ] {
+        let line = format!("name={}\nnext=1", escape(value));
+        assert!(line.is_ascii());
+        assert_eq!(parse(&line).unwrap()[0].value, value);
     }
 }

@@ -66,6 +66,13 @@ impl BrokerConfig {
         self.listeners.iter().chain(of_voter)
     }
 
+    /// The listener whose settings apply to this node's connections to the controllers.
+    #[doc(hidden)]
+    pub fn first_controller_listener(&self) -> Option<String> {
+        let names = self.values.items("controller.listener.names");
+        names.first().map(|name| name.to_ascii_uppercase())
+    }
+
     /// How long a controller waits for the heartbeat of a broker, which may have promised to send them often.
     #[doc(hidden)]
     pub fn session_ms(&self, is_quick: bool) -> i64 {

@@ -31,6 +31,13 @@ pub fn replace(text: &str, mut look_up: impl FnMut(Reference<'_>) -> Option<Stri
     replaced + rest
 }
 
+/// True if a value consists of one reference, apart from blanks.
+pub fn is_single(text: &str) -> bool {
+    let inner = text.trim().strip_prefix("${");
+    let parts = inner.and_then(|it| it.split_once('}'));
+    parts.is_some_and(|(_, after)| after.is_empty())
+}
+
 #[test]
 fn references_are_found_as_in_kafka() {
     for (text, expected) in [

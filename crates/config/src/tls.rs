@@ -1,5 +1,7 @@
 //! How the connections of a listener are encrypted: the settings `ssl.*`.
 
+use std::path::Path;
+
 use crate::sasl::Secret;
 
 /// The settings for TLS of one listener.
@@ -56,6 +58,32 @@ pub struct Keystore {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Place {
     File(String),
-    /// PEM in the settings themselves.
+    /// PEM in the settings themselves. A line `file:PATH` stands for the current content of that file.
     Text(Secret),
+}
+
+const FILE_PREFIX: &str = "file:";
+
+impl Place {
+    /// The line that stands for the content of a PEM file.
+    #[doc(hidden)]
+    pub fn reference(path: &Path) -> String {
+        format!("{FILE_PREFIX}{}", path.display())
+    }
+
+    /// The file that a line of PEM text stands for.
+    #[doc(hidden)]
+    pub fn referenced_file(line: &str) -> Option<&str> {
+        let path = line.trim().strip_prefix(FILE_PREFIX)?;
+        Some(path.strip_prefix("//").unwrap_or(path))
+    }
+
+    /// The files from which the store is read.
+    #[doc(hidden)]
+    pub fn files(&self) -> Vec<&str> {
+        match self {
+            Place::File(path) => vec![path],
+            Place::Text(text) => text.0.lines().filter_map(Place::referenced_file).collect(),
+        }
+    }
 }

@@ -3,9 +3,12 @@
 #![forbid(unsafe_code)]
 
 mod compat;
+#[doc(hidden)]
+pub mod expiry;
 pub mod listeners;
 pub mod logins;
 pub mod settings;
+mod stamps;
 pub mod users;
 
 pub use compat::*;

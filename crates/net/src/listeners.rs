@@ -1,17 +1,18 @@
 //! The certificates of listeners with TLS. While the broker runs, changed files and settings are read again.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use ringlog_security::tls::{
-    client_config, listener_warnings, own_certificate, peer_warnings, server_config, shake_hands,
+    Expiry, client_config, expiry, listener_warnings, own_certificate, peer_warnings,
+    server_config, shake_hands,
 };
 use rustls::ServerConfig;
 
 use crate::certificates::{Rules, alternative_names, subject};
-use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Place, Tls};
+use crate::expiry::{record, record_outgoing};
+use crate::metadata::config::{BrokerConfig, PeerTls, Tls};
+use crate::stamps::{Stamp, stamps};
 
 /// The listeners with TLS, by name.
 pub type Certificates = BTreeMap<String, Loaded>;
@@ -23,13 +24,11 @@ pub struct Loaded {
     /// The users of client certificates.
     pub rules: Arc<Rules>,
     certificate: Arc<[u8]>,
+    expiry: Expiry,
     /// The settings of the last attempt to load them.
     settings: Arc<Tls>,
     stamps: Vec<Stamp>,
 }
-
-/// Shows whether a file has changed. `None` if it cannot be read.
-type Stamp = Option<(SystemTime, u64)>;
 
 /// Loads the certificates of all listeners, and checks those for connections to other nodes.
 pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
@@ -45,6 +44,7 @@ pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
     for why in peers.controllers.tls.iter().flat_map(peer_warnings) {
         tracing::warn!(target: "ringlog::shard::clients::certificates", "connections to controllers: {why}");
     }
+    record_outgoing(config);
     let listeners = config.all_listeners();
     let with_tls = listeners.filter_map(|listener| {
         let tls = tls_of(config, &listener.name)?;
@@ -56,6 +56,7 @@ pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
             loaded.map_err(|why| format!("cannot open the listener {name} with TLS: {why}"));
         let loaded = loaded?;
         warn_of(&name, tls);
+        record(&name, loaded.expiry);
         Ok((name, loaded))
     });
     loaded.collect()
@@ -70,37 +71,34 @@ fn warn_of(listener: &str, settings: &Tls) {
 impl Loaded {
     fn new(settings: Tls) -> Result<Loaded, String> {
         // The stamps come first. So a change during the reading is noticed later.
-        let stamps = stamps(&settings);
+        let stamps = listener_stamps(&settings);
         let rules = Rules::parse(&settings.rules);
         Ok(Loaded {
             config: Arc::new(server_config(&settings)?),
             rules: Arc::new(rules.map_err(|why| format!("ssl.principal.mapping.rules: {why}"))?),
             certificate: own_certificate(&settings.identity)?.into(),
+            expiry: expiry(&settings.identity, settings.authorities.as_ref())?,
             settings: Arc::new(settings),
             stamps,
         })
     }
 }
 
-fn stamps(settings: &Tls) -> Vec<Stamp> {
-    let stores = [Some(&settings.identity), settings.authorities.as_ref()];
-    let stamp = |store: &Keystore| match &store.place {
-        Place::File(path) => {
-            let metadata = fs::metadata(path).ok()?;
-            Some((metadata.modified().ok()?, metadata.len()))
-        }
-        Place::Text(_) => None,
-    };
-    stores.into_iter().flatten().map(stamp).collect()
+fn listener_stamps(settings: &Tls) -> Vec<Stamp> {
+    stamps(settings.authorities.iter().chain([&settings.identity]))
 }
 
-/// Loads what has changed. After a failure, the old certificate stays until the next change.
+/// Loads what has changed. After a failure, the old certificate stays until the next change. Of the threads that load the same
+/// files, only one `logs` the result and updates the metrics.
 pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certificates {
+    if logs {
+        record_outgoing(config);
+    }
     for (listener, old) in &mut all {
         let Some(settings) = tls_of(config, listener) else {
             continue;
         };
-        let stamps = stamps(settings);
+        let stamps = listener_stamps(settings);
         if stamps == old.stamps && *settings == *old.settings {
             continue;
         }
@@ -109,6 +107,7 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
             _ if !logs => {}
             Ok(()) => {
                 warn_of(listener, settings);
+                record(listener, old.expiry);
                 tracing::info!(
                     target: "ringlog::shard::clients::certificates", listener,
                     "new connections get the changed certificate"

@@ -5,6 +5,7 @@ use std::num::NonZeroU32;
 use crate::access::Acl;
 use crate::io::random;
 use crate::limits::SCRAM_ITERATIONS_MIN;
+use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use crate::sasl::scram::Hash;
 use crate::sasl::{Secret, salt};
 
@@ -25,4 +26,13 @@ pub fn salted(hash: Hash, password: &str) -> (Vec<u8>, Vec<u8>) {
     let iterations = NonZeroU32::MIN.saturating_add(SCRAM_ITERATIONS_MIN.unsigned_abs() - 1);
     let salted = hash.salted_password(password, &salt, iterations);
     (salt, salted)
+}
+
+/// A user's credentials for both SCRAM mechanisms.
+#[doc(hidden)]
+pub fn credentials(user: &str, password: &str) -> [UserScramCredentialRecord; 2] {
+    [Hash::Sha256, Hash::Sha512].map(|hash| {
+        let (salt, salted) = salted(hash, password);
+        hash.credential(user, &salt, SCRAM_ITERATIONS_MIN, &salted)
+    })
 }

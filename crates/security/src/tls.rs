@@ -5,8 +5,10 @@
 //! | where keystores and truststores are | [`stores`] |
 //! | which key a handshake uses | [`identities`] |
 //! | whom a truststore lets in, and what a refusal says | [`trust`], [`refusal`] |
+//! | when the certificates expire | [`expiry`](mod@expiry) |
 //! | versions, cipher suites and signatures | [`offer`], [`secp521r1`] |
 
+mod expiry;
 mod identities;
 mod offer;
 mod refusal;
@@ -24,6 +26,7 @@ use rustls::{ClientConfig, ClientConnection, Connection, ServerConfig, ServerCon
 use crate::io::kernel_tls;
 use crate::io::tls::faults::Fault;
 use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Tls};
+pub use expiry::{Expiry, expiry};
 use identities::Identities;
 use offer::Offer;
 use trust::{Clients, Servers, Trust};

@@ -200,6 +200,7 @@ impl Duties {
         if !config.is_alone() || meta.exists() {
             return Ok(());
         }
+        users::add_initial(config)?;
         for user in &self.users {
             users::add(config.clone(), user)?;
             tracing::info!(

@@ -6,6 +6,8 @@ mod audit;
 mod changes;
 mod clients;
 mod files;
+mod generated;
+mod renewal;
 mod rights;
 mod strangers;
 mod traces;

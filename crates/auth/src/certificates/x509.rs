@@ -78,6 +78,12 @@ impl<'a> Certificate<'a> {
         Some([validity.not_before, validity.not_after].map(|it| it.to_string()))
     }
 
+    /// The last moment at which it is valid, in seconds since the Unix epoch.
+    pub fn not_after(&self) -> Option<u64> {
+        let validity: Validity = self.signed.validity.decode_as().ok()?;
+        Some(validity.not_after.to_unix_duration().as_secs())
+    }
+
     /// The encoded public key with its algorithm.
     pub fn key_info(&self) -> Vec<u8> {
         self.signed.key.to_der().unwrap_or_default()

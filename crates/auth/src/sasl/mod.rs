@@ -12,6 +12,8 @@ pub mod oauth;
 mod plain;
 pub mod salt;
 pub mod scram;
+#[doc(hidden)]
+pub mod verifier;
 
 use std::collections::BTreeMap;
 use std::fmt;

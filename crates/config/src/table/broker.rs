@@ -304,6 +304,8 @@ table! {
         int "ringlog.request.decoded.max.bytes" = "8388608", between(REQUEST_DECODED_BYTES_MAX as i64, REQUEST_DECODED_BYTES_SETTING_MAX as i64), dynamic;
         /// The maximum size of a response about groups, offsets or transactions.
         int "ringlog.response.max.bytes" = "536870912", between(0, RESPONSE_BYTES_MAX as i64), dynamic;
+        /// The SCRAM users of a new cluster, as the password hashes that `ringlog user hash` prints. An existing cluster keeps its users.
+        password "ringlog.scram.initial.users";
         /// The period in which every segment is checked for corruption once. With 0 or less, segments are checked only after failures.
         long "ringlog.scrub.interval.ms" = "2419200000" => scrub_interval_ms: i64;
         /// The maximum number of bytes per second that each core checks for corruption.

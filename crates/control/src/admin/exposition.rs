@@ -409,6 +409,7 @@ impl Collector for Cells {
         );
         page.counters(name, help, self.labelled("quota", seconds))?;
         process(page)?;
+        super::certificates::encode(page)?;
         self.memory(page)
     }
 }

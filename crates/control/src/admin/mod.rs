@@ -7,7 +7,8 @@
 //! | the figures that a scrape asks the shards for | [`surveyor`], [`recent`] |
 //! | the contact with the controllers | [`vitals`] |
 
-pub(crate) mod client_metrics;
+pub(crate) mod certificates;
+mod client_metrics;
 pub(crate) mod exposition;
 mod families;
 mod jmx;

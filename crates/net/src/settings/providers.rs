@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Given, Variables, existing, read_text, value, written};
 use crate::limits::{PROVIDED_BYTES_MAX, PROVIDED_REFERENCES_MAX};
+use crate::metadata::config::Place;
 use crate::metadata::config::references::{self, Reference};
 use crate::pattern::Pattern;
 
@@ -18,6 +19,13 @@ const STRIMZIS_ENVIRONMENT: &str = "io.strimzi.kafka.EnvVarConfigProvider";
 
 /// The names that Kafka's documentation gives to providers. Their references are meant, even if the provider is missing.
 const USUAL_NAMES: [&str; 4] = ["dir", "directory", "env", "file"];
+
+/// The settings that contain PEM. They can have the prefix of a listener.
+const PEM_SETTINGS: [&str; 3] = [
+    "ssl.keystore.key",
+    "ssl.keystore.certificate.chain",
+    "ssl.truststore.certificates",
+];
 
 /// How much a setting depends on its references.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -66,6 +74,9 @@ pub(super) fn resolve(
         if need == Need::Nothing {
             continue;
         }
+        // A reference to a whole PEM file stays a reference, so that a renewed certificate takes effect without a restart.
+        let follows_file =
+            PEM_SETTINGS.iter().any(|pem| name.ends_with(pem)) && references::is_single(&it.value);
         let resolved = references::replace(&it.value, |reference| {
             let called = reference.provider;
             let Some(provider) = providers.get(called) else {
@@ -99,10 +110,11 @@ pub(super) fn resolve(
             }
             let provider = provider.as_ref().map_err(Miss::clone);
             let told = |why| format!("{place}: {name} needs {called} of {PROVIDERS}, but {why}");
-            match provider.and_then(|it| it.get(reference, variables)) {
-                Ok(found) => {
+            match provider.and_then(|it| Ok((it, it.get(reference, variables)?))) {
+                Ok((provider, found)) => {
                     bytes += found.len();
-                    return Some(found);
+                    let file = provider.file(reference).filter(|_| follows_file);
+                    return Some(file.map_or(found, |it| Place::reference(&it)));
                 }
                 Err(Miss::NoValue(why)) if need == Need::Provider => warnings.push(told(why)),
                 Err(Miss::NoValue(why) | Miss::Broken(why)) => errors.push(told(why)),
@@ -155,6 +167,14 @@ impl Provider {
                 "Ringlog cannot load {class}: use {KAFKAS}EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider"
             ))),
         }
+    }
+
+    /// The file whose whole content is the value of a reference.
+    fn file(&self, reference: Reference<'_>) -> Option<PathBuf> {
+        let Provider::Directory { allowed } = self else {
+            return None;
+        };
+        Some(checked(reference.path, allowed).ok()?.join(reference.key))
     }
 
     fn get(&self, reference: Reference<'_>, variables: &Variables) -> Result<String, Miss> {

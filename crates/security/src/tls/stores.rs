@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use crate::base::text;
 use crate::certificates::{self, Store};
 use crate::limits::KEYSTORE_BYTES_MAX;
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
@@ -114,11 +115,11 @@ fn default() -> Option<Keystore> {
 pub(super) const KEYS: &str = "ssl.keystore.key and ssl.keystore.certificate.chain";
 const TRUST: &str = "ssl.truststore.certificates";
 
-/// The file of a store, or else these settings.
+/// The files of a store, or else these settings.
 pub(super) fn name(store: &Keystore, settings: &str) -> String {
-    match &store.place {
-        Place::File(path) => path.clone(),
-        Place::Text(_) => format!("the PEM in {settings}"),
+    match &store.place.files()[..] {
+        [] => format!("the PEM in {settings}"),
+        files => files.join(" and "),
     }
 }
 
@@ -127,19 +128,39 @@ fn open<T>(
     settings: &str,
     read: impl Fn(&[u8]) -> Result<T, String>,
 ) -> Result<T, String> {
-    let mut bytes = Vec::new();
-    match &store.place {
-        Place::Text(text) => bytes.extend(text.0.as_bytes()),
-        Place::File(path) => {
-            // One more byte shows that the file is too large.
-            let file = File::open(path).map(|it| it.take(KEYSTORE_BYTES_MAX as u64 + 1));
-            file.and_then(|mut it| it.read_to_end(&mut bytes))
-                .map_err(|why| {
-                    format!(
-                        "cannot read {path}: {why}; check the path, and the rights of this user"
-                    )
-                })?;
+    let bytes = match &store.place {
+        Place::File(path) => read_file(path)?,
+        Place::Text(text) => with_files(&text.0)?.into_bytes(),
+    };
+    read(&bytes).map_err(|why| format!("{}: {why}", name(store, settings)))
+}
+
+/// Replaces each reference to a file with the file's text.
+fn with_files(pem: &str) -> Result<String, String> {
+    let mut whole = String::new();
+    for line in pem.split_inclusive('\n') {
+        let Some(path) = Place::referenced_file(line) else {
+            whole += line;
+            continue;
+        };
+        // Each file may have its own encoding.
+        let decoded = text::decode(&read_file(path)?);
+        whole += &decoded.map_err(|why| format!("{path}: {why}"))?.text;
+        whole.push('\n');
+        if whole.len() > KEYSTORE_BYTES_MAX {
+            break;
         }
     }
-    read(&bytes).map_err(|why| format!("{}: {why}", name(store, settings)))
+    Ok(whole)
+}
+
+fn read_file(path: &str) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    // One more byte shows that the file is too large.
+    let file = File::open(path).map(|it| it.take(KEYSTORE_BYTES_MAX as u64 + 1));
+    let read = file.and_then(|mut it| it.read_to_end(&mut bytes));
+    read.map_err(|why| {
+        format!("cannot read {path}: {why}; check the path, and the rights of this user")
+    })?;
+    Ok(bytes)
 }

@@ -220,3 +220,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times in 30 minutes"
           description: Read the node's log just before each restart, and check the kernel log for out-of-memory (OOM) kills.
+
+      - alert: RinglogCertificateExpires
+        expr: min without (listener) (ringlog_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A TLS certificate ({{ $labels.certificate }}) of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: Replace the key and certificate files. The node needs no restart. If you have already replaced them, the node's log says why it cannot load them.

@@ -1,5 +1,6 @@
 //! `ringlog generate`: files for other programs, which fit this release.
 
+mod cluster;
 mod dashboard;
 mod deployment;
 
@@ -15,6 +16,15 @@ const ALERTS: &str = include_str!("alerts.yml");
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum GenerateCommand {
+    /// Write the files of a new cluster with TLS, authentication and ACLs on every port.
+    ///
+    /// The command creates a certificate authority (CA), a certificate and a server.properties file for each node, and a
+    /// client file for the first administrator. It contacts no host.
+    #[doc(hidden)]
+    Cluster(Box<cluster::ClusterArgs>),
+    /// Issue new node certificates with the CA that `ringlog generate cluster` has created.
+    #[doc(hidden)]
+    Certificate(cluster::CertificateArgs),
     /// Print a Grafana dashboard as JSON.
     Dashboard,
     /// Print Prometheus alert rules as YAML.
@@ -61,12 +71,17 @@ pub enum GenerateError {
     Pages { directory: PathBuf, why: io::Error },
     #[error("cannot write to {}: {why}", directory.display())]
     Files { directory: PathBuf, why: io::Error },
+    #[doc(hidden)]
+    #[error(transparent)]
+    Cluster(#[from] cluster::ClusterError),
 }
 
 /// Runs the command. `cli` describes all commands.
 pub fn generate(command: GenerateCommand, mut cli: Command) -> Result<ExitCode, GenerateError> {
     let mut text = Vec::new();
     match command {
+        GenerateCommand::Cluster(args) => cluster::write_cluster(&args)?,
+        GenerateCommand::Certificate(args) => cluster::write_certificates(&args)?,
         GenerateCommand::Dashboard => writeln!(text, "{:#}", dashboard::dashboard())?,
         GenerateCommand::Alerts => text.extend(ALERTS.as_bytes()),
         GenerateCommand::Systemd { binary } => text.extend(deployment::unit(&binary).as_bytes()),

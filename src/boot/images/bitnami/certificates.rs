@@ -5,8 +5,8 @@ use super::{
     mounted_folder,
 };
 use crate::boot::environment::Variable;
-use crate::boot::images::draft::{DEFAULT, Draft, of_listener, read_named};
-use crate::metadata::config::SecurityProtocol;
+use crate::boot::images::draft::{DEFAULT, Draft, of_listener};
+use crate::metadata::config::{Place, SecurityProtocol};
 
 pub(in crate::boot::images) fn apply_certificates(draft: &mut Draft) -> Result<(), String> {
     let listeners = draft.listeners(SecurityProtocol::has_tls);
@@ -111,7 +111,7 @@ fn apply_keystore(draft: &mut Draft, is_pem: bool) -> Result<(), String> {
         ("ssl.keystore.key", key),
         ("ssl.keystore.certificate.chain", keystore),
     ] {
-        draft.fill(STORE_TYPE, setting, read_named(STORE_TYPE, &file)?);
+        draft.fill(STORE_TYPE, setting, Place::reference(&file));
     }
     Ok(())
 }

@@ -6,9 +6,11 @@ use bytes::Bytes;
 use kafka_protocol::messages::{GetTelemetrySubscriptionsRequest, PushTelemetryRequest};
 
 use super::{check, code, code_list, prose, table};
+use crate::common::broker::Kind;
 use crate::common::groups::reset_share_group;
+use crate::common::tls::certificate;
 use crate::common::wire::{Connection, batch, introduction, produce_request};
-use crate::common::{Broker, metrics, quotas, wait_for, wait_until};
+use crate::common::{Broker, Options, metrics, quotas, wait_for, wait_until};
 use crate::released::names::broker_with_topics;
 use crate::released::{LIMIT, ringlog};
 
@@ -33,8 +35,13 @@ fn the_page_of_metrics_is_up_to_date() {
     let mut other = broker.connect().with_client_id("slow");
     fail_and_exceed_a_quota(&mut other);
     let admin = broker.admin();
+    let with_tls = families_with_tls();
     let families = wait_for("a sample of each metric, for its labels", LIMIT, || {
-        let families = families(&metrics::get(admin, "/metrics"));
+        let mut families = families(&metrics::get(admin, "/metrics"));
+        for family in families.iter_mut().filter(|it| it.labels.is_none()) {
+            let same = with_tls.iter().find(|it| it.name == family.name);
+            family.labels = same.and_then(|it| it.labels.clone());
+        }
         let lacking = families.iter().find(|it| it.labels.is_none());
         if let Some(family) = lacking {
             eprintln!("{} has no sample", family.name);
@@ -64,6 +71,15 @@ fn the_page_of_metrics_is_up_to_date() {
         ("kafka names", kafka_table(&broker)),
     ];
     check("docs/reference/metrics.md", &parts);
+}
+
+/// Only a broker with TLS has samples for its certificates.
+fn families_with_tls() -> Vec<Family> {
+    let options = Options::default().with_protocol("SSL");
+    let options = options.set("ssl.keystore.location", certificate("broker.pem"));
+    let mut all = families(&Broker::start_kind(Kind::Ringlog, options).page());
+    all.retain(|it| it.name.starts_with("ringlog_certificate_"));
+    all
 }
 
 /// Each family under both rules. Its help text is the same in both.

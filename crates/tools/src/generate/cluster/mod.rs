@@ -1,0 +1,231 @@
+//! `ringlog generate cluster` and `ringlog generate certificate`: the files of a cluster with TLS, SCRAM and ACLs.
+//!
+//! Clients authenticate with SCRAM. The nodes authenticate to each other with their certificates, because a SCRAM client must
+//! know its password, and no node should store one.
+
+mod authority;
+mod hosts;
+mod output;
+mod settings;
+mod supplied;
+#[cfg(test)]
+mod tests;
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use thiserror::Error;
+
+use crate::commands::table::{Cell, Table};
+use crate::io::{clock, random, terminal};
+use crate::sasl::verifier;
+use authority::{Authority, CA_DAYS};
+use hosts::Node;
+use output::File;
+use settings::Layout;
+
+const CA_CERTIFICATE: &str = "ca.crt";
+const CA_KEY: &str = "ca.key";
+const CERTIFICATE: &str = "tls.crt";
+const KEY: &str = "tls.key";
+const CLIENT_FILE: &str = "admin.properties";
+
+const DEFAULT_DIRECTORY: &str = "ringlog-secure";
+const DEFAULT_DAYS: u32 = 730;
+
+#[derive(Clone, Debug, Args)]
+pub struct ClusterArgs {
+    /// The nodes, under the names or IP addresses that clients and other nodes use. PORT is the client port [default: 9092].
+    /// The controller and inter-broker listeners use the next two ports.
+    #[arg(required = true, value_name = "HOST[:PORT]")]
+    hosts: Vec<String>,
+    /// The output directory. It must be new or empty.
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_DIRECTORY)]
+    to: PathBuf,
+    /// How many of the first nodes are also controllers [default: 3, or 1 with fewer than three nodes].
+    #[arg(long, value_name = "N")]
+    controllers: Option<usize>,
+    /// The name of the first administrator.
+    #[arg(long, value_name = "NAME", default_value = "admin")]
+    admin_user: String,
+    /// The directory on each host into which you will copy the node's files.
+    #[arg(long, value_name = "DIR", default_value = "/etc/ringlog")]
+    config_dir: String,
+    /// The data directory on each host, or several separated by commas.
+    #[arg(long, value_name = "DIR", default_value = "/var/lib/ringlog")]
+    data_dir: String,
+    /// Use your own certificates instead of a new CA. The directory has the PEM files HOST.crt and HOST.key for each host.
+    #[arg(long, value_name = "DIR", requires = "ca", conflicts_with = "days")]
+    certificates: Option<PathBuf>,
+    /// The PEM certificate of the CA that has issued your own certificates.
+    #[arg(long, value_name = "FILE", requires = "certificates")]
+    ca: Option<PathBuf>,
+    #[command(flatten)]
+    validity: Validity,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct CertificateArgs {
+    /// The nodes, as you named them for `ringlog generate cluster`. A new node gets a new directory.
+    #[arg(required = true, value_name = "HOST[:PORT]")]
+    hosts: Vec<String>,
+    /// The directory that `ringlog generate cluster` has written, with ca.crt and ca.key.
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_DIRECTORY)]
+    to: PathBuf,
+    #[command(flatten)]
+    validity: Validity,
+}
+
+#[derive(Clone, Debug, Args)]
+struct Validity {
+    /// The number of days for which the nodes' certificates are valid.
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_DAYS, value_parser = clap::value_parser!(u32).range(1..=i64::from(CA_DAYS)))]
+    days: u32,
+}
+
+/// The reasons why the files are not written.
+#[derive(Debug, Error)]
+pub enum ClusterError {
+    #[error("{0}")]
+    Argument(String),
+    #[error("cannot read {}: {why}", path.display())]
+    Unreadable { path: PathBuf, why: io::Error },
+    #[error("cannot use {}: {why}", path.display())]
+    Unusable { path: PathBuf, why: String },
+    #[error("cannot issue a certificate: {0}")]
+    Issue(#[from] rcgen::Error),
+    #[error("{} is not empty: name a new directory with --to. To renew certificates, run ringlog generate certificate", .0.display())]
+    NotEmpty(PathBuf),
+    #[error("cannot write {}: {why}", path.display())]
+    Unwritable { path: PathBuf, why: io::Error },
+    #[error("cannot print the result: {0}")]
+    Print(#[from] io::Error),
+}
+
+/// A node's private key and certificate chain in PEM, and the subject by which other nodes know it.
+struct Identity {
+    key: String,
+    chain: String,
+    subject: String,
+}
+
+impl Identity {
+    fn files(&self, node: &Node) -> [File; 2] {
+        let directory = node.directory();
+        [
+            File::secret(directory.join(KEY), &self.key),
+            File::public(directory.join(CERTIFICATE), &self.chain),
+        ]
+    }
+}
+
+pub(super) fn write_cluster(args: &ClusterArgs) -> Result<(), ClusterError> {
+    let nodes = hosts::parse(&args.hosts).map_err(ClusterError::Argument)?;
+    let controllers = args.check(nodes.len()).map_err(ClusterError::Argument)?;
+    let mut files = Vec::new();
+    let (ca, identities) = match args.certificates.as_ref().zip(args.ca.as_ref()) {
+        Some((directory, ca)) => supplied::read(directory, ca, &nodes)?,
+        None => {
+            let now = clock::now().wall;
+            let authority = Authority::create(now)?;
+            files.push(File::secret(CA_KEY.into(), &authority.key()));
+            let issue = |node: &Node| authority.issue(&node.host, args.validity.days, now);
+            let identities = nodes.iter().map(issue).collect::<Result<_, _>>()?;
+            (authority.certificate, identities)
+        }
+    };
+    let password = random::text();
+    let layout = Layout::new(args, &nodes, controllers, &identities, &password);
+    files.extend([
+        File::public(CA_CERTIFICATE.into(), &ca),
+        File::secret(CLIENT_FILE.into(), &layout.client(&ca)),
+    ]);
+    for (index, (node, identity)) in nodes.iter().zip(&identities).enumerate() {
+        let directory = node.directory();
+        files.extend(identity.files(node));
+        files.extend([
+            File::public(directory.join(CA_CERTIFICATE), &ca),
+            File::secret(directory.join("server.properties"), &layout.server(index)),
+        ]);
+    }
+    output::create(&args.to, &files)?;
+    Ok(print_summary(args, &nodes, controllers)?)
+}
+
+pub(super) fn write_certificates(args: &CertificateArgs) -> Result<(), ClusterError> {
+    let nodes = hosts::parse(&args.hosts).map_err(ClusterError::Argument)?;
+    let now = clock::now().wall;
+    let authority = Authority::open(&args.to, args.validity.days, now)?;
+    for node in &nodes {
+        let identity = authority.issue(&node.host, args.validity.days, now)?;
+        output::replace(&args.to, &identity.files(node))?;
+        let directory = args.to.join(node.directory());
+        terminal::print_line(format!(
+            "wrote {KEY} and {CERTIFICATE} to {}",
+            directory.display()
+        ))?;
+    }
+    Ok(terminal::print_line(
+        "Copy both files to their host. A running node uses them within ten seconds.",
+    )?)
+}
+
+impl ClusterArgs {
+    /// Returns the number of controllers.
+    fn check(&self, nodes: usize) -> Result<usize, String> {
+        // `super.users` separates its principals with semicolons, and a JAAS value has quotes.
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-@".contains(c);
+        if !verifier::can_name(&self.admin_user) || !self.admin_user.chars().all(is_plain) {
+            return Err("--admin-user may contain only ASCII letters, digits and ._-@".to_owned());
+        }
+        if self.config_dir.trim().is_empty() || self.config_dir.contains([':', '}']) {
+            return Err("--config-dir must be a path without : and }".to_owned());
+        }
+        if self.data_dir.trim().is_empty() {
+            return Err("--data-dir must not be empty".to_owned());
+        }
+        match self.controllers {
+            None => Ok(if nodes < 3 { 1 } else { 3 }),
+            Some(count) if count % 2 == 1 && count <= nodes => Ok(count),
+            Some(count) => Err(format!(
+                "--controllers is {count}, but it must be an odd number of at most {nodes}, the number of nodes"
+            )),
+        }
+    }
+}
+
+fn print_summary(args: &ClusterArgs, nodes: &[Node], controllers: usize) -> io::Result<()> {
+    let path = |name: &Path| args.to.join(name).display().to_string();
+    let row = |(index, node): (usize, &Node)| {
+        vec![
+            Cell::text(index + 1),
+            Cell::text(node.client_address()),
+            Cell::text(settings::roles(index < controllers)),
+            Cell::text(path(&node.directory())),
+        ]
+    };
+    let table = Table {
+        columns: &["node", "address", "roles", "files"],
+        rows: nodes.iter().enumerate().map(row).collect(),
+    };
+    table.print(false)?;
+    terminal::print_line("")?;
+    terminal::print_line(format!(
+        "Copy each node's files to {} on its host, and start the nodes.",
+        args.config_dir
+    ))?;
+    terminal::print_line(format!(
+        "{} has the password of the user {}. Pass this file to --command-config.",
+        path(CLIENT_FILE.as_ref()),
+        args.admin_user
+    ))?;
+    if args.certificates.is_none() {
+        terminal::print_line(format!(
+            "Keep {} secret. You need it to renew the certificates, which expire in {} days.",
+            path(CA_KEY.as_ref()),
+            args.validity.days
+        ))?;
+    }
+    Ok(())
+}
