@@ -22,7 +22,7 @@ impl Shard {
 
     /// A client gets a response with this error.
     pub(super) fn note_refusal(&self, peer: &Peer, api: ApiKey, error: ErrorCode) {
-        if !is_refusal(api, error) {
+        if !is_refusal(api, error) || peer.is_follower.get() && is_metadata_race(error) {
             return;
         }
         let rights = peer.rights.borrow();
@@ -43,16 +43,28 @@ impl Shard {
 impl Peer {
     pub fn identity(&self) -> Identity {
         let client = self.client.get();
+        // Brokers never send ApiVersions to each other, so only their other requests name them.
+        let introduced = client.map(|it| it.client_id.clone());
+        let client_id = introduced.or_else(|| self.last_client_id());
         let named = |text: Option<&String>| text.filter(|it| !it.is_empty()).cloned();
         Identity {
             address: self.host.clone(),
             listener: Some(self.listener.clone()),
             user: (!self.session.is_stranger()).then(|| self.principal().to_string()),
-            client_id: named(client.map(|it| &it.client_id)),
+            client_id: named(client_id.as_ref()),
             library: named(client.map(|it| &it.software_name)),
             version: named(client.map(|it| &it.software_version)),
         }
     }
+}
+
+/// True for the errors that a follower gets while it and its leader learn of a new or deleted topic at different times.
+fn is_metadata_race(error: ErrorCode) -> bool {
+    use ErrorCode::*;
+    matches!(
+        error,
+        UnknownTopicOrPartition | UnknownTopicId | InconsistentTopicId
+    )
 }
 
 /// The reason for an error of TLS.

@@ -74,6 +74,8 @@ impl Shard {
         let (session, audit) = (Session::new(None), self.clients.audit.clone());
         let peer = Rc::new(Peer::new(source, listener, Port::Shared, session, audit));
         peer.principal.replace(principal);
+        // A stream has no requests that could name the follower.
+        peer.client_id(&format!("broker-{}-stream", follower.node));
         let entry = registered.entry();
         entry.belongs_to(&peer);
         let mut feed = Feed::new(&self, follower, channel.attach());

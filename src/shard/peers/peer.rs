@@ -13,7 +13,7 @@ use crate::audit::{Actor, Event};
 use crate::base::MonoMs;
 use crate::certificates::{Rules, subject};
 use crate::io::tls::Channel;
-use crate::limits::{KEPT_CLIENT_ID_BYTES_MAX, NOTICE_REST_MS};
+use crate::limits::{CLIENT_NAME_CHARS_MAX, KEPT_CLIENT_ID_BYTES_MAX, NOTICE_REST_MS};
 use crate::metadata::ClusterImage;
 use crate::metrics::{Cause, Library};
 use crate::protocol::{ApiKey, ErrorCode};
@@ -121,7 +121,14 @@ impl Peer {
         id
     }
 
-    /// The same for the rack of a consumer.
+    /// The client id of the last request, cut to the length of the names in [`Introduced`].
+    pub(crate) fn last_client_id(&self) -> Option<String> {
+        let last = self.last_client_id.take();
+        self.last_client_id.set(last.clone());
+        last.map(|id| id.chars().take(CLIENT_NAME_CHARS_MAX).collect())
+    }
+
+    /// The rack of a consumer, without a new copy for each request.
     pub(crate) fn rack(&self, name: &str) -> Arc<str> {
         let last = self.last_rack.take().filter(|it| **it == *name);
         let rack = last.unwrap_or_else(|| name.into());
