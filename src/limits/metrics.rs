@@ -9,6 +9,13 @@ pub const SURVEY_ITEMS_MAX: usize = 500_000;
 /// Partitions, groups or offsets that a shard visits for a scrape before its other tasks get their turn.
 pub const SURVEY_STEP: usize = 512;
 
+/// How long a scrape waits for the leaders on other brokers. The admin thread must still get the other lags before it gives up.
+pub(crate) const LAG_QUERY_MS_MAX: u64 = 2_000;
+const _: () = assert!(LAG_QUERY_MS_MAX < super::SURVEY_WAIT_MS_MAX);
+
+/// The committed offsets in one request to such a leader. Both brokers encode and decode a request without a pause.
+pub(crate) const LAG_QUERIES_PER_REQUEST: usize = 2_048;
+
 /// How often a shard drops the counts of deleted topics.
 pub const TRAFFIC_CLEANUP_INTERVAL_MS: i64 = 60_000;
 

@@ -1,5 +1,7 @@
 //! Answers the questions of a scrape. The work comes in small steps, with other tasks of the core in between.
 
+mod lags;
+
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -12,21 +14,21 @@ use crate::limits::{
     LATE_TRANSACTION_MS, METRICS_GROUP_ID_BYTES_MAX, SURVEY_ITEMS_MAX, SURVEY_STEP,
 };
 use crate::metadata::ClusterImage;
-use crate::metrics::{
-    Commits, Details, GroupFigures, Lag, Position, ReplicaFigures, Survey, TopicFigures,
-};
+use crate::metrics::{Commits, Details, GroupFigures, ReplicaFigures, Survey, TopicFigures};
 use crate::node::mailbox::Question;
+use crate::shard::calls::links::Links;
 use crate::shard::hosted::Hosted;
 use crate::shard::{Shard, census};
 
 /// Runs until the shard ends.
 pub(super) async fn run_surveys(shard: Rc<Shard>, bell: EventWaiter) {
+    let links = Links::new("lag");
     loop {
         // A scrape that has given up no longer takes the answer.
         match shard.metrics.mailbox.take() {
             Some(Question::Survey(answer)) => drop(answer.send(survey(&shard).await)),
             Some(Question::Lags(positions, answer)) => {
-                drop(answer.send(lags(&shard, &positions).await));
+                drop(answer.send(lags::measure(&shard, &links, &positions).await));
             }
             Some(Question::Clients(max, answer)) => {
                 drop(answer.send(census::clients(&shard, max).await));
@@ -172,7 +174,11 @@ async fn add_groups(shard: &Shard, image: &ClusterImage, survey: &mut Survey) {
         let mut after: Option<Arc<str>> = None;
         let before = survey.groups.len();
         while items < SURVEY_ITEMS_MAX {
-            let next = host.read(|groups| groups.survey_after(after.as_deref(), image));
+            let next = host.read(|groups| {
+                let mut group = groups.survey_after(after.as_deref(), image)?;
+                groups.add_uncommitted(&mut group, image, SURVEY_ITEMS_MAX - items);
+                Some(group)
+            });
             let Some(group) = next.flatten() else { break };
             let offsets = group.commits.iter().map(|it| it.offsets.len());
             items += 1 + offsets.sum::<usize>();
@@ -188,31 +194,4 @@ async fn add_groups(shard: &Shard, image: &ClusterImage, survey: &mut Survey) {
         let all = host.read(|groups| groups.group_count()).unwrap_or(0);
         survey.omitted_groups += all.saturating_sub(survey.groups.len() - before);
     }
-}
-
-async fn lags(shard: &Shard, positions: &[Position]) -> Vec<Option<Lag>> {
-    let mut lags = Vec::with_capacity(positions.len());
-    for step in positions.chunks(SURVEY_STEP) {
-        let (now, me) = (shard.now().wall, shard.config().node_id);
-        lags.extend(step.iter().map(|&(id, committed)| {
-            let hosted = shard.partitions.get(id).filter(|it| !it.is_closed())?;
-            let (state, topic) = (hosted.state.borrow(), hosted.topic.borrow());
-            // The high watermark of a follower that is not in sync says nothing.
-            if !state.leads() && !topic.partition(id.partition)?.isr.contains(&me) {
-                return None;
-            }
-            let (log, end) = (state.log(), state.high_watermark());
-            let oldest = committed.max(log.log_start_offset());
-            let timeline = hosted.meter.timeline.borrow();
-            Some(Lag {
-                records: u64::try_from(end.get() - committed.get()).unwrap_or(0),
-                ms: match oldest < end {
-                    true => timeline.age_ms(now, log, oldest),
-                    false => 0,
-                },
-            })
-        }));
-        yield_to_io().await;
-    }
-    lags
 }

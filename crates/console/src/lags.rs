@@ -56,7 +56,7 @@ impl Lags {
     }
 }
 
-/// A group with a partition that is not on this broker is missing.
+/// A group is missing if its lag in a partition is unknown.
 fn round(summary: &Summary, is_alone: bool) -> Round {
     let [groups, shares] = &summary.totals;
     // In a cluster, the states of one share group are on all brokers.

@@ -13,6 +13,9 @@ pub const LOAD_PROBES_MAX: usize = 64;
 /// Characters of the reason in such a line. It can contain names that the client chose.
 pub const FAULT_LOG_CHARS_MAX: usize = 500;
 
+/// The assignments of one classic group that a scrape decodes without a pause. They normally fit in one batch of the log, 1 MiB.
+pub(crate) const SURVEYED_ASSIGNMENT_BYTES_MAX: usize = 1 << 20;
+
 /// Smaller groups are far from their limit, and are not worth the work of finding the largest.
 pub(crate) const GROUP_WATCHED_BYTES_MIN: usize = 1 << 20;
 

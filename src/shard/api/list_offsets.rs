@@ -5,6 +5,8 @@
 //!   -5 (version 9) is the last offset in remote storage, and -6 (version 11) the one after it.
 //! - Ringlog's commands ask with [`REMOTE_BYTES`], [`COPY_LAG_BYTES`] and [`COPIES_FAIL`] for figures that no request of Kafka has.
 //!   With [`LOG_END`], they ask any replica for the end of its log.
+//! - A group coordinator asks with [`lag`] queries for its metrics. A request that has only such queries needs ClusterAction, and may
+//!   name a partition once for each group. The response has the order of the request.
 //! - Any other negative timestamp, or one newer than the version, is UNSUPPORTED_VERSION.
 //! - A duplicate partition is INVALID_REQUEST, once. A duplicate topic is answered once, and a topic without partitions
 //!   is omitted.
@@ -31,12 +33,19 @@ use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
+use crate::shard::partitions::lag;
 
 pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let list: ListOffsetsRequest<'_> = request.decode()?;
     let topics = list.topics.iter();
     request.check_named(topics.map(|it| (it.name, it.partitions.len())))?;
     let version = request.header.api_version;
+    let mut partitions = list.topics.iter().flat_map(|it| &it.partitions).peekable();
+    if partitions.peek().is_some()
+        && partitions.all(|it| lag::queried_offset(it.timestamp).is_some())
+    {
+        return Ok(lags(&shard, &request, &list).await);
+    }
     let duplicates = duplicates(&list);
     let isolation = match (list.replica_id, list.isolation_level) {
         // A follower may have to continue at the end of its leader's log.
@@ -96,6 +105,43 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         ..Default::default()
     };
     Ok(Response::encode(&request.header, &response))
+}
+
+async fn lags(shard: &Rc<Shard>, request: &Request, list: &ListOffsetsRequest<'_>) -> Response {
+    let access = request.access.cluster(Operation::ClusterAction);
+    let mut scatter = Scatter::default();
+    for topic in &list.topics {
+        for partition in &topic.partitions {
+            let index = PartitionIndex(partition.partition_index);
+            let route = access.and_then(|()| shard.partitions.route(topic.name, index));
+            scatter.push(route.map(|route| {
+                let query = OffsetQuery {
+                    partition: route.partition,
+                    timestamp: partition.timestamp,
+                    current_leader_epoch: partition.current_leader_epoch,
+                    // A scrape must not wait for a sync.
+                    isolation: Isolation::Everything,
+                };
+                (route.owner, query)
+            }));
+        }
+    }
+    let answers =
+        scatter.gather_after_handovers(shard, OffsetAnswer::none, |it| it.partition, |it| it.error);
+    let (mut answers, version) = (answers.await.into_iter(), request.header.api_version);
+    let topics = list.topics.iter().map(|topic| {
+        let answers = topic.partitions.iter().zip(answers.by_ref());
+        let partitions = answers.map(|(asked, answer)| partition_response(version, asked, answer));
+        ListOffsetsTopicResponse {
+            name: topic.name,
+            partitions: partitions.collect(),
+        }
+    });
+    let response = ListOffsetsResponse {
+        topics: topics.collect(),
+        ..Default::default()
+    };
+    Response::encode(&request.header, &response)
 }
 
 fn duplicates<'a>(list: &ListOffsetsRequest<'a>) -> HashSet<(&'a str, i32)> {

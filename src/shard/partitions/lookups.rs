@@ -13,9 +13,9 @@ use ringlog_client::leaders::{
 };
 
 use crate::base::{LeaderEpoch, Offset, TimestampMs, TopicPartition};
-use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::segment_file::SegmentFile;
+use crate::io::{blocking, clock};
 use crate::limits::SEARCH_BYTES_MAX;
 use crate::log::TIME_ENTRY_BYTES;
 use crate::log::files::FileKind;
@@ -32,8 +32,8 @@ use crate::partition::{Isolation, Partition};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
 use crate::shard::hosted::Hosted;
-use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watch::until_readable;
+use crate::shard::partitions::{Partitions, lag};
 use crate::shard::storage::journaled_tail::{JournaledTail, SegmentView};
 use crate::shard::storage::open_files::segment_path;
 
@@ -189,6 +189,9 @@ async fn offset(
         return log_end(partitions, query.partition);
     }
     let hosted = open(partitions, query.partition, query.current_leader_epoch)?;
+    if let Some(committed) = lag::queried_offset(query.timestamp) {
+        return Ok(lag::encode(lag::at(&hosted, clock::now().wall, committed)));
+    }
     let (offsets, end) = {
         let state = hosted.state.borrow();
         (state.offsets(), state.readable_end(query.isolation))

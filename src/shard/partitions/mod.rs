@@ -6,6 +6,7 @@ mod changes;
 mod closest;
 pub(crate) mod delete_records;
 pub(crate) mod followers;
+pub(crate) mod lag;
 pub(crate) mod lookups;
 pub(crate) mod pieces;
 pub(crate) mod read;

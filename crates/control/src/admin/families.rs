@@ -15,7 +15,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 use super::surveyor::Findings;
 use crate::io::backend::Backend;
 use crate::io::cpu_clock;
-use crate::metrics::{Summary, TopicFigures};
+use crate::metrics::{GroupLag, Lag, Summary, TopicFigures};
 use crate::node::metrics::{ApiMetrics, BUCKETS_US, Histogram, ShardMetrics, Stage};
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::quota::limit::Limit;
@@ -245,7 +245,9 @@ fn groups(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
 fn lags(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
     let rows = summary.lags.iter();
     let rows = rows.map(|it| ([("group", &*it.group), ("topic", &*it.topic)], it));
-    let known = rows.clone().filter_map(|(at, it)| Some((at, it.lag?)));
+    let known = rows
+        .clone()
+        .filter_map(|(at, it)| Some((at, reported_lag(it)?)));
     let records = known.clone().map(|(at, lag)| (at, lag.records));
     let help = "Records between the committed offsets and the high watermarks";
     page.gauges("ringlog_group_lag_records", help, records)?;
@@ -253,8 +255,14 @@ fn lags(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {
     let help = "Time since the oldest record that the group has not committed arrived";
     page.gauges("ringlog_group_lag_seconds", help, seconds)?;
     let unknown = rows.map(|(at, it)| (at, it.unknown_partitions));
-    let help = "Partitions that are excluded from the lag, because this broker does not know their end offset";
+    let help = "Partitions that are excluded from the lag, because their leader has not reported it, or because they have records but no committed offset";
     page.gauges("ringlog_group_lag_unknown_partitions", help, unknown)
+}
+
+/// The lag in the known partitions. While others are unknown, a lag of 0 would claim that the group keeps up.
+pub(super) fn reported_lag(row: &GroupLag) -> Option<Lag> {
+    row.lag
+        .filter(|it| it.records > 0 || row.unknown_partitions == 0)
 }
 
 fn cluster(page: &mut Page<'_>, summary: &Summary) -> fmt::Result {

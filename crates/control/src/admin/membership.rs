@@ -5,7 +5,7 @@ use std::fmt;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
-use super::families::{OfBroker, Page, histogram};
+use super::families::{OfBroker, Page, histogram, reported_lag};
 use super::surveyor::Findings;
 use super::vitals::VoterFigures;
 
@@ -177,10 +177,10 @@ fn clients(page: &mut Page<'_>, findings: &Findings) -> fmt::Result {
         .map(|it| ([("group", &*it.group), ("topic", &*it.topic)], it));
     let known = rows
         .clone()
-        .filter_map(|(at, it)| Some((at, it.lag?.records)));
+        .filter_map(|(at, it)| Some((at, reported_lag(it)?.records)));
     let help = "Records that a share group has not finished, in the partitions whose state is on this broker. Sum over all brokers for the total";
     page.gauges("ringlog_share_lag_records", help, known)?;
-    let help = "Partitions that are excluded from the share group's lag, because this broker does not know their end offset";
+    let help = "Partitions that are excluded from the share group's lag, because their leader has not reported it";
     page.gauges(
         "ringlog_share_lag_unknown_partitions",
         help,

@@ -213,13 +213,11 @@ impl State {
                 .iter_mut()
                 .flat_map(|it| std::mem::take(&mut it.shares)),
         );
-        let share_lags = lags(Vec::from_iter(&shares), shards, &responsive).await;
-        let lags = lags(
-            self.surveys.iter().flat_map(|it| &it.groups).collect(),
-            shards,
-            &responsive,
-        )
-        .await;
+        // One round for both kinds, so that a leader that does not answer delays the scrape only once.
+        let groups = self.surveys.iter().flat_map(|it| &it.groups);
+        let mut lags = lags(groups.chain(&shares).collect(), shards, &responsive).await;
+        let share_rows: usize = shares.iter().map(|it| it.commits.len()).sum();
+        let share_lags = lags.split_off(lags.len() - share_rows);
         let volumes = self.volumes(deadline).await;
         let cpu_us = Vec::from_iter(self.surveys.iter().map(|it| it.cpu_us));
         let image = vitals.image();

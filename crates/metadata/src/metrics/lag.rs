@@ -21,9 +21,9 @@ pub struct Lag {
 pub struct GroupLag {
     pub group: Arc<str>,
     pub topic: Arc<str>,
-    /// The sum of the records and the longest time. `None` if the end of no partition is known.
+    /// The sum of the records and the longest time. `None` if the lag of no partition is known.
     pub lag: Option<Lag>,
-    /// The partitions with an offset whose end this broker does not know.
+    /// The partitions whose lag is unknown.
     pub unknown_partitions: usize,
 }
 

@@ -99,6 +99,12 @@ impl StreamsGroup {
         of(&self.own.active) || of(&self.own.standby)
     }
 
+    /// The topics that its members read.
+    pub(crate) fn source_topics(&self) -> impl Iterator<Item = &str> {
+        let topics = self.own.readers.keys().map(|it| &**it);
+        topics.filter(|_| !self.members.is_empty())
+    }
+
     pub(crate) fn is_subscribed_to(&self, topic: &str) -> bool {
         !self.members.is_empty() && self.own.readers.contains_key(topic)
     }
