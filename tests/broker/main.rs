@@ -22,6 +22,7 @@ mod durability;
 mod elections;
 mod evicted_aborts;
 mod fetch_sessions;
+mod figures;
 mod host;
 mod host_limits;
 mod hostile;

@@ -1,6 +1,7 @@
 //! The nodes of a cluster, the connections to them, and its topics.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use ringlog_http::route::Route;
@@ -19,6 +20,9 @@ const CONNECT_LIMIT_MIN: Duration = Duration::from_secs(1);
 
 /// The brokers that are tried instead of one that holds a request. One of them may be that one under another address.
 const OTHERS_TRIED: usize = 2;
+
+/// The connections that a command opens at the same time. Each needs a thread meanwhile.
+const PARALLEL_CONNECTS_MAX: usize = 64;
 
 /// A cluster, with a connection to each node that was asked something.
 #[derive(Debug)]
@@ -299,6 +303,37 @@ impl Cluster {
             })?;
             self.dialer.dial(address, is_hasty)
         })
+    }
+
+    /// Opens the missing connections side by side, so that any number of frozen brokers costs one time limit. Returns the nodes that
+    /// do not answer. Services, which have no `servers`, must not start threads beyond their own limits, and connect one by one.
+    pub(crate) fn connect_to_all(&mut self) -> Vec<(i32, ClientError)> {
+        let is_missing = |id: &i32| self.is_up(*id) && !self.connections.has(*id);
+        let missing = Vec::from_iter(self.nodes().into_iter().filter(is_missing));
+        if self.servers.is_empty() || self.is_one_host() || missing.len() < 2 {
+            return Vec::new();
+        }
+        let mut failures = Vec::new();
+        for ids in missing.chunks(PARALLEL_CONNECTS_MAX) {
+            let (dialer, nodes) = (&self.dialer, &self.nodes);
+            let dialed = thread::scope(|scope| {
+                let start = |id: &i32| {
+                    let (id, builder) = (*id, thread::Builder::new());
+                    let dial = move || (id, dialer.dial(&nodes[&id], true));
+                    builder.spawn_scoped(scope, dial).ok()
+                };
+                let threads = Vec::from_iter(ids.iter().filter_map(start));
+                Vec::from_iter(threads.into_iter().filter_map(|it| it.join().ok()))
+            });
+            for (id, client) in dialed {
+                // The next request to the node meets any other error again, and reports it.
+                match self.connections.get(id, || client) {
+                    Err(ClientError::Lost { .. }) | Ok(_) => {}
+                    Err(error) => failures.extend(error.is_absence().then_some((id, error))),
+                }
+            }
+        }
+        failures
     }
 
     /// All topics, by name.

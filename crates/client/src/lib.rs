@@ -11,6 +11,7 @@
 //! | reading and writing records | [`fetch`], [`offsets`], [`writer`], [`records`] |
 //! | creating, growing and deleting topics | [`topics`] |
 //! | groups, settings, sizes, health and dead-letter records | [`admin`] |
+//! | sums of which a part is unknown | [`total`] |
 //! | sizes, times and settings as people write them | [`values`] |
 //! | the released signatures, for other programs | [`compat`] |
 //!
@@ -31,6 +32,7 @@ pub mod records;
 pub mod retry;
 pub mod routes;
 pub mod topics;
+pub mod total;
 pub mod values;
 pub mod writer;
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::leaders::{self, EARLIEST, Isolation, LATEST, Place, Topic};
 use crate::protocol::ErrorCode;
 use crate::routes::{Reach, Refusals, accepts, partitions_of};
+use crate::total::Total;
 use crate::values::{Position, some};
 use crate::{ClientError, Cluster};
 
@@ -144,6 +145,17 @@ pub fn records(topic: &Topic, starts: &Offsets, ends: &Offsets) -> Option<i64> {
     known.reduce(i64::saturating_add)
 }
 
+/// The same as a total, which tells whether partitions are missing.
+pub fn total_records(topic: &Topic, starts: &Offsets, ends: &Offsets) -> Total {
+    Total::of(places(topic).map(|it| growth(starts, ends, &it)))
+}
+
+/// The number of offsets by which a partition is further in `later` than in `earlier`, if both have it.
+pub fn growth(earlier: &Offsets, later: &Offsets, place: &Place) -> Option<u64> {
+    let growth = later.get(place)?.saturating_sub(*earlier.get(place)?);
+    Some(growth.max(0).unsigned_abs())
+}
+
 pub fn places(topic: &Topic) -> impl Iterator<Item = Place> {
     let partitions = topic.partitions.iter();
     partitions.map(|partition| (topic.name.clone(), partition.index))
@@ -157,6 +169,6 @@ pub fn unknown_ends(topics: &[Topic], ends: &Offsets) -> Option<String> {
         "partition",
     );
     Some(format!(
-        "The figures leave out {unknown} without a leader that answers."
+        "The figures leave out {unknown} whose end offset no leader reports."
     ))
 }

@@ -22,6 +22,10 @@ impl ConnectionPool {
         })
     }
 
+    pub(crate) fn has(&self, node: i32) -> bool {
+        self.0.get(&node).is_some_and(|it| !it.is_broken())
+    }
+
     pub(crate) fn retain(&mut self, is_kept: impl Fn(i32) -> bool) {
         self.0.retain(|node, _| is_kept(*node));
     }

@@ -114,6 +114,11 @@ impl Cluster {
         self.patience
     }
 
+    /// How long an overview waits for one of its parts. It can do without the part, and must have time left for the others.
+    pub fn overview_patience(&self) -> Duration {
+        (self.timeout() / 3).min(self.patience / 2)
+    }
+
     /// Changes how long requests are repeated. Each is repeated at least once.
     pub fn set_patience(&mut self, patience: Duration) {
         self.patience = patience;

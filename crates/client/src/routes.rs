@@ -63,6 +63,9 @@ impl Cluster {
         &mut self,
         mut ask: impl FnMut(i32, &mut Client) -> Result<(), ClientError>,
     ) -> Result<(), ClientError> {
+        for (node, error) in self.connect_to_all() {
+            self.give_up_on(node, error)?;
+        }
         for node in self.nodes() {
             if !self.is_up(node) {
                 continue;
@@ -190,6 +193,9 @@ impl Cluster {
                         let lasting =
                             refused.extract_if(.., |_, it| !self.is_retriable_at_leader(it));
                         lasting.take(1).try_for_each(|it| Err(it.1))?;
+                        if is_overview {
+                            refused.retain(|_, it| failures.age() <= self.overview_wait(it));
+                        }
                         let is_refused =
                             |it: &(&str, i32)| refused.contains_key(&(it.0.to_owned(), it.1));
                         open.extend(
@@ -221,6 +227,15 @@ impl Cluster {
                 }
                 refreshed => refreshed?,
             }
+        }
+    }
+
+    /// How long an overview repeats a request that a leader refuses, before it leaves the partition out.
+    fn overview_wait(&self, refusal: &ClientError) -> Duration {
+        // A new leader learns its high watermark within one fetch, or not at all while it has too few in-sync replicas.
+        match refusal.is(ErrorCode::OffsetNotAvailable) {
+            true => SUCCESSION.min(self.overview_patience()),
+            false => self.overview_patience(),
         }
     }
 

@@ -2,6 +2,9 @@
 
 use ringlog_client::admin::health::Health;
 use ringlog_client::admin::roster::{Control, Follower, Quorum};
+use ringlog_client::admin::sizes::{SizeScope, total_size};
+use ringlog_client::offsets::unknown_ends;
+use ringlog_client::total::Total;
 use ringlog_client::values::now_ms;
 use ringlog_client::{ClientError, Cluster};
 use serde_json::{Value, json};
@@ -80,20 +83,27 @@ pub(super) async fn moves(brokers: Brokers, Query(paging): Query<Paging>) -> Rep
 /// The page takes the rate of records from two answers in which the same number of partitions is counted.
 pub(super) async fn totals(brokers: Brokers) -> Reply {
     brokers.visitor.may_describe_cluster()?;
-    let work = |cluster: &mut Cluster| {
-        let mut topics = cluster.topics()?;
-        topics.retain(|it| !it.is_internal);
+    let has_fenced_brokers = !brokers.visitor.caller.image.fenced_brokers().is_empty();
+    let work = move |cluster: &mut Cluster| {
+        let all = cluster.topics()?;
+        let mut topics = Vec::from_iter(all.iter().filter(|it| !it.is_internal).cloned());
         let (ends, time) = (cluster.ends(&mut topics)?, now_ms());
-        let (sizes, disks) = cluster.sizes()?;
-        Ok(json!({
+        let (sizes, disks) = cluster.in_sync_sizes(&all, SizeScope::All)?;
+        let mut answer = json!({
             "time": time,
             "written": ends.values().copied().fold(0, i64::saturating_add),
             "counted": ends.len(),
+            "is_partial": unknown_ends(&topics, &ends).is_some(),
             "size": disks.iter().map(|it| it.replica_bytes).fold(0, u64::saturating_add),
-            "size_without_replicas": sizes.into_values().fold(0, u64::saturating_add),
             "least_free": disks.iter().filter_map(|it| it.usable_bytes).min(),
-            "gaps": gaps::of(cluster),
-        }))
+            "has_all_disks": cluster.absences().is_empty() && !has_fenced_brokers && !disks.iter().any(|it| it.has_failed),
+            "gaps": gaps::with_ends(cluster, &topics, &ends),
+        });
+        // The sum includes the topics that the visitor may not describe.
+        let size = sizes.values().copied().fold(0, u64::saturating_add);
+        let size = Total::new(size, total_size(&all, &sizes).exact().is_some());
+        gaps::set_total(&mut answer, "size_without_replicas", size);
+        Ok(answer)
     };
     brokers.ask(work).await
 }

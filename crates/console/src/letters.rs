@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use ringlog_client::Cluster;
 use ringlog_client::admin::letters::{self, Extent, Letter, Position, Selection};
 use ringlog_client::admin::redrive::{self, Order, REDRIVES_MAX};
+use ringlog_client::total::Total;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,8 +20,10 @@ pub(super) async fn list(brokers: Brokers) -> Reply {
     let work = |cluster: &mut Cluster| {
         let queues = letters::list(cluster)?;
         let rows = queues.iter().take(CONSOLE_ROWS_MAX).map(|queue| {
-            let letters = queue.letters.as_ref().map(Extent::count);
-            json!({"name": queue.topic, "letters": letters, "groups": queue.groups})
+            let letters = queue.letters.as_ref().map_or(Total::Unknown, Extent::total);
+            let mut row = json!({"name": queue.topic, "groups": queue.groups});
+            super::gaps::set_total(&mut row, "letters", letters);
+            row
         });
         Ok(json!({"topics": rows.collect::<Value>()}))
     };

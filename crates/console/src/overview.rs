@@ -172,8 +172,10 @@ impl Census {
         let mut census = Census::default();
         for partition in image.topics().flat_map(|topic| &topic.partitions) {
             census.partitions += 1;
-            census.offline += usize::from(partition.leader.get() < 0);
-            census.under_replicated += usize::from(partition.lacks_replica());
+            // As in the commands and the metrics, an offline partition is not also under-replicated.
+            let is_offline = partition.leader.get() < 0;
+            census.offline += usize::from(is_offline);
+            census.under_replicated += usize::from(!is_offline && partition.lacks_replica());
             for node in &partition.replicas {
                 let (leaders, replicas) = census.nodes.entry(*node).or_default();
                 *leaders += usize::from(*node == partition.leader);

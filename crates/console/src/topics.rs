@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ringlog_client::admin::groups::lags_by_topic;
+use ringlog_client::admin::lags::{self, Readers};
 use ringlog_client::admin::settings::{Resource, Setting, describe_each};
+use ringlog_client::admin::sizes::{SizeScope, total_size};
 use ringlog_client::admin::tiers::{self, RemoteSizes};
 use ringlog_client::leaders::{Partition, Place, Topic};
-use ringlog_client::offsets::{places, records};
+use ringlog_client::offsets::{Offsets, places, total_records};
 use ringlog_client::values::now_ms;
 use ringlog_client::{Cluster, topics};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::gaps;
+use super::gaps::{self, lag_fields};
 use super::http::{Body, Failure, Paging, Query};
 use super::settings::{Changes, assignments};
 use super::workers::{Brokers, Outcome, Reply};
@@ -52,7 +53,7 @@ pub(super) async fn list(
         let figures = Figures::read(cluster, &mut topics, extras.clone())?;
         let rows = topics.iter().map(|it| figures.row(it, GROUPS_IN_LIST));
         Ok(
-            json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>(), "gaps": gaps::with_ends(cluster, &topics, &figures.ends)}),
+            json!({"time": now_ms(), "total": total, "topics": rows.collect::<Value>(), "gaps": figures.gaps(cluster, &topics)}),
         )
     };
     brokers.ask(work).await
@@ -64,12 +65,12 @@ fn sort(cluster: &mut Cluster, topics: &mut [Topic], column: &str) -> Outcome<()
         "" | "name" => {}
         "partitions" => topics.sort_by_key(|it| it.partitions.len()),
         "size" => {
-            let sizes = cluster.visible_sizes()?;
-            topics.sort_by_cached_key(|it| sum(it, &sizes));
+            let sizes = cluster.visible_in_sync_sizes(topics, SizeScope::All)?;
+            topics.sort_by_cached_key(|it| total_size([it], &sizes).rank());
         }
         "records" => {
             let [starts, ends] = cluster.extents(topics)?;
-            topics.sort_by_cached_key(|it| records(it, &starts, &ends));
+            topics.sort_by_cached_key(|it| total_records(it, &starts, &ends).rank());
         }
         _ => return Err(Failure::wrong("Sort by name, partitions, records or size.")),
     }
@@ -103,8 +104,7 @@ pub(super) async fn one(
         let rows = paging.page(topic.partitions.iter().collect());
         let mut answer = figures.row(&topic, GROUPS_OF_ONE);
         answer["time"] = now_ms().into();
-        answer["gaps"] =
-            gaps::with_ends(cluster, std::slice::from_ref(&topic), &figures.ends).into();
+        answer["gaps"] = figures.gaps(cluster, std::slice::from_ref(&topic)).into();
         answer["total"] = topic.partitions.len().into();
         answer["rows"] = rows.into_iter().map(row).collect();
         Ok(answer)
@@ -137,27 +137,35 @@ struct Figures {
     sizes: BTreeMap<Place, u64>,
     remote: RemoteSizes,
     settings: BTreeMap<String, Vec<Setting>>,
-    lags: LagsByTopic,
+    readers: Readers,
+    /// Why the readers may be incomplete.
+    group_gaps: Vec<String>,
     extras: Extras,
 }
 
-/// The lags and names of each topic's groups, the largest lag first.
-type LagsByTopic = BTreeMap<String, Vec<(i64, String)>>;
-
-fn read_lags(cluster: &mut Cluster, ends: &BTreeMap<Place, i64>) -> Outcome<LagsByTopic> {
-    let (mut groups, mut all) = (cluster.list_groups()?, LagsByTopic::new());
-    groups.truncate(CONSOLE_GROUPS_MAX);
+/// The groups that read these topics, and the sentences that say which groups may be missing.
+fn read_groups(
+    cluster: &mut Cluster,
+    image: &ClusterImage,
+    topics: &[Topic],
+    [starts, ends]: [&Offsets; 2],
+) -> Outcome<(Readers, Vec<String>)> {
+    let (list, mut readers) = (cluster.survey_groups(&[])?, Readers::default());
+    let (mut groups, mut gaps) = (list.groups, gaps::with_groups(cluster, image, list.gap));
+    if groups.len() > CONSOLE_GROUPS_MAX {
+        gaps.push(format!(
+            "Only the first {CONSOLE_GROUPS_MAX} groups are considered."
+        ));
+        groups.truncate(CONSOLE_GROUPS_MAX);
+    }
     // A step needs one request for each of its coordinators.
     groups.sort_by_key(|it| it.node);
     for step in groups.chunks(CONSOLE_GROUPS_PER_STEP) {
-        for (topic, lags) in lags_by_topic(&cluster.visible_committed(step)?, ends) {
-            all.entry(topic).or_default().extend(lags);
-        }
+        let mut progress = cluster.progress(step, topics)?;
+        lags::measure(&mut progress, starts, ends);
+        readers.add(&progress);
     }
-    for lags in all.values_mut() {
-        lags.sort_unstable_by(|a, b| b.cmp(a));
-    }
-    Ok(all)
+    Ok((readers, gaps))
 }
 
 impl Figures {
@@ -177,21 +185,40 @@ impl Figures {
                 .get(&topic.name)
                 .is_some_and(|it| tiers::is_tiered(it))
         };
-        // The topics matter more than their readers, whose coordinator may be loading.
-        let lags = read_lags(cluster, &ends).unwrap_or_default();
+        let mut by_name = topics.to_vec();
+        by_name.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+        // The topics matter more than their readers.
+        let groups = read_groups(cluster, &extras.image, &by_name, [&starts, &ends]);
+        let (readers, group_gaps) = groups.unwrap_or_else(|failure| {
+            let gap = format!("The groups could not be read. {}", failure.why);
+            (Readers::default(), vec![gap])
+        });
         Ok(Figures {
             // A request that is certain to be refused would fill the audit log.
             sizes: match extras.findings.is_some() {
-                true => cluster.sizes_of(Some(topics))?.0,
+                true => cluster.in_sync_sizes(&by_name, SizeScope::Given)?.0,
                 false => BTreeMap::new(),
             },
             remote: cluster.remote_sizes(topics.iter().filter(is_tiered))?,
             settings,
-            lags,
+            readers,
+            group_gaps,
             starts,
             ends,
             extras,
         })
+    }
+
+    fn gaps(&self, cluster: &Cluster, topics: &[Topic]) -> Vec<String> {
+        let mut gaps = gaps::with_ends(cluster, topics, &self.ends);
+        let others = Vec::from_iter(
+            self.group_gaps
+                .iter()
+                .filter(|it| !gaps.contains(it))
+                .cloned(),
+        );
+        gaps.extend(others);
+        gaps
     }
 
     fn row(&self, topic: &Topic, groups_max: usize) -> Value {
@@ -205,8 +232,12 @@ impl Figures {
             .iter()
             .flat_map(|it| &it.summary.topics);
         let counters = counters.find(|it| *it.0 == *topic.name).map(|it| it.1);
-        let groups = self.lags.get(&topic.name).into_iter().flatten();
-        let groups = groups.map(|(lag, name)| json!({"name": name, "lag": lag}));
+        let readers = self.readers.of(&topic.name);
+        let groups = readers.iter().map(|(lag, name)| {
+            let mut group = lag_fields(*lag);
+            group["name"] = json!(name);
+            group
+        });
         // Only the image tells a replica that is being added from one that lags.
         let image = &self.extras.image;
         let known = || {
@@ -216,18 +247,14 @@ impl Figures {
                 .flat_map(|it| &it.partitions)
         };
         let [remote_size, copy_lag] = self.remote.of_topic(topic);
-        json!({
+        let mut row = json!({
             "name": topic.name,
             "internal": topic.is_internal,
             "partitions": topic.partitions.len(),
             "replicas": known().next().map(|it| it.settled_replicas()).or(topic.partitions.first().map(|it| it.replicas.len())),
             "offline": topic.partitions.iter().filter(|it| it.leader < 0).count(),
-            "under_replicated": known().filter(|it| it.lacks_replica()).count(),
-            "records": records(topic, &self.starts, &self.ends),
+            "under_replicated": known().filter(|it| it.leader.get() >= 0 && it.lacks_replica()).count(),
             "written": places(topic).try_fold(0_i64, |sum, it| sum.checked_add(*self.ends.get(&it)?)),
-            "size": sum(topic, &self.sizes),
-            "remote_size": remote_size,
-            "copy_lag": copy_lag,
             "retention_ms": setting("retention.ms").and_then(|it| it.parse::<i64>().ok()),
             "cleanup": setting("cleanup.policy"),
             "has_all_traffic": counters.is_some() && image.registrations().nth(1).is_none(),
@@ -235,14 +262,19 @@ impl Figures {
             "out_bytes": counters.map(|it| it.out_bytes),
             "in_records": counters.map(|it| it.in_records),
             "groups": groups.take(groups_max).collect::<Value>(),
-        })
+            "group_count": readers.len(),
+            "has_all_groups": self.group_gaps.is_empty(),
+        });
+        for (name, total) in [
+            ("records", total_records(topic, &self.starts, &self.ends)),
+            ("size", total_size([topic], &self.sizes)),
+            ("remote_size", remote_size),
+            ("copy_lag", copy_lag),
+        ] {
+            gaps::set_total(&mut row, name, total);
+        }
+        row
     }
-}
-
-/// `None` if no partition has a size.
-fn sum(topic: &Topic, sizes: &BTreeMap<Place, u64>) -> Option<u64> {
-    let known = places(topic).filter_map(|place| sizes.get(&place).copied());
-    known.reduce(u64::saturating_add)
 }
 
 #[derive(Deserialize)]

@@ -208,11 +208,12 @@ def groups(me, began):
         group = me.get("group", name=name, sort="-lag")
         assert (group["kind"], group["lag"], group["total"]) == (protocol, 60, 3), group
         assert [(member["partitions"], member["lag"]) for member in group["members"]] == [(3, 60)]
-        assert [row["lag"] for row in group["rows"]] == [60, 0, None]
+        # Partition 2 has records but no commit, so its lag may be larger than 0.
+        assert group["is_partial"] and [row["lag"] for row in group["rows"]] == [60, None, 0], group
         assert wait_for(lambda: me.get("group", name=name)["lag_ms"]) >= HOUR - 300
         listed = me.get("groups", q=protocol, sort="lag")["groups"]
         assert [(it["name"], it["members"], it["lag"]) for it in listed] == [(name, 1, 60)], listed
-        assert me.get("topics", q="orders")["topics"][0]["groups"] == [{"name": name, "lag": 60}]
+        assert me.get("topics", q="orders")["topics"][0]["groups"] == [{"name": name, "lag": 60, "is_partial": True}]
         plan = me.get("group/reset", name=name, time=began + 150)
         assert (plan["read_again"], plan["skipped"], bool(plan["why_not"])) == (50, 10, True), plan
         me.post("group/reset", 409, name=name, to="earliest")

@@ -27,6 +27,11 @@ impl Group {
     pub fn is_share(&self) -> bool {
         self.kind.eq_ignore_ascii_case("share")
     }
+
+    /// Brokers before Kafka 3.8 have only classic groups, and name no kind.
+    pub(super) fn is_classic(&self) -> bool {
+        self.kind.is_empty() || self.kind.eq_ignore_ascii_case("classic")
+    }
 }
 
 impl Cluster {

@@ -1,8 +1,10 @@
 //! The consumer groups of a cluster, with their committed offsets and their lag.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 use crate::leaders::{Place, Topic};
+use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::offset_commit::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -12,7 +14,9 @@ use crate::protocol::messages::{
     DeleteGroupsRequest, DeleteGroupsResponse, ListGroupsRequest, ListGroupsResponse,
     OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
+use crate::retry::Backoff;
 use crate::routes::CoordinatorKind;
+use crate::total::Total;
 use crate::{Client, ClientError, Cluster, Entity, check, check_with};
 
 /// The newest versions that name topics, and do not need their ids.
@@ -20,7 +24,7 @@ const OFFSET_FETCH_BY_NAME: i16 = 9;
 const OFFSET_COMMIT_BY_NAME: i16 = 9;
 
 /// The number of groups in one request.
-const GROUPS_PER_REQUEST: usize = 100;
+pub(super) const GROUPS_PER_REQUEST: usize = 100;
 
 #[derive(Clone, Debug)]
 pub struct Group {
@@ -41,7 +45,80 @@ impl Group {
 /// Committed offsets by group and partition.
 pub type Committed = BTreeMap<String, BTreeMap<Place, i64>>;
 
+/// The groups that the brokers list during an incident, too.
+#[derive(Debug)]
+pub struct GroupList {
+    /// Sorted by name.
+    pub groups: Vec<Group>,
+    /// Why groups may be missing.
+    pub gap: Option<GroupGap>,
+}
+
+impl GroupList {
+    pub fn count(&self) -> Total {
+        Total::new(self.groups.len() as u64, self.gap.is_none())
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum GroupGap {
+    Loading,
+    Offline,
+}
+
+impl GroupGap {
+    pub fn sentence(self) -> &'static str {
+        match self {
+            GroupGap::Loading => "A coordinator is loading, so some groups may be missing.",
+            GroupGap::Offline => "Some coordinators are offline, so their groups are missing.",
+        }
+    }
+}
+
 impl Cluster {
+    /// The groups for an overview. It waits a part of the timeout for coordinators that load, and then does without them. `topics`
+    /// are all that the user sees.
+    pub fn survey_groups(&mut self, topics: &[Topic]) -> Result<GroupList, ClientError> {
+        let (mut groups, mut backoff) = (Vec::new(), Backoff::default());
+        let (mut listed, mut first_failure) = (BTreeSet::new(), None);
+        let is_loading = loop {
+            let mut is_loading = false;
+            self.at_each_node(|node, client| {
+                if listed.contains(&node) {
+                    return Ok(());
+                }
+                match groups_of(node, client) {
+                    Err(ClientError::NotYet { .. }) => is_loading = true,
+                    found => {
+                        groups.extend(found?);
+                        listed.insert(node);
+                    }
+                }
+                Ok(())
+            })?;
+            let waited = first_failure.get_or_insert_with(Instant::now).elapsed();
+            if !is_loading || waited > self.overview_patience() {
+                break is_loading;
+            }
+            backoff.sleep();
+        };
+        let gap = match is_loading {
+            true => Some(GroupGap::Loading),
+            false => self.lacks_coordinator(topics).then_some(GroupGap::Offline),
+        };
+        let groups = sorted(groups);
+        Ok(GroupList { groups, gap })
+    }
+
+    /// True if a partition of the groups' topic has no leader that answers. If the user cannot see that topic, any broker that does not
+    /// answer may be a coordinator.
+    fn lacks_coordinator(&self, topics: &[Topic]) -> bool {
+        match topics.iter().find(|it| it.name == CONSUMER_OFFSETS) {
+            Some(topic) => topic.partitions.iter().any(|it| !self.is_up(it.leader)),
+            None => !self.absences().is_empty(),
+        }
+    }
+
     /// The groups of all nodes that answer, by name. A node lists none while one of its coordinators loads, so this waits.
     pub fn groups(&mut self) -> Result<Vec<Group>, ClientError> {
         self.retry(Cluster::list_groups)
@@ -54,10 +131,7 @@ impl Cluster {
             groups.extend(groups_of(node, client)?);
             Ok(())
         })?;
-        groups.sort_by(|a, b| a.name.cmp(&b.name));
-        // Both coordinators may list a group that is moving.
-        groups.dedup_by(|a, b| a.name == b.name);
-        Ok(groups)
+        Ok(sorted(groups))
     }
 
     pub fn group(&mut self, name: &str) -> Result<Group, ClientError> {
@@ -71,8 +145,10 @@ impl Cluster {
     /// The lists come first, because the question for a coordinator needs a right, and creates a topic.
     pub fn find_group(&mut self, name: &str) -> Result<Option<Group>, ClientError> {
         let find = |groups: Vec<Group>| groups.into_iter().find(|it| it.name == name);
-        match find(self.groups()?) {
-            None if !self.is_one_host() => {}
+        let list = self.survey_groups(&[])?;
+        let is_complete = list.gap.is_none() && self.is_one_host();
+        match find(list.groups) {
+            None if !is_complete => {}
             found => return Ok(found),
         }
         let listed = self.retry(|cluster| {
@@ -218,6 +294,13 @@ impl Cluster {
             Ok(())
         })
     }
+}
+
+fn sorted(mut groups: Vec<Group>) -> Vec<Group> {
+    groups.sort_by(|a, b| a.name.cmp(&b.name));
+    // Both coordinators may list a group that is moving.
+    groups.dedup_by(|a, b| a.name == b.name);
+    groups
 }
 
 fn groups_of(node: i32, client: &mut Client) -> Result<Vec<Group>, ClientError> {

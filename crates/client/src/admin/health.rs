@@ -206,7 +206,9 @@ impl Health {
         disks.map(move |it| format!("the directory {} of node {} {told}", it.directory, it.node))
     }
 
-    fn is_guess(&self) -> bool {
+    /// True if partitions may refuse writes that [`state`](Self::state) cannot tell, because their `min.insync.replicas` is unknown.
+    #[doc(hidden)]
+    pub fn is_guess(&self) -> bool {
         self.partitions().any(|(topic, it)| {
             self.state(topic, it) == State::LacksReplica
                 && !self.min_in_sync.contains_key(&topic.name)

@@ -13,6 +13,7 @@ use crate::protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesR
 use crate::protocol::records::{BatchView, Record};
 use crate::routes::leaderless;
 use crate::topics::delete_before;
+use crate::total::Total;
 use crate::{ClientError, Cluster, check};
 
 /// The setting that makes a topic a dead-letter topic.
@@ -132,6 +133,12 @@ pub struct Extent {
 }
 
 impl Extent {
+    /// The number of records, which is incomplete while a partition is offline.
+    #[doc(hidden)]
+    pub fn total(&self) -> Total {
+        Total::new(self.count().unsigned_abs(), self.offline.is_empty())
+    }
+
     #[doc(hidden)]
     pub fn read(cluster: &mut Cluster, topic: &Topic) -> Result<Extent, ClientError> {
         let starts = cluster.offsets([topic], EARLIEST)?;

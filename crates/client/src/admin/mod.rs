@@ -3,6 +3,7 @@
 pub mod group_kinds;
 pub mod groups;
 pub mod health;
+pub mod lags;
 pub mod letters;
 pub mod members;
 mod originals;

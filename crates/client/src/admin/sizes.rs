@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::leaders::{Place, Topic};
+use crate::offsets::places;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_log_dirs::DescribableLogDirTopic;
 use crate::protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+use crate::total::Total;
 use crate::{ClientError, Cluster, check_with};
 
 /// A data directory of a node.
@@ -22,6 +24,13 @@ pub struct Disk {
     pub has_failed: bool,
 }
 
+/// The topics whose sizes the brokers are asked for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum SizeScope {
+    All,
+    Given,
+}
+
 /// A disk with less counts as full. Writes fail before the last block is taken, and no request tells when.
 const FREE_BYTES_MIN: u64 = 4 << 20;
 
@@ -30,6 +39,15 @@ impl Disk {
     pub fn is_full(&self) -> bool {
         self.usable_bytes.is_some_and(|it| it < FREE_BYTES_MIN)
     }
+}
+
+/// The size of these topics, with one replica of each partition.
+pub fn total_size<'t>(
+    topics: impl IntoIterator<Item = &'t Topic>,
+    sizes: &BTreeMap<Place, u64>,
+) -> Total {
+    let places = topics.into_iter().flat_map(places);
+    Total::of(places.map(|it| sizes.get(&it).copied()))
 }
 
 impl Cluster {
@@ -57,6 +75,41 @@ impl Cluster {
             *largest = bytes.max(*largest);
         })?;
         Ok((sizes, disks))
+    }
+
+    /// Like [`sizes`](Self::sizes), but a partition of these topics has no size if only replicas that are out of sync report it. They may
+    /// lack most of its records. The topics must be sorted by name.
+    pub fn in_sync_sizes(
+        &mut self,
+        topics: &[Topic],
+        scope: SizeScope,
+    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
+        let is_behind = |node: i32, (name, index): &Place| {
+            let at = topics.binary_search_by(|it| it.name.cmp(name)).ok();
+            let partition = at.and_then(|at| topics[at].partition(*index));
+            partition.is_some_and(|it| it.replicas.contains(&node) && !it.isr.contains(&node))
+        };
+        let mut sizes = BTreeMap::new();
+        let asked = (scope == SizeScope::Given).then_some(topics);
+        let disks = self.each_size(asked, &mut |node, place, bytes| {
+            if !is_behind(node, &place) {
+                let largest: &mut u64 = sizes.entry(place).or_default();
+                *largest = bytes.max(*largest);
+            }
+        })?;
+        Ok((sizes, disks))
+    }
+
+    /// The same without the directories. A user who may not describe the cluster gets no sizes.
+    pub fn visible_in_sync_sizes(
+        &mut self,
+        topics: &[Topic],
+        scope: SizeScope,
+    ) -> Result<BTreeMap<Place, u64>, ClientError> {
+        match self.in_sync_sizes(topics, scope) {
+            Err(error) if error.is(ErrorCode::ClusterAuthorizationFailed) => Ok(BTreeMap::new()),
+            result => Ok(result?.0),
+        }
     }
 
     /// Gives `note` each replica with its node and its size, and returns the data directories.

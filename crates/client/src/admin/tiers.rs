@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::settings::Setting;
 use crate::leaders::{COPY_LAG_BYTES, Place, REMOTE_BYTES, Topic};
 use crate::offsets::places;
+use crate::total::Total;
 use crate::{ClientError, Cluster};
 
 pub const ENABLE: &str = "remote.storage.enable";
@@ -19,12 +20,8 @@ impl RemoteSizes {
         self.0.get(place).map_or([None; 2], |it| it.map(Some))
     }
 
-    pub fn of_topic(&self, topic: &Topic) -> [Option<u64>; 2] {
-        [0, 1].map(|at| {
-            places(topic)
-                .filter_map(|it| self.of(&it)[at])
-                .reduce(u64::saturating_add)
-        })
+    pub fn of_topic(&self, topic: &Topic) -> [Total; 2] {
+        [0, 1].map(|at| Total::of(places(topic).map(|it| self.of(&it)[at])))
     }
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn run(args: &DlqArgs) -> Result<ExitCode, CommandError> {
 fn list(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
     let queues = letters::list(cluster)?;
     let row = |queue: &Queue| {
-        let count = queue.letters.as_ref().map(|it| Cell::Count(it.count()));
+        let count = queue.letters.as_ref().map(|it| Cell::count(it.total()));
         let groups = (!queue.groups.is_empty()).then(|| Cell::Text(queue.groups.join(",")));
         let cells = [Some(Cell::text(&queue.topic)), count, groups];
         cells.map(|it| it.unwrap_or(Cell::None)).to_vec()

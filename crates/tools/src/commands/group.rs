@@ -6,11 +6,13 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use ringlog_client::Cluster;
 use ringlog_client::admin::groups::{Group, read_topics};
+use ringlog_client::admin::lags::Lags;
 use ringlog_client::admin::members::{Member, members};
 use ringlog_client::admin::settings::{Resource, describe, overrides};
 use ringlog_client::fetch::time_of_record;
 use ringlog_client::leaders::{EARLIEST, LATEST, Place, Topic};
 use ringlog_client::offsets::{Offsets, unknown_ends};
+use ringlog_client::total::Total;
 use ringlog_client::values::{self, Position};
 
 use super::table::{Cell, Table};
@@ -160,33 +162,41 @@ fn members_table(members: &[Member]) -> Table {
 }
 
 fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
-    let groups = cluster.groups()?;
-    let committed = cluster.visible_committed(&groups)?;
-    let mut topics = read_topics(cluster, committed.values().flat_map(BTreeMap::keys))?;
-    let ends = cluster.ends(&mut topics)?;
-    unknown_ends(&topics, &ends)
-        .into_iter()
-        .for_each(terminal::note);
+    let topics = cluster.topics()?;
+    let list = cluster.survey_groups(&topics)?;
+    let lags = Lags::read(cluster, &list.groups)?;
+    list.gap.iter().for_each(|it| terminal::note(it.sentence()));
+    note_unknown_lags(&lags);
     let row = |group: &Group| {
-        let offsets = committed.get(&group.name);
-        let lags = offsets
-            .map(|it| cluster.lags(group, it, &ends))
-            .transpose()?;
-        Ok(vec![
+        let committed = lags.of(group).filter(|it| it.1.offset.is_some()).count();
+        let is_read = lags.groups.contains_key(&group.name);
+        vec![
             Cell::text(&group.name),
             Cell::text(group.state.to_lowercase()),
             Cell::text(group.kind.to_lowercase()),
-            offsets.map_or(Cell::None, |offsets| Cell::Count(offsets.len() as i64)),
-            lags.map_or(Cell::None, |lags| Cell::Count(lags.values().sum())),
-        ])
+            Cell::count(Total::new(committed as u64, is_read)),
+            Cell::count(lags.total(group)),
+        ]
     };
     Ok(Table {
         columns: &["group", "state", "kind", "partitions", "lag"],
-        rows: groups
-            .iter()
-            .map(row)
-            .collect::<Result<_, CommandError>>()?,
+        rows: list.groups.iter().map(row).collect(),
     })
+}
+
+/// Explains why the lag of some partitions is unknown.
+fn note_unknown_lags(lags: &Lags) {
+    unknown_ends(&lags.topics, &lags.ends)
+        .into_iter()
+        .for_each(terminal::note);
+    let partitions = lags.groups.values().flatten();
+    let mut unknown =
+        partitions.filter(|(place, it)| it.lag.is_none() && lags.ends.contains_key(place));
+    if unknown.any(|(_, it)| it.offset.is_none()) {
+        terminal::note(
+            "The lag is unknown in partitions that have records but no committed offset.",
+        );
+    }
 }
 
 fn one(
@@ -194,12 +204,8 @@ fn one(
     cluster: &mut Cluster,
     group: &Group,
 ) -> Result<ExitCode, CommandError> {
-    let (name, offsets) = (&group.name, cluster.committed_by(group)?);
-    let mut topics = read_topics(cluster, offsets.keys())?;
-    let ends = cluster.ends(&mut topics)?;
-    unknown_ends(&topics, &ends)
-        .into_iter()
-        .for_each(terminal::note);
+    let (name, lags) = (&group.name, Lags::read_one(cluster, group)?);
+    note_unknown_lags(&lags);
     let members = match group.has_members() {
         true => members(cluster, group)?,
         false => Vec::new(),
@@ -214,40 +220,42 @@ fn one(
                 .push(format!("{}@{}", member.client_id, member.host));
         }
     }
-    let by_name: BTreeMap<&str, &Topic> = topics.iter().map(|it| (&*it.name, it)).collect();
-    let lags = cluster.lags(group, &offsets, &ends)?;
     let (mut rows, mut oldest) = (Vec::new(), None);
-    for ((topic, partition), offset) in &offsets {
-        let end = ends.get(&(topic.clone(), *partition)).copied();
-        let behind = lags.get(&(topic.clone(), *partition)).copied();
-        let since = match behind {
-            Some(1..) => time_of_record(cluster, by_name[topic.as_str()], *partition, *offset)?,
+    for (place, progress) in lags.of(group) {
+        let since = match (progress.lag, progress.offset, lags.topic(&place.0)) {
+            (Some(1..), Some(offset), Some(topic)) => {
+                time_of_record(cluster, topic, place.1, offset)?
+            }
             _ => None,
         };
-        let age = since.map(|ms| (values::now_ms() - ms).max(0));
+        // A record without a timestamp has -1.
+        let age = since
+            .filter(|ms| *ms >= 0)
+            .map(|ms| (values::now_ms() - ms).max(0));
         oldest = oldest.max(age);
         rows.push(vec![
-            Cell::text(topic),
-            Cell::Count((*partition).into()),
-            Cell::Count(*offset),
-            end.map_or(Cell::None, Cell::Count),
-            behind.map_or(Cell::None, Cell::Count),
+            Cell::text(&place.0),
+            Cell::Count(place.1.into()),
+            progress.offset.map_or(Cell::None, Cell::Count),
+            lags.ends
+                .get(place)
+                .map_or(Cell::Unknown, |it| Cell::Count(*it)),
+            Cell::count(Total::of([progress.lag])),
             age.map_or(Cell::None, Cell::Duration),
             owners
-                .get(&(topic.clone(), *partition))
+                .get(place)
                 .map_or(Cell::None, |it| Cell::Text(it.join(" "))),
         ]);
     }
     if !server.json {
         let state = group.state.to_lowercase();
-        let members = members.len();
-        let plural = if members == 1 { "" } else { "s" };
-        let behind = lags.values().sum::<i64>().unsigned_abs();
-        let behind = values::some(behind as usize, "record");
+        let members = values::some(members.len(), "member");
+        let behind = lags
+            .total(group)
+            .text(|it| values::some(it as usize, "record") + " behind");
+        let behind = behind.unwrap_or_else(|| "lag unknown".to_owned());
         let age = oldest.map_or_else(String::new, |ms| format!(" ({})", values::duration(ms)));
-        terminal::print_line(format!(
-            "{name}: {state}, {members} member{plural}, {behind} behind{age}"
-        ))?;
+        terminal::print_line(format!("{name}: {state}, {members}, {behind}{age}"))?;
         // Brokers before Kafka 4.0 have no settings for groups.
         for setting in overrides(cluster, Resource::Group(name)).unwrap_or_default() {
             terminal::print_line(setting.line())?;

@@ -1,10 +1,15 @@
 //! `ringlog status`.
 
+use std::io;
 use std::process::ExitCode;
 
 use clap::Args;
+use ringlog_client::admin::groups::GroupGap;
 use ringlog_client::admin::health::{Health, State, hides_topics};
-use ringlog_client::{ClientError, Cluster};
+use ringlog_client::admin::roster::Quorum;
+use ringlog_client::admin::sizes::{Disk, SizeScope, total_size};
+use ringlog_client::total::Total;
+use ringlog_client::{ClientError, Cluster, values};
 use serde_json::Value;
 
 use super::table::{Cell, Table};
@@ -25,106 +30,210 @@ pub fn is_nearly_full(free: u64, total: u64) -> bool {
 }
 
 pub fn run(args: &StatusArgs) -> Result<ExitCode, CommandError> {
-    args.server
-        .on_cluster(|cluster| show(&args.server, cluster))
+    let server = &args.server;
+    let result = server.on_cluster(|cluster| {
+        let report = Report::read(cluster, &server.address()?)?;
+        report.print(server, cluster)?;
+        Ok(ExitCode::from(u8::from(report.has_failures)))
+    });
+    // A program that reads the report needs one most when no broker answers.
+    if let Err(error @ (CommandError::NoServer(cause) | CommandError::Client(cause))) = &result
+        && cause.is_absence()
+        && server.json
+    {
+        let unknown = FIELDS.iter().map(|it| (it.name, Cell::Unknown));
+        print_json(error.to_string(), unknown)?;
+    }
+    result
 }
 
-fn show(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
-    // This may wait, so it comes before the readings that would be outdated by then.
-    let groups = match cluster.groups() {
-        Err(ClientError::NotYet { .. }) => None,
-        groups => Some(groups?.len()),
-    };
-    let health = Health::survey(cluster)?;
-    let (sizes, disks) = cluster.sizes()?;
-    let full = disks.iter().filter(|it| !it.is_full()).filter(|disk| {
+/// What the brokers that answer know about their cluster.
+struct Report {
+    health: Health,
+    groups: Total,
+    size: Total,
+    /// The free space on the fullest disk of the brokers that are up.
+    least_free: Option<u64>,
+    /// True if the ACLs hide topics from this user.
+    hides_topics: bool,
+    troubles: Vec<String>,
+    has_failures: bool,
+}
+
+/// When a person sees a field. JSON always has all fields.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shown {
+    Always,
+    InClusters,
+    UnlessZero,
+}
+
+struct Field {
+    name: &'static str,
+    shown: Shown,
+    value: fn(&Report) -> Cell,
+}
+
+const fn field(name: &'static str, shown: Shown, value: fn(&Report) -> Cell) -> Field {
+    Field { name, shown, value }
+}
+
+const FIELDS: [Field; 13] = [
+    field("brokers", Shown::Always, |it| {
+        Cell::Count((it.health.brokers.len() - it.health.down.len()) as i64)
+    }),
+    field("topics", Shown::Always, |it| {
+        it.visible(it.health.topics.len())
+    }),
+    field("partitions", Shown::Always, |it| {
+        it.visible(it.health.partitions().count())
+    }),
+    field("offline partitions", Shown::Always, |it| {
+        it.visible(it.health.count(State::Offline))
+    }),
+    field("unreachable partitions", Shown::UnlessZero, |it| {
+        it.visible(it.health.count(State::Unreachable))
+    }),
+    field("groups", Shown::Always, |it| Cell::count(it.groups)),
+    field("size without replicas", Shown::Always, |it| {
+        Cell::bytes(it.size)
+    }),
+    field(LEAST_FREE, Shown::Always, |it| {
+        it.least_free.map_or(Cell::Unknown, Cell::Bytes)
+    }),
+    field("brokers down", Shown::InClusters, |it| {
+        Cell::Nodes(it.health.down.clone())
+    }),
+    field("controllers", Shown::InClusters, |it| {
+        it.of_quorum(|quorum| Cell::Nodes(quorum.voters.iter().map(|it| it.id).collect()))
+    }),
+    field("controllers down", Shown::InClusters, |it| {
+        it.of_quorum(|quorum| Cell::Nodes(quorum.silent_voters()))
+    }),
+    field("active controller", Shown::InClusters, |it| {
+        it.of_quorum(|quorum| Cell::Id(quorum.leader.into()))
+    }),
+    field("partitions that refuse writes", Shown::InClusters, |it| {
+        let count = it.health.count(State::RefusesWrites) as u64;
+        Cell::count(Total::new(count, !it.hides_topics && !it.health.is_guess()))
+    }),
+];
+
+const LEAST_FREE: &str = "free on the fullest disk";
+
+impl Report {
+    /// Only the metadata is essential. Any other part that is not available in time is unknown.
+    fn read(cluster: &mut Cluster, servers: &str) -> Result<Report, ClientError> {
+        // These may wait, so they come before the readings that would be outdated by then.
+        let control = cluster.control()?;
+        let topics = cluster.topics()?;
+        let groups = cluster.survey_groups(&topics);
+        let groups = unless_unavailable(cluster, groups)?;
+        let health = Health::beside(cluster, control)?;
+        cluster.set_patience(cluster.overview_patience());
+        let sizes = cluster.in_sync_sizes(&health.topics, SizeScope::All);
+        let (sizes, disks) = unless_unavailable(cluster, sizes)?.unwrap_or_default();
+        let hides_topics = hides_topics(cluster, &health.topics, &sizes);
+
+        let mut troubles = super::split::failures(cluster, servers);
+        troubles.extend(health.failures());
+        let has_failures = !troubles.is_empty();
+        troubles.extend(health.warnings());
+        if groups
+            .as_ref()
+            .is_some_and(|it| it.gap == Some(GroupGap::Loading))
+        {
+            troubles.push("a coordinator is loading its groups".to_owned());
+        }
+        troubles.extend(nearly_full(&disks));
+        troubles.extend(super::tiers::trouble(cluster, &health));
+        if hides_topics {
+            troubles
+                .push("this user may not describe all topics, so others may be offline".to_owned());
+        }
+        // The sum includes the topics that the user may not describe.
+        let size = sizes.values().copied().fold(0, u64::saturating_add);
+        let has_all_sizes = total_size(&health.topics, &sizes).exact().is_some();
+        Ok(Report {
+            groups: groups.map_or(Total::Unknown, |it| it.count()),
+            size: Total::new(size, has_all_sizes),
+            least_free: disks.iter().filter_map(|disk| disk.usable_bytes).min(),
+            health,
+            hides_topics,
+            troubles,
+            has_failures,
+        })
+    }
+
+    /// A count among the topics that the user may describe.
+    fn visible(&self, count: usize) -> Cell {
+        Cell::count(Total::new(count as u64, !self.hides_topics))
+    }
+
+    fn of_quorum(&self, value: fn(&Quorum) -> Cell) -> Cell {
+        self.health.control.quorum().map_or(Cell::Unknown, value)
+    }
+
+    fn print(&self, server: &ServerArgs, cluster: &Cluster) -> io::Result<()> {
+        let health = &self.health;
+        let summary = match &self.troubles[..] {
+            [] => "healthy".to_owned(),
+            troubles => troubles.join("; "),
+        };
+        if server.json {
+            return print_json(summary, FIELDS.iter().map(|it| (it.name, (it.value)(self))));
+        }
+        let is_only_voter =
+            |it: &Quorum| health.brokers.contains_key(&it.leader) && it.voters.len() == 1;
+        let is_alone = cluster.is_one_host()
+            && health.down.is_empty()
+            && health.control.quorum().is_some_and(is_only_voter);
+        let mut rows = vec![vec![Cell::text("health"), Cell::Text(summary)]];
+        for field in &FIELDS {
+            let value = match (field.shown, (field.value)(self)) {
+                (Shown::InClusters, _) if is_alone => continue,
+                (Shown::UnlessZero, Cell::Count(0) | Cell::Unknown) => continue,
+                (_, Cell::Bytes(free)) if field.name == LEAST_FREE && !health.down.is_empty() => {
+                    Cell::Text(format!(
+                        "{} among the brokers that are up",
+                        values::size(free)
+                    ))
+                }
+                (_, value) => value,
+            };
+            rows.push(vec![Cell::text(field.name), value]);
+        }
+        let columns = &["cluster", "value"];
+        Table { columns, rows }.print(false)
+    }
+}
+
+fn print_json(
+    health: String,
+    fields: impl Iterator<Item = (&'static str, Cell)>,
+) -> io::Result<()> {
+    let fields = fields.map(|(name, value)| (name.replace(' ', "_"), value.json()));
+    let health = ("health".to_owned(), Value::String(health));
+    terminal::print_json([health].into_iter().chain(fields).collect::<Value>())
+}
+
+/// `None` for an error that an incident explains. Other errors, such as missing permissions, fail the command.
+fn unless_unavailable<T>(
+    cluster: &Cluster,
+    result: Result<T, ClientError>,
+) -> Result<Option<T>, ClientError> {
+    match result {
+        Err(error) if cluster.is_retriable(&error) => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+/// A sentence about the disks that are nearly full. Those that are full are failures.
+fn nearly_full(disks: &[Disk]) -> Option<String> {
+    let disks = disks.iter().filter(|it| !it.is_full()).filter(|disk| {
         let free = disk.usable_bytes.zip(disk.total_bytes);
         free.is_some_and(|(free, total)| is_nearly_full(free, total))
     });
-    let full: Vec<_> = full
-        .map(|disk| format!("{} of node {}", disk.directory, disk.node))
-        .collect();
-    let mut failures = super::split::failures(cluster, &server.address()?);
-    failures.extend(health.failures());
-    let mut troubles = [failures.clone(), health.warnings()].concat();
-    troubles.extend(
-        groups
-            .is_none()
-            .then(|| "a coordinator is loading its groups".to_owned()),
-    );
-    troubles.extend(
-        (!full.is_empty())
-            .then(|| format!("less than {FREE_PERCENT_MIN}% free: {}", full.join(", "))),
-    );
-    troubles.extend(super::tiers::trouble(cluster, &health.topics));
-    if hides_topics(cluster, &health.topics, &sizes) {
-        troubles.push("this user may not describe all topics, so others may be offline".to_owned());
-    }
-    let free = disks.iter().filter_map(|disk| disk.usable_bytes).min();
-    let count = |count: usize| Cell::Count(count as i64);
-    let quorum = health.control.quorum();
-    let always = [
-        (
-            "health",
-            Cell::Text(if troubles.is_empty() {
-                "healthy".to_owned()
-            } else {
-                troubles.join("; ")
-            }),
-        ),
-        ("brokers", count(health.brokers.len() - health.down.len())),
-        ("topics", count(health.topics.len())),
-        ("partitions", count(health.partitions().count())),
-        ("offline partitions", count(health.count(State::Offline))),
-        ("groups", groups.map_or(Cell::None, count)),
-        ("size without replicas", Cell::Bytes(sizes.values().sum())),
-        (
-            "free on the fullest disk",
-            free.map_or(Cell::None, Cell::Bytes),
-        ),
-    ];
-    let of_clusters = [
-        ("brokers down", Cell::Nodes(health.down.clone())),
-        (
-            "controllers",
-            quorum.map_or(Cell::None, |it| {
-                Cell::Nodes(it.voters.iter().map(|it| it.id).collect())
-            }),
-        ),
-        (
-            "controllers down",
-            quorum.map_or(Cell::None, |it| Cell::Nodes(it.silent_voters())),
-        ),
-        (
-            "active controller",
-            quorum.map_or(Cell::None, |it| Cell::Id(it.leader.into())),
-        ),
-        (
-            "partitions that refuse writes",
-            count(health.count(State::RefusesWrites)),
-        ),
-    ];
-    // A dash would also stand for "none".
-    let of_clusters = of_clusters.map(|(name, value)| match value {
-        Cell::None if !server.json => (name, Cell::text("unknown")),
-        value => (name, value),
-    });
-    let is_alone = cluster.is_one_host()
-        && health.down.is_empty()
-        && quorum.is_some_and(|it| health.brokers.contains_key(&it.leader) && it.voters.len() == 1);
-    let fields = always
-        .into_iter()
-        .chain(of_clusters.into_iter().filter(|_| server.json || !is_alone));
-    if server.json {
-        let field = |(name, value): (&str, Cell)| (name.replace(' ', "_"), value.json());
-        terminal::print_json(fields.map(field).collect::<Value>())?;
-    } else {
-        server.show(&Table {
-            columns: &["cluster", "value"],
-            rows: fields
-                .map(|(name, value)| vec![Cell::text(name), value])
-                .collect(),
-        })?;
-    }
-    Ok(ExitCode::from(u8::from(!failures.is_empty())))
+    let names = Vec::from_iter(disks.map(|it| format!("{} of node {}", it.directory, it.node)));
+    (!names.is_empty()).then(|| format!("less than {FREE_PERCENT_MIN}% free: {}", names.join(", ")))
 }

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use ringlog_client::total::Total;
 use ringlog_client::values;
 use serde_json::{Map, Value};
 
@@ -29,11 +30,34 @@ pub enum Cell {
     Nodes(Vec<i32>),
     /// A value that does not exist or is not known.
     None,
+    /// A figure that exists, but is not known. A dash could be read as 0.
+    Unknown,
+    /// The known part of a figure. JSON has null, so that no program takes it for the whole.
+    AtLeast(Box<Cell>),
 }
 
 impl Cell {
     pub fn text(value: impl ToString) -> Cell {
         Cell::Text(value.to_string())
+    }
+
+    /// A total that is a number of things.
+    pub fn count(total: Total) -> Cell {
+        Cell::total(total, |it| {
+            Cell::Count(i64::try_from(it).unwrap_or(i64::MAX))
+        })
+    }
+
+    pub fn bytes(total: Total) -> Cell {
+        Cell::total(total, Cell::Bytes)
+    }
+
+    fn total(total: Total, cell: fn(u64) -> Cell) -> Cell {
+        match total {
+            Total::Exact(sum) => cell(sum),
+            Total::AtLeast(sum) => Cell::AtLeast(Box::new(cell(sum))),
+            Total::Unknown => Cell::Unknown,
+        }
     }
 
     /// The numbers with commas between them.
@@ -54,6 +78,8 @@ impl Cell {
             Cell::Duration(ms) => values::duration(*ms),
             Cell::Nodes(ids) if !ids.is_empty() => Cell::list(ids).shown(),
             Cell::Nodes(_) | Cell::None => "-".to_owned(),
+            Cell::Unknown => "unknown".to_owned(),
+            Cell::AtLeast(part) => format!("at least {}", part.shown()),
         }
     }
 
@@ -64,7 +90,7 @@ impl Cell {
             Cell::Number(number) => Value::from(*number),
             Cell::Bytes(bytes) | Cell::ByteLimit(bytes) => Value::from(*bytes),
             Cell::Nodes(ids) => Value::from(ids.clone()),
-            Cell::None => Value::Null,
+            Cell::None | Cell::Unknown | Cell::AtLeast(_) => Value::Null,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ringlog_client::admin::reassignments::adding;
+use ringlog_client::admin::health::{Health, added_replicas};
 use ringlog_client::admin::settings::{Resource, describe_visible};
 use ringlog_client::admin::tiers::{ENABLE, figure, is_tiered};
 use ringlog_client::leaders::{COPIES_FAIL, Isolation, Partition, Topic, offsets};
@@ -51,16 +51,17 @@ pub(super) fn segment_sizes(
 }
 
 /// The problems of tiered storage, as sentences.
-pub(super) fn trouble(cluster: &mut Cluster, topics: &[Topic]) -> Vec<String> {
+pub(super) fn trouble(cluster: &mut Cluster, health: &Health) -> Vec<String> {
     let all = [
-        store_failures(cluster, topics),
-        index_shortage(cluster, topics),
+        store_failures(cluster, &health.topics),
+        index_shortage(cluster, health),
     ];
     all.into_iter().flatten().collect()
 }
 
 /// A sentence if `__remote_log_metadata` survives fewer failures than a topic whose records it describes.
-fn index_shortage(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
+fn index_shortage(cluster: &mut Cluster, health: &Health) -> Option<String> {
+    let topics = &health.topics;
     let index = topics.iter().find(|it| it.name == REMOTE_LOG_METADATA)?;
     let fewest = index.partitions.iter().map(|it| it.replicas.len()).min()?;
     let has_more = |topic: &&Topic| topic.partitions.iter().any(|it| it.replicas.len() > fewest);
@@ -73,7 +74,7 @@ fn index_shortage(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
     let tiered = larger.into_iter().zip(settings);
     let tiered = tiered.filter(|it| it.1.as_deref().is_some_and(is_tiered));
     // During a move, a partition has both its old and its new replicas.
-    let adding = adding(cluster).unwrap_or_default();
+    let adding = added_replicas(cluster, &health.control, true);
     let replicas = |topic: &Topic, partition: &Partition| {
         let added = adding.get(&(topic.name.clone(), partition.index));
         partition

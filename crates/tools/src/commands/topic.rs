@@ -5,12 +5,15 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use ringlog_client::Cluster;
-use ringlog_client::admin::groups::{Group, lag, lags_by_topic};
+use ringlog_client::admin::groups::{Group, lag};
+use ringlog_client::admin::lags::{self, Readers};
 use ringlog_client::admin::settings::{Resource, Setting, describe_visible, overrides};
+use ringlog_client::admin::sizes::{SizeScope, total_size};
 use ringlog_client::admin::tiers::{ENABLE, is_tiered};
 use ringlog_client::leaders::{EARLIEST, Place, Topic};
-use ringlog_client::offsets::{Offsets, places, records, unknown_ends};
+use ringlog_client::offsets::{Offsets, places, total_records, unknown_ends};
 use ringlog_client::topics::{create, delete_before, grow, remove};
+use ringlog_client::total::Total;
 use ringlog_client::values::Position;
 
 use super::table::{Cell, Table};
@@ -148,29 +151,34 @@ fn cells(bytes: [Option<u64>; 2]) -> [Cell; 2] {
 }
 
 fn all(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandError> {
-    let topics = cluster.topics()?;
-    let mut topics: Vec<_> = topics.into_iter().filter(|it| !it.is_internal).collect();
+    let mut topics = cluster.topics()?;
+    let list = cluster.survey_groups(&topics)?;
+    topics.retain(|it| !it.is_internal);
+    let mut progress = cluster.progress(&list.groups, &topics)?;
     let [starts, ends] = cluster.extents(&mut topics)?;
-    unknown_ends(&topics, &ends)
-        .into_iter()
+    lags::measure(&mut progress, &starts, &ends);
+    let mut readers = Readers::default();
+    readers.add(&progress);
+    let notes = list.gap.map(|it| it.sentence().to_owned()).into_iter();
+    notes
+        .chain(unknown_ends(&topics, &ends))
         .for_each(terminal::note);
-    let sizes = cluster.visible_sizes()?;
+    let sizes = cluster.visible_in_sync_sizes(&topics, SizeScope::All)?;
     let settings = shown_settings(cluster, &topics)?;
-    let mut worst = worst_lags(cluster, &ends)?;
     let is_tiered = |topic: &&Topic| settings.get(&topic.name).is_some_and(|it| is_tiered(it));
     let remote = cluster.remote_sizes(topics.iter().filter(is_tiered))?;
     let row = |topic: &Topic| {
-        let [remote_size, copy_lag] = cells(remote.of_topic(topic));
+        let [remote_size, copy_lag] = remote.of_topic(topic).map(|it| match is_tiered(&topic) {
+            true => Cell::bytes(it),
+            false => Cell::None,
+        });
         vec![
             Cell::text(&topic.name),
             Cell::Count(topic.partitions.len() as i64),
-            records(topic, &starts, &ends).map_or(Cell::None, Cell::Count),
-            match sizes.is_empty() {
-                true => Cell::None,
-                false => Cell::Bytes(places(topic).filter_map(|it| sizes.get(&it)).sum()),
-            },
+            Cell::count(total_records(topic, &starts, &ends)),
+            Cell::bytes(total_size([topic], &sizes)),
             (settings.get(&topic.name).and_then(|it| kept_for(it))).unwrap_or(Cell::None),
-            worst.remove(&topic.name).map_or(Cell::None, Cell::Text),
+            worst_lags(server, &readers.of(&topic.name), list.gap.is_none()),
             remote_size,
             copy_lag,
         ]
@@ -192,21 +200,21 @@ fn all(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandEr
     server.show(&server.sparse(table, &REMOTE_COLUMNS))
 }
 
-/// The groups that read each topic, with their lag: the three that are furthest behind.
-fn worst_lags(
-    cluster: &mut Cluster,
-    ends: &BTreeMap<Place, i64>,
-) -> Result<BTreeMap<String, String>, CommandError> {
-    let groups = cluster.groups()?;
-    let by_topic = lags_by_topic(&cluster.visible_committed(&groups)?, ends);
-    let shown = by_topic.into_iter().map(|(topic, lags)| {
-        let worst = lags
-            .iter()
-            .take(3)
-            .map(|(lag, group)| format!("{group} ({lag})"));
-        (topic, worst.collect::<Vec<_>>().join(", "))
+/// The groups of a topic that are furthest behind, with their lag.
+fn worst_lags(server: &ServerArgs, readers: &[(Total, &str)], has_all_groups: bool) -> Cell {
+    const SHOWN: usize = 3;
+    let worst = readers.iter().take(SHOWN).map(|(lag, group)| {
+        let lag = lag.text(|it| it.to_string());
+        format!("{group} ({})", lag.as_deref().unwrap_or("unknown"))
     });
-    Ok(shown.collect())
+    let more = readers.len().saturating_sub(SHOWN);
+    // Programs split this field at its commas.
+    let more = (more > 0 && !server.json).then(|| format!("and {more} more"));
+    match readers {
+        [] if has_all_groups => Cell::None,
+        [] => Cell::Unknown,
+        _ => Cell::Text(Vec::from_iter(worst.chain(more)).join(", ")),
+    }
 }
 
 /// The settings that say how long and where each topic keeps its records.
@@ -240,8 +248,12 @@ fn kept_for(settings: &[Setting]) -> Option<Cell> {
 fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCode, CommandError> {
     let mut topic = cluster.topic(name)?;
     let [starts, ends] = cluster.extents(std::slice::from_mut(&mut topic))?;
-    let sizes = cluster.visible_sizes()?;
-    let settings = shown_settings(cluster, std::slice::from_ref(&topic))?;
+    let only = std::slice::from_ref(&topic);
+    unknown_ends(only, &ends)
+        .into_iter()
+        .for_each(terminal::note);
+    let sizes = cluster.visible_in_sync_sizes(only, SizeScope::Given)?;
+    let settings = shown_settings(cluster, only)?;
     let remote =
         cluster.remote_sizes(settings.values().filter(|it| is_tiered(it)).map(|_| &topic))?;
     let offset = |offsets: &BTreeMap<Place, i64>, place: &Place| {

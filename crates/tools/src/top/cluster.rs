@@ -1,17 +1,22 @@
 //! The part of the screen about the whole cluster. It needs only Kafka's protocol: rates come from two readings of offsets.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use ringlog_client::admin::groups::{Committed, Group, ahead_by_topic};
+use ringlog_client::admin::groups::GroupList;
 use ringlog_client::admin::health::added_replicas;
+use ringlog_client::admin::lags::{self, GroupProgress, Progress};
 use ringlog_client::admin::roster::Control;
+use ringlog_client::admin::sizes::{SizeScope, total_size};
 use ringlog_client::leaders::{Partition, Place, Topic};
+use ringlog_client::offsets::{growth, places};
+use ringlog_client::total::Total;
 use ringlog_client::values::some;
 use ringlog_client::{ClientError, Cluster, values};
 
 use super::broker::Figures;
-use super::{Headline, count, name};
+use super::{Headline, name};
 use crate::commands::table::{Cell, Table};
 
 /// A lag moves by about one commit of its group, even if the group keeps up. Clients commit every five seconds by default.
@@ -32,8 +37,8 @@ pub(crate) struct Snapshot {
     topics: Vec<Topic>,
     ends: BTreeMap<Place, i64>,
     sizes: BTreeMap<Place, u64>,
-    groups: Vec<Group>,
-    committed: Committed,
+    groups: GroupList,
+    progress: GroupProgress,
 }
 
 impl Snapshot {
@@ -41,10 +46,11 @@ impl Snapshot {
         let control = cluster.control_within(ELECTION)?;
         let lacks_controller = matches!(control, Control::Lost(_));
         let mut topics = cluster.topics()?;
-        // A wait for coordinators would freeze the screen.
-        let groups = cluster.list_groups()?;
-        let committed = cluster.visible_committed(&groups)?;
-        let ends = cluster.ends(&mut topics)?;
+        let groups = cluster.survey_groups(&topics)?;
+        let mut progress = cluster.progress(&groups.groups, &topics)?;
+        let starts = cluster.starts_for(&progress, &topics)?;
+        let (ends, at) = (cluster.ends(&mut topics)?, Instant::now());
+        lags::measure(&mut progress, &starts, &ends);
         let replicas = topics
             .iter()
             .flat_map(|it| &it.partitions)
@@ -55,8 +61,8 @@ impl Snapshot {
             down,
             lacks_controller,
             under_replicated: under_replicated(cluster, &topics, &control),
-            at: Instant::now(),
-            sizes: cluster.visible_sizes()?,
+            at,
+            sizes: cluster.visible_in_sync_sizes(&topics, SizeScope::All)?,
             cluster_id: cluster.id().to_owned(),
             nodes: cluster
                 .nodes()
@@ -65,7 +71,7 @@ impl Snapshot {
                 .count(),
             topics,
             groups,
-            committed,
+            progress,
         })
     }
 
@@ -78,8 +84,8 @@ impl Snapshot {
             (self.under_replicated, "under-replicated"),
         ];
         let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-        let written = self.rates(&self.ends, &earlier.ends, earlier);
-        let rate: f64 = topics().filter_map(|it| written.get(&*it.name)).sum();
+        let written = self.written(topics().flat_map(places), earlier);
+        let amount = |total: Total, noun: &str| total.text(|it| some(it as usize, noun));
         Headline {
             title: "cluster".to_owned(),
             troubles: counts
@@ -95,8 +101,9 @@ impl Snapshot {
                     some(self.nodes, "node"),
                     some(topics().count(), "topic"),
                     some(topics().map(|it| it.partitions.len()).sum(), "partition"),
-                    some(self.groups.len(), "group"),
-                    some(rate.ceil() as usize, "record") + "/s",
+                    amount(self.groups.count(), "group").unwrap_or("groups unknown".to_owned()),
+                    amount(written, "record")
+                        .map_or("records/s unknown".to_owned(), |it| it + "/s"),
                 ]
                 .join(", "),
             ],
@@ -105,28 +112,24 @@ impl Snapshot {
 
     /// The busiest come first. A broker knows the bytes of the whole cluster only if it is alone.
     pub(crate) fn topics(&self, earlier: &Snapshot, broker: Option<&Figures>) -> Table {
-        let written = self.rates(&self.ends, &earlier.ends, earlier);
-        let mut sizes = BTreeMap::<&str, u64>::new();
-        for ((topic, _), bytes) in &self.sizes {
-            *sizes.entry(topic).or_default() += bytes;
-        }
         let traffic = broker.filter(|it| it.is_alone()).map(Figures::traffic);
-        let rate = |topic: &Topic| written.get(&*topic.name).map_or(0, |it| it.ceil() as u64);
+        let rate = |topic: &Topic| self.written(places(topic), earlier);
+        let size = |topic: &Topic| total_size([topic], &self.sizes);
         let bytes = |topic: &Topic| traffic.as_ref()?.get(&*topic.name).copied();
         let mut topics = Vec::from_iter(self.topics.iter().filter(|it| !it.is_internal));
-        topics.sort_by_cached_key(|it| {
-            std::cmp::Reverse((rate(it), bytes(it), sizes.get(&*it.name).copied()))
-        });
+        topics.sort_by_cached_key(|it| Reverse((rate(it).rank(), bytes(it), size(it).rank())));
         let row = |topic: &Topic| {
-            let size = sizes.get(&*topic.name);
             let mut row = vec![
                 name(&topic.name),
                 Cell::Count(topic.partitions.len() as i64),
-                size.map_or(Cell::None, |bytes| Cell::Bytes(*bytes)),
-                Cell::Count(rate(topic) as i64),
+                Cell::bytes(size(topic)),
+                Cell::count(rate(topic)),
             ];
             if traffic.is_some() {
-                row.extend(bytes(topic).unwrap_or_default().map(Cell::Bytes));
+                // The metrics page omits the smallest topics of a large broker.
+                row.extend(
+                    bytes(topic).map_or([const { Cell::Unknown }; 2], |it| it.map(Cell::Bytes)),
+                );
             }
             row
         };
@@ -141,36 +144,43 @@ impl Snapshot {
 
     /// The largest lags come first.
     pub(crate) fn groups(&self, earlier: &Snapshot, broker: Option<&Figures>) -> Table {
-        let written = self.rates(&self.ends, &earlier.ends, earlier);
         let ages = broker.filter(|it| it.is_alone()).map(Figures::lag_seconds);
         // In a shorter time, a group that keeps up may have committed nothing.
         let has_rates = (self.at - earlier.at).as_secs_f64() >= 2.0 * COMMIT_INTERVAL_S;
-        let (mut rows, none) = (Vec::new(), BTreeMap::new());
-        for group in &self.groups {
-            let offsets = self.committed.get(&group.name).unwrap_or(&none);
-            let before = earlier.committed.get(&group.name).unwrap_or(&none);
-            let read = self.rates(offsets, before, earlier);
-            for (topic, lag) in ahead_by_topic(&self.ends, offsets) {
-                let [read, written] = [&read, &written].map(|it| *it.get(topic).unwrap_or(&0.0));
+        let mut rows = Vec::new();
+        for group in &self.groups.groups {
+            let topics = self.progress.get(&group.name).map(lags::by_topic);
+            for (topic, partitions) in topics.into_iter().flatten() {
+                let lag = lags::total(partitions.iter().map(|it| it.1));
+                let read = self.read(&group.name, &partitions, earlier);
+                let written = self.written(partitions.iter().map(|it| it.0.clone()), earlier);
                 let mut row = vec![
                     name(&group.name),
                     name(topic),
                     name(&group.state.to_lowercase()),
-                    if has_rates { count(read) } else { Cell::None },
-                    Cell::Count(lag),
+                    if has_rates {
+                        Cell::count(read)
+                    } else {
+                        Cell::None
+                    },
+                    Cell::count(lag),
                 ];
-                row.extend(ages.as_ref().map(|ages| {
-                    let age = ages.get(&[&*group.name, topic]);
-                    age.map_or(Cell::None, |it| {
-                        Cell::Duration((it.round() as i64).max(lag.min(1)) * 1000)
-                    })
+                row.extend(
+                    ages.as_ref()
+                        .map(|ages| age(ages.get(&[&*group.name, topic]), lag)),
+                );
+                let has_commits = partitions.iter().any(|it| it.1.offset.is_some());
+                row.push(Cell::Text(match [lag, read, written].map(Total::exact) {
+                    [None, ..] if !has_commits => "no commits".to_owned(),
+                    [Some(lag), Some(read), Some(written)] if has_rates => {
+                        trend(lag as f64, read as f64, written as f64)
+                    }
+                    _ => String::new(),
                 }));
-                let trend = has_rates.then(|| trend(lag as f64, read, written));
-                row.push(Cell::Text(trend.unwrap_or_default()));
                 rows.push((lag, row));
             }
         }
-        rows.sort_by_key(|(lag, _)| std::cmp::Reverse(*lag));
+        rows.sort_by_key(|(lag, _)| Reverse(lag.rank()));
         Table {
             columns: match ages {
                 Some(_) => &["group", "topic", "state", "read/s", "lag", "age", "trend"],
@@ -180,16 +190,41 @@ impl Snapshot {
         }
     }
 
-    /// The growth of offsets in each second, by topic.
-    fn rates<'a>(
-        &self,
-        now: &'a BTreeMap<Place, i64>,
-        before: &BTreeMap<Place, i64>,
-        earlier: &Snapshot,
-    ) -> BTreeMap<&'a str, f64> {
-        let seconds = (self.at - earlier.at).as_secs_f64().max(1e-3);
-        let growth = ahead_by_topic(now, before).into_iter();
-        growth.map(|(it, by)| (it, by as f64 / seconds)).collect()
+    /// The records per second that were written to these partitions since an earlier reading.
+    fn written(&self, places: impl Iterator<Item = Place>, earlier: &Snapshot) -> Total {
+        let records = Total::of(places.map(|it| growth(&earlier.ends, &self.ends, &it)));
+        per_second(records, self.at - earlier.at)
+    }
+
+    /// The records per second that a group has committed in these partitions since an earlier reading.
+    fn read(&self, group: &str, partitions: &[(&Place, &Progress)], earlier: &Snapshot) -> Total {
+        let records = partitions.iter().map(|(place, now)| {
+            let before = earlier.progress.get(group)?.get(place)?;
+            match now.offset.zip(before.offset) {
+                Some((now, before)) => Some(now.saturating_sub(before).max(0).unsigned_abs()),
+                // Nobody can have read from a partition that is still empty.
+                None => now.lag.filter(|_| now.offset.is_none()),
+            }
+        });
+        per_second(Total::of(records), self.at - earlier.at)
+    }
+}
+
+/// Rounds up, so that little traffic differs from none.
+fn per_second(records: Total, time: Duration) -> Total {
+    let rate = records.lower_bound().unwrap_or(0) as f64 / time.as_secs_f64().max(1e-3);
+    Total::new(rate.ceil() as u64, records.exact().is_some())
+}
+
+/// The age of the oldest unread record. A partition whose lag is unknown may have an older one.
+fn age(seconds: Option<&f64>, lag: Total) -> Cell {
+    let Some((seconds, records)) = seconds.zip(lag.lower_bound()) else {
+        return Cell::None;
+    };
+    let age = Cell::Duration((seconds.round() as i64).max(i64::from(records > 0)) * 1000);
+    match lag.exact() {
+        Some(_) => age,
+        None => Cell::AtLeast(Box::new(age)),
     }
 }
 
@@ -234,7 +269,11 @@ mod tests {
         };
         let now = offsets(&[(0, 15), (1, 9_000), (2, 0)]);
         let before = offsets(&[(0, 10), (2, 700), (3, 1)]);
-        assert_eq!(ahead_by_topic(&now, &before), BTreeMap::from([("t", 5)]));
+        let records = Total::of(now.keys().map(|it| growth(&before, &now, it)));
+        assert_eq!(
+            per_second(records, Duration::from_secs(1)),
+            Total::AtLeast(5)
+        );
     }
 
     #[test]

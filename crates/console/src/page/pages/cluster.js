@@ -102,7 +102,7 @@ const MOVE_COLUMNS = [
     title: "Copied",
     kind: "number",
     cell: ({ copied, to_copy }) =>
-      to_copy ? html`${percent(copied / to_copy)}<${Meter} share=${copied / to_copy} />` : NONE,
+      to_copy && copied != null ? html`${percent(copied / to_copy)}<${Meter} share=${copied / to_copy} />` : NONE,
   },
 ];
 

@@ -20,7 +20,7 @@ const MEMBER_COLUMNS = [
   { title: "Member", kind: "muted minor", cell: (member) => html`<${Name} text=${member.id} />` },
   { title: "Host", kind: "minor", cell: (member) => html`<${Name} text=${member.host} />` },
   { title: "Partitions", kind: "number", cell: (member) => dimmed(member.partitions, count) },
-  { title: "Lag", kind: "number", cell: (member) => dimmed(member.lag, count) },
+  { title: "Lag", kind: "number", cell: lagOf },
 ];
 
 export function Group({ name, query }) {
@@ -98,7 +98,7 @@ function Partitions({ rows, total, members }) {
       title: "Lag",
       sort: "lag",
       kind: "number",
-      cell: (row) => html`${dimmed(row.lag, count)}<${Meter} share=${row.lag / largest} />`,
+      cell: (row) => html`${lagOf(row)}<${Meter} share=${row.lag / largest} />`,
     },
     { title: "Behind by", kind: "number", cell: behind },
   ];

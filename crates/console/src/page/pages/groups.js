@@ -60,9 +60,10 @@ export function State({ state }) {
   return html`<${Badge} tone=${tone}>${state}<//>`;
 }
 
-/** The lag of a partition without a leader is not known. */
+/** The lag is unknown in a partition without a leader, and in one that has records but no committed offset. */
 export function lagOf({ lag, is_partial }) {
-  return is_partial && lag != null ? html`<span class="warn">at least ${count(lag)}</span>` : dimmed(lag, count);
+  if (lag == null) return html`<span class="warn">unknown</span>`;
+  return is_partial ? html`<span class="warn">at least ${count(lag)}</span>` : dimmed(lag, count);
 }
 
 /** Returns the lags that this tab has seen of a group. */
@@ -70,7 +71,8 @@ export function noteLag({ name, lag, is_partial }, time) {
   return extendTrail(`group ${name}`, time, is_partial ? null : lag);
 }
 
-export function behind({ lag_ms }) {
+export function behind({ lag_ms, is_partial }) {
+  if (is_partial && lag_ms > 0) return html`<span class="warn">at least ${duration(lag_ms)}</span>`;
   return lag_ms > LATE_MS ? html`<span class="warn">${duration(lag_ms)}</span>` : dimmed(lag_ms || null, duration);
 }
 

@@ -4,7 +4,7 @@ import { useData, useSettled } from "../lib/data.js";
 import { count, moment, plural, visible } from "../lib/format.js";
 import { link, setQuery } from "../lib/route.js";
 import { html } from "../lib/view.js";
-import { Card, dimmed, Heading, Name } from "../parts/boxes.js";
+import { Card, Heading, Name, totalOf } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Preview } from "../parts/payload.js";
 import { Empty, Loaded } from "../parts/states.js";
@@ -15,7 +15,7 @@ const LETTERS_SHOWN = 100;
 
 const TOPIC_COLUMNS = [
   { title: "Topic", cell: ({ name }) => html`<${Name} text=${name} to=${["letters", name]} />` },
-  { title: "Records", kind: "number", cell: ({ letters }) => dimmed(letters, count) },
+  { title: "Records", kind: "number", cell: (topic) => totalOf(topic, "letters", count) },
 ];
 
 export function LetterTopics() {

@@ -7,7 +7,7 @@ import { useRates } from "../lib/rates.js";
 import { link } from "../lib/route.js";
 import { extendTrail } from "../lib/trails.js";
 import { html } from "../lib/view.js";
-import { Badge, Card, Figures, Heading, Meter, Name } from "../parts/boxes.js";
+import { Badge, Card, Figures, Heading, Meter, Name, totalOf } from "../parts/boxes.js";
 import { Chart } from "../parts/chart.js";
 import { Gaps } from "../parts/list.js";
 import { Empty, Failure, Loaded, Notice } from "../parts/states.js";
@@ -74,18 +74,21 @@ function Totals(overview) {
   const { data: totals, error } = useData(session.why_no_cluster ? null : "cluster/totals", {}, 3000);
   // Offsets are comparable only while the same partitions are counted.
   const row = { ...totals, name: totals?.counted };
-  const rate = useRates(totals?.time, totals ? [row] : [])(row, "written");
+  const measured = useRates(totals?.time, totals ? [row] : [])(row, "written");
+  // The rate of some partitions is not the rate of the cluster.
+  const rate = totals?.is_partial ? null : measured;
   const points = totals ? extendTrail("written", totals.time, rate) : [];
   const { nodes } = overview;
+  const hasAllDisks = totals?.has_all_disks ?? true;
   const figures = [
     ["Brokers up", `${nodes.filter((node) => !node.is_down).length} of ${nodes.length}`],
     ...countsOf(overview),
     [
-      nodes.some((node) => node.is_down) ? "On the brokers that are up" : "On all disks",
+      hasAllDisks ? "On all disks" : "On the disks that are up",
       bytes(totals?.size),
-      totals && `${bytes(totals.size_without_replicas)} without replicas`,
+      totals && html`${totalOf(totals, "size_without_replicas", bytes)} without replicas`,
     ],
-    ["Free on the fullest disk", bytes(totals?.least_free)],
+    ["Free on the fullest disk", bytes(totals?.least_free), !hasAllDisks && "among the disks that are up"],
   ];
   return html`
     ${error && html`<${Failure} error=${error} />`} <${Gaps} gaps=${totals?.gaps} />

@@ -5,7 +5,7 @@ import { useForm } from "../lib/data.js";
 import { count, plural } from "../lib/format.js";
 import { go } from "../lib/route.js";
 import { html } from "../lib/view.js";
-import { Facts, Name } from "../parts/boxes.js";
+import { Facts, Name, totalOf } from "../parts/boxes.js";
 import { Dialog, Field } from "../parts/dialog.js";
 import { Notice } from "../parts/states.js";
 import { sizesOf } from "../parts/tiers.js";
@@ -80,10 +80,17 @@ export function DeleteTopic({ topic }) {
   const { name, groups } = topic;
   const [form, bind] = useForm({ name: "" });
   const plan = [
-    ["Records", count(topic.records)],
+    ["Records", totalOf(topic, "records", count)],
     ...sizesOf(topic),
     ["Partitions", count(topic.partitions)],
-    ["Group offsets", groups.length > 0 ? groups.map((group) => html`<p><${Name} text=${group.name} /></p>`) : "none"],
+    [
+      "Group offsets",
+      groups.length > 0
+        ? groups.map((group) => html`<p><${Name} text=${group.name} /></p>`)
+        : topic.has_all_groups
+          ? "none"
+          : "unknown",
+    ],
   ];
   async function remove() {
     await send("topic/delete", { name });

@@ -5,12 +5,13 @@ import { byteRate, bytes, count, plural, rough } from "../lib/format.js";
 import { useRates } from "../lib/rates.js";
 import { link } from "../lib/route.js";
 import { html } from "../lib/view.js";
-import { Badge, Card, currentTab, dimmed, Figures, Heading, Meter, Name, Tabs } from "../parts/boxes.js";
+import { Badge, Card, currentTab, dimmed, Figures, Heading, Meter, Name, Tabs, totalOf } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Gaps } from "../parts/list.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Pager, Table, useListQuery } from "../parts/table.js";
 import { remoteColumns, sizesOf } from "../parts/tiers.js";
+import { lagOf } from "./groups.js";
 import { Messages } from "./messages.js";
 import { Settings } from "./settings.js";
 import { DeleteTopic, GrowTopic, Produce } from "./topic-dialogs.js";
@@ -55,7 +56,7 @@ function Summary({ topic }) {
   const rate = useRates(topic.time, [topic]);
   const traffic = (title, counter) => [title, byteRate(rate(topic, counter))];
   const figures = [
-    ["Records", rough(topic.records)],
+    ["Records", totalOf(topic, "records", rough)],
     ...sizesOf(topic),
     ["Records/s", count(rate(topic, "written"))],
     ...(topic.has_all_traffic ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
@@ -98,15 +99,20 @@ function Partitions({ name, rows, total }) {
 
 const READER_COLUMNS = [
   { title: "Group", cell: ({ name }) => html`<${Name} text=${name} to=${["groups", name]} />` },
-  { title: "Lag on this topic", kind: "number", cell: ({ lag }) => dimmed(lag, count) },
+  { title: "Lag on this topic", kind: "number", cell: lagOf },
 ];
 
-function Readers({ groups }) {
+function Readers({ groups, has_all_groups }) {
+  const none = has_all_groups
+    ? html`<${Empty} title="No group reads this topic">
+        A group appears here when it has assigned partitions or has committed an offset.
+      <//>`
+    : html`<${Empty} title="The groups of this topic are unknown" />`;
   return html`<${Card}>
     ${
       groups.length > 0
         ? html`<${Table} label="Groups" columns=${READER_COLUMNS} rows=${groups} rowKey=${(group) => group.name} />`
-        : html`<${Empty} title="No group reads this topic">A group appears here when it has committed an offset.<//>`
+        : none
     }
   <//>`;
 }

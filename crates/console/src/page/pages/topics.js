@@ -4,7 +4,7 @@ import { useData } from "../lib/data.js";
 import { byteRate, bytes, count, duration, NONE, rough } from "../lib/format.js";
 import { useRates } from "../lib/rates.js";
 import { html } from "../lib/view.js";
-import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
+import { Badge, Card, dimmed, Heading, Name, totalOf } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Gaps } from "../parts/list.js";
 import { Empty, Loaded } from "../parts/states.js";
@@ -46,8 +46,8 @@ function List({ time, topics, total }) {
       cell: (topic) => html`<${Name} text=${topic.name} to=${["topics", topic.name]} /> <${Troubles} ...${topic} />`,
     },
     { title: "Partitions", sort: "partitions", kind: "number minor", cell: (topic) => count(topic.partitions) },
-    { title: "Records", sort: "records", kind: "number", cell: (topic) => dimmed(topic.records, rough) },
-    { title: "Size", sort: "size", kind: "number", cell: (topic) => dimmed(topic.size, bytes) },
+    { title: "Records", sort: "records", kind: "number", cell: (topic) => totalOf(topic, "records", rough) },
+    { title: "Size", sort: "size", kind: "number", cell: (topic) => totalOf(topic, "size", bytes) },
     ...remoteColumns(topics).slice(0, 1),
     { title: "Records/s", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "written"), count) },
     ...(topics.some((topic) => topic.has_all_traffic) ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
@@ -55,7 +55,7 @@ function List({ time, topics, total }) {
     {
       title: "Groups and their lag",
       kind: "prose minor",
-      cell: (topic) => html`<${Readers} groups=${topic.groups} />`,
+      cell: (topic) => html`<${Readers} ...${topic} />`,
     },
   ];
   return html`<${Table} label="Topics" columns=${columns} rows=${topics} rowKey=${(topic) => topic.name} /><${Pager}
@@ -76,14 +76,15 @@ export function keptFor({ retention_ms, cleanup }) {
   return cleanup?.includes("compact") ? `${time}, compacted` : time;
 }
 
-function Readers({ groups }) {
-  if (groups.length === 0) return html`<span class="muted">${NONE}</span>`;
+function Readers({ groups, group_count, has_all_groups }) {
+  if (groups.length === 0) return html`<span class="muted">${has_all_groups ? NONE : "unknown"}</span>`;
+  const reader = ({ name, lag, is_partial }) => {
+    const tone = is_partial ? "warn" : lag > 0 ? "blue" : "muted";
+    const text = lag == null ? "unknown" : `${is_partial ? "at least " : ""}${rough(lag)}`;
+    return html`<li><${Name} text=${name} to=${["groups", name]} /> <${Badge} tone=${tone}>${text}<//></li>`;
+  };
   return html`<ul class="row readers">
-    ${groups.map(
-      ({ name, lag }) =>
-        html`<li>
-          <${Name} text=${name} to=${["groups", name]} /> <${Badge} tone=${lag > 0 ? "blue" : "muted"}>${rough(lag)}<//>
-        </li>`,
-    )}
+    ${groups.map(reader)}
+    ${group_count > groups.length && html`<li class="muted">and ${count(group_count - groups.length)} more</li>`}
   </ul>`;
 }

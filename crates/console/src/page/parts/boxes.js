@@ -96,3 +96,9 @@ export function Name({ text, to, query }) {
 export function dimmed(value, format) {
   return value ? format(value) : html`<span class="muted">${format(value)}</span>`;
 }
+
+/** The field `name` of a row. If only a part of it is known, the field is null, and `NAME_at_least` has that part. */
+export function totalOf(row, name, format) {
+  const part = row[`${name}_at_least`];
+  return part == null ? dimmed(row[name], format) : html`<span class="warn">at least ${format(part)}</span>`;
+}

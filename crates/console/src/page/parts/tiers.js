@@ -1,16 +1,16 @@
 // The sizes of tiered topics and of their partitions.
 
 import { bytes } from "../lib/format.js";
-import { dimmed } from "./boxes.js";
+import { totalOf } from "./boxes.js";
 
-const isTiered = (row) => row.remote_size !== null;
+const isTiered = (row) => row.remote_size !== null || row.remote_size_at_least != null;
 
 export function sizesOf(topic) {
-  if (!isTiered(topic)) return [["Size", bytes(topic.size)]];
+  if (!isTiered(topic)) return [["Size", totalOf(topic, "size", bytes)]];
   return [
-    ["Local size", bytes(topic.size)],
-    ["Remote size", bytes(topic.remote_size)],
-    ["Copy lag", bytes(topic.copy_lag)],
+    ["Local size", totalOf(topic, "size", bytes)],
+    ["Remote size", totalOf(topic, "remote_size", bytes)],
+    ["Copy lag", totalOf(topic, "copy_lag", bytes)],
   ];
 }
 
@@ -18,7 +18,7 @@ export function sizesOf(topic) {
 export function remoteColumns(rows) {
   if (!rows.some(isTiered)) return [];
   return [
-    { title: "Remote size", kind: "number", cell: (row) => dimmed(row.remote_size, bytes) },
-    { title: "Copy lag", kind: "number minor", cell: (row) => dimmed(row.copy_lag, bytes) },
+    { title: "Remote size", kind: "number", cell: (row) => totalOf(row, "remote_size", bytes) },
+    { title: "Copy lag", kind: "number minor", cell: (row) => totalOf(row, "copy_lag", bytes) },
   ];
 }

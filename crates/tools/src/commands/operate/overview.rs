@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use ringlog_client::admin::health::Health;
 use ringlog_client::admin::roster::Quorum;
 use ringlog_client::admin::sizes::Disk;
+use ringlog_client::total::Total;
 use ringlog_client::{ClientError, Cluster};
 
 use super::versions;
@@ -80,11 +81,13 @@ pub fn nodes(
         );
         let of_controller = quorum.and_then(|it| it.listeners.get(&id)).map(|it| &it.1);
         let text = |text: Option<&String>| text.map_or(Cell::None, Cell::text);
-        let bytes = |of: fn(&Disk) -> Option<u64>| {
-            own.iter()
-                .filter_map(|it| of(it))
-                .reduce(u64::saturating_add)
-                .map_or(Cell::None, Cell::Bytes)
+        // A failed directory reports neither its replicas nor its space.
+        let bytes = |of: fn(&Disk) -> Option<u64>| match (&own[..], broker) {
+            ([], None) => Cell::None,
+            ([], Some(_)) => Cell::Unknown,
+            _ => Cell::bytes(Total::of(
+                own.iter().map(|it| of(it).filter(|_| !it.has_failed)),
+            )),
         };
         let mut row = vec![
             Cell::Id(id.into()),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ringlog_client::admin::reassignments::{Moving, under_way};
 use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::total::Total;
 use ringlog_client::{ClientError, Cluster};
 
 use crate::commands::table::{Cell, Table};
@@ -20,9 +21,9 @@ pub(super) fn of(
 ) -> Result<Table, ClientError> {
     let copies = copies(cluster, moves)?;
     let row = |(place, it): (&Place, &Moving)| {
-        let [copied, to_copy] = copies
-            .get(place)
-            .map_or([const { Cell::None }; 2], |it| it.map(Cell::Bytes));
+        let copy = copies.get(place);
+        let copied = copy.map_or(Cell::None, |it| Cell::bytes(it.0));
+        let to_copy = copy.map_or(Cell::None, |it| Cell::Bytes(it.1));
         vec![
             Cell::text(&place.0),
             Cell::Count(place.1.into()),
@@ -54,7 +55,9 @@ pub(super) fn shares(
 ) -> Result<BTreeMap<Place, f64>, ClientError> {
     let copies = copies(cluster, moves)?.into_iter();
     Ok(copies
-        .map(|(place, [copied, all])| (place, copied as f64 / all.max(1) as f64))
+        .filter_map(|(place, (copied, all))| {
+            Some((place, copied.exact()? as f64 / all.max(1) as f64))
+        })
         .collect())
 }
 
@@ -62,7 +65,7 @@ pub(super) fn shares(
 fn copies(
     cluster: &mut Cluster,
     moves: &BTreeMap<Place, Moving>,
-) -> Result<BTreeMap<Place, [u64; 2]>, ClientError> {
+) -> Result<BTreeMap<Place, (Total, u64)>, ClientError> {
     let names = BTreeSet::from_iter(moves.keys().map(|it| it.0.as_str()));
     let topics = cluster.existing(&names)?;
     let sizes = sizes(cluster, &topics)?;
@@ -70,12 +73,13 @@ fn copies(
         let size_on = |id: i32| sizes.get(place)?.get(&id).copied();
         let at = topics.binary_search_by(|it| it.name.cmp(&place.0)).ok()?;
         let whole = size_on(topics[at].partition(place.1)?.leader)?;
-        let added = it
-            .adding
-            .iter()
-            .filter_map(|id| Some(size_on(*id)?.min(whole)));
+        // A broker that is up and does not report the replica has not created it yet.
+        let added = it.adding.iter().map(|id| {
+            let size = size_on(*id).or(cluster.is_up(*id).then_some(0));
+            Some(size?.min(whole))
+        });
         let all = whole.saturating_mul(it.adding.len() as u64);
-        Some((place.clone(), [added.fold(0, u64::saturating_add), all]))
+        Some((place.clone(), (Total::of(added), all)))
     };
     Ok(moves.iter().filter_map(of_move).collect())
 }

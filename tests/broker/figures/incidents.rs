@@ -1,0 +1,95 @@
+//! `ringlog status` and the lists during the incidents for which people run them.
+
+use serde_json::{Value, json};
+
+use super::{columns, eventually, fields, has_words, reported_lags, run_json};
+use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
+use crate::common::wire::{batch, produce_request};
+use crate::common::{wait_for, wait_until};
+
+/// The report of broker 1, which must have the fields of a healthy cluster's report and the exit code 1.
+fn failing_status(cluster: &Cluster, healthy: &Value) -> Value {
+    let (code, status) = run_json(cluster, 1, "status --timeout 3");
+    let names = |it: &Value| Vec::from_iter(it.as_object().expect("an object").keys().cloned());
+    assert_eq!((code, names(&status)), (1, names(healthy)), "{status}");
+    status
+}
+
+#[test]
+fn status_gives_its_full_report_in_every_incident() {
+    let mut cluster = Cluster::with_controller(2);
+    eventually(json!(2), || {
+        run_json(&cluster, 1, "status").1["brokers"].clone()
+    });
+    cluster.create("orders", [1, 2], "2");
+    cluster.create("away", [2], "1");
+    cluster.write(1, "orders", 3);
+    // With one replica each, half of the coordinators stop with broker 2.
+    let offsets = "topic create __consumer_offsets -p 2 -r 1 cleanup.policy=compact";
+    // The hashes of these names differ by one, so each broker coordinates one of the groups.
+    let reset =
+        |name| format!("group reset {name} --topic orders --to earliest --yes --timeout 60");
+    for line in [offsets.to_owned(), reset("a"), reset("b")] {
+        let (code, said) = cluster.run(1, &line);
+        assert_eq!(code, 0, "{said}");
+    }
+    let reader = wait_for("a group on broker 1", LIMIT, || {
+        let is_reported = |it: &&str| !reported_lags(&[cluster.admin(1)], it, "orders").is_empty();
+        ["a", "b"].into_iter().find(is_reported)
+    });
+    let healthy = run_json(&cluster, 1, "status").1;
+    assert_eq!(fields(&healthy, "groups offline_partitions"), json!([2, 0]));
+
+    // Without a controller, a frozen broker stays the leader of its partitions.
+    cluster.signal(CONTROLLER, "STOP");
+    cluster.signal(2, "STOP");
+    let status = failing_status(&cluster, &healthy);
+    let names = "brokers_down unreachable_partitions partitions_that_refuse_writes active_controller groups size_without_replicas";
+    assert_eq!(fields(&status, names), json!([[2], 2, 1, null, null, null]));
+    cluster.kill(&[2]);
+    cluster.signal(CONTROLLER, "CONT");
+
+    lose_the_high_watermark(&mut cluster);
+    let names = "brokers offline_partitions partitions_that_refuse_writes active_controller groups";
+    eventually(json!([1, 2, 1, CONTROLLER, null]), || {
+        fields(&failing_status(&cluster, &healthy), names)
+    });
+    let (code, topics) = run_json(&cluster, 1, "topic");
+    let unknown = json!([["away", null], ["orders", null]]);
+    assert_eq!((code, columns(&topics, "topic records")), (0, unknown));
+    eventually(vec![(None, 1.0)], || {
+        reported_lags(&[cluster.admin(1)], reader, "orders")
+    });
+    let (code, said) = cluster.run(1, "group");
+    assert!(
+        code == 0 && said.contains("their groups are missing"),
+        "{said}"
+    );
+
+    cluster.kill(&[CONTROLLER]);
+    let (code, said) = cluster.run(1, "status --timeout 3");
+    for words in [
+        "no active controller answers",
+        "active controller unknown",
+        "offline partitions 2",
+    ] {
+        assert!(code == 1 && has_words(&said, words), "{said}");
+    }
+
+    cluster.kill(&[1]);
+    assert_eq!(failing_status(&cluster, &healthy)["brokers"], json!(null));
+}
+
+/// Restarts the only replica of `orders` with records beyond its high watermark. It then answers OFFSET_NOT_AVAILABLE until the other
+/// replica returns.
+fn lose_the_high_watermark(cluster: &mut Cluster) {
+    eventually((1, 1), || cluster.state(1, "orders"));
+    let request = produce_request("orders", 0, 1, batch(&[b"uncommitted"]));
+    wait_until("a write", LIMIT, || {
+        let answer = cluster.connect(1).call(7, &request);
+        answer.responses[0].partition_responses[0].error_code == 0
+    });
+    cluster.stop(1);
+    cluster.start(&[1]);
+    cluster.await_leader(1, "orders");
+}
