@@ -211,14 +211,18 @@ fn print_summary(args: &ClusterArgs, nodes: &[Node], controllers: usize) -> io::
     };
     table.print(false)?;
     terminal::print_line("")?;
+    let target = match args.config_dir.as_str() {
+        "." => "its working directory".to_owned(),
+        directory => format!("{directory} on its host"),
+    };
     terminal::print_line(format!(
-        "Copy each node's files to {} on its host, and start the nodes.",
-        args.config_dir
+        "Copy each node's files to {target}, and start the nodes."
     ))?;
     terminal::print_line(format!(
-        "{} has the password of the user {}. Pass this file to --command-config.",
-        path(CLIENT_FILE.as_ref()),
-        args.admin_user
+        "To run commands as the user {}, add --server {} --command-config {}",
+        args.admin_user,
+        nodes[0].client_address(),
+        path(CLIENT_FILE.as_ref())
     ))?;
     if args.certificates.is_none() {
         terminal::print_line(format!(
