@@ -382,7 +382,7 @@ fn look_up(
 }
 
 /// The address that Java takes for a name: the first one of IPv4, if it has any. Java's clients try only that family.
-fn preferred(found: impl Iterator<Item = SocketAddr>) -> io::Result<SocketAddr> {
+pub(super) fn preferred(found: impl Iterator<Item = SocketAddr>) -> io::Result<SocketAddr> {
     let none = || io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     found.min_by_key(SocketAddr::is_ipv6).ok_or_else(none)
 }
@@ -405,7 +405,7 @@ impl ToText for (&str, u16) {
 }
 
 /// The canonical name of this host, as Java finds it. Kafka advertises it if a listener has no host.
-fn host_name() -> String {
+pub(super) fn host_name() -> String {
     let short = dns_lookup::get_hostname().unwrap_or_else(|_| "localhost".to_owned());
     let addresses = |name: &str| (name, 0).to_socket_addrs();
     let Ok(own) = addresses(&short).and_then(preferred) else {

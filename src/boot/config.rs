@@ -387,7 +387,7 @@ mod tests {
             ("\n# c\nnode.id=x", Flags::default(), "s.properties:3: "),
             ("a\nb=\\u1", Flags::default(), "s.properties:2: \\u needs"),
             (
-                "config.providers=env\nssl.key.password=${env:KEY}",
+                "config.providers=env\nssl.key.password=${env:KEY}\nlisteners=SSL://:1",
                 Flags::default(),
                 "s.properties:2: ssl.key.password needs env of config.providers",
             ),

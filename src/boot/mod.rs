@@ -13,7 +13,9 @@ pub(crate) mod environment;
 pub(crate) mod images;
 pub(crate) mod join;
 pub(crate) mod next_step;
+mod overrides;
 mod parallel;
+pub(crate) mod peer_check;
 pub(crate) mod preview;
 mod producer_ids;
 pub(crate) mod quorum;
@@ -217,6 +219,7 @@ pub(crate) fn run_placed(
     for listener in &listeners {
         quorum::warn_if_open(&config.broker, listener.name(), listener.address);
     }
+    peer_check::log_obstacles(&config.broker, quorum::first_users(&config.broker, duties));
     let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
     let mut voter = quorum::listen(
         &mut config.broker,
@@ -258,6 +261,8 @@ pub(crate) fn run_placed(
         data_dirs: locked,
     } = loaded;
     summary::print(&image, &log_dirs, &recovered);
+    overrides::log(&image);
+    peer_check::log_replication_obstacle(&image);
     for warning in duties.stale_users(&image) {
         tracing::warn!("{warning}");
     }

@@ -12,7 +12,7 @@ use super::data_dir::{self, DataDirError};
 use super::data_dirs::DataPaths;
 use super::next_step::{is_healthy, reasons_to_wait};
 use super::recover::{METADATA_DIRECTORY, places};
-use super::{BootConfig, BootError, check_settings, join, listen_options, threads};
+use super::{BootConfig, BootError, check_settings, join, listen_options, overrides, threads};
 use crate::control::metadata_log::MetadataLog;
 use crate::control::voter;
 use crate::io::backend::Choice;
@@ -48,6 +48,10 @@ pub(crate) struct Preview {
     pub io: Option<Choice>,
     /// For a node of a cluster that runs: the reasons not to stop it now.
     pub reasons_to_wait: Option<Vec<String>>,
+    /// The settings that stored values override.
+    pub overridden: Vec<String>,
+    /// The cluster's state; none if the directory is new or cannot be used.
+    pub image: Option<ClusterImage>,
 }
 
 /// Runs all checks that [`run`](super::run) does before it creates anything.
@@ -101,6 +105,8 @@ pub(crate) fn preview(config: &BootConfig) -> Preview {
                 if !image.has_new_log_dir() {
                     found.offline = image.lost(&places);
                 }
+                found.overridden = overrides::warnings(&image);
+                found.image = Some(image);
             }
             Ok(None) => found.metadata_version = Some(*METADATA_VERSIONS.end()),
             Err(error) => refusals.push(error),

@@ -10,13 +10,14 @@ use super::data_dir::partition_in;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::images::Duties;
 use super::recover::METADATA_DIRECTORY;
-use super::{BootConfig, BootError, users};
+use super::{BootConfig, BootError, overrides, peer_check, users};
 use crate::access::Principal;
 use crate::admin::web::{self, Launch};
 use crate::control::run::ControlError;
 use crate::control::voter::{Home, Voter};
 use crate::io::worker::block_on;
 use crate::io::{checks, supervisor};
+use crate::kraft::Record;
 use crate::metadata::config::{BrokerConfig, ClientCertificates};
 use crate::net::listeners::Certificates;
 use crate::node::ids::fresh_id;
@@ -55,11 +56,16 @@ pub(super) fn listen(
             config,
             sockets,
             certificates.clone(),
-            [duties.first_users(), users::initial(config)].concat(),
+            first_users(config, duties),
             audit,
         )?,
         told,
     )))
+}
+
+/// The SCRAM credentials for a cluster that this node founds.
+pub(crate) fn first_users(config: &BrokerConfig, duties: &Duties) -> Vec<Record> {
+    [duties.first_users(), users::initial(config)].concat()
 }
 
 /// Lets the admin port answer while the node of a cluster starts, until the result is dropped.
@@ -126,6 +132,7 @@ pub(super) fn run_alone(
     duties: &Duties,
 ) -> Result<(), BootError> {
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
+    peer_check::log_obstacles(&config.broker, first_users(&config.broker, duties));
     let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
     let (mut voter, told) = listen(
         &mut config.broker,
@@ -141,6 +148,7 @@ pub(super) fn run_alone(
     let (paths, node) = (DataPaths::of(&config.broker), config.broker.node_id);
     let data_dirs = DataDirs::open_in(&paths, node, || block_on(voter.find_cluster()), fresh_id)?;
     voter.begin(settle_in(&data_dirs)?, None)?;
+    overrides::log(&voter.images().borrow());
     let launch = Launch {
         warnings: config.warnings,
         data_dirs: data_dirs.iter().map(|it| it.path.clone()).collect(),

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::serve::Settled;
 use super::{CheckArgs, serve};
 use crate::boot::preview::{Preview, preview};
-use crate::boot::{BootConfig, BootError, next_step};
+use crate::boot::{BootConfig, BootError, next_step, peer_check, quorum};
 use crate::io::backend::Choice;
 use crate::io::executor::allowed_cores;
 use crate::io::{kernel_tls, terminal};
@@ -43,7 +43,7 @@ pub(super) fn check(args: CheckArgs) -> ExitCode {
             let reasons = wait_to_stop(&config, args.wait_to_stop.unwrap_or_default());
             return answer(&reasons, MAY_STOP, MAY_NOT_STOP);
         }
-        Ok(settled) => Report::of(&settled.config, settled.is_pinned, &host),
+        Ok(settled) => Report::of(&settled, &host),
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
     };
@@ -89,6 +89,10 @@ fn answer_text(reasons: &[String], yes: &str, no: &str) -> String {
 /// The printed report.
 struct Report {
     obstacles: Vec<String>,
+    /// Problems that do not prevent a start.
+    warnings: Vec<String>,
+    /// What a start would wait for.
+    notes: Vec<String>,
     /// Ports and directories in use by a broker that is already running.
     taken: Vec<String>,
     /// For a node of a cluster that runs: the reasons not to stop it now.
@@ -132,14 +136,20 @@ impl Shards {
 }
 
 impl Report {
-    fn of(config: &BootConfig, is_pinned: bool, host: &Host) -> Report {
+    fn of(settled: &Settled, host: &Host) -> Report {
+        let (config, is_pinned) = (&settled.config, settled.is_pinned);
         let seen = preview(config);
+        let first_users = quorum::first_users(&config.broker, &settled.duties);
+        let is_running = seen.reasons_to_wait.is_some();
+        let peers = peer_check::check(&config.broker, seen.image.as_ref(), first_users, is_running);
         let cores = allowed_cores().ok().filter(|_| !is_pinned);
         let cores = cores.as_ref().unwrap_or(&config.cores);
         let findings = all_findings(&seen, host, cores, &data_dirs(config));
         let tell = |errors: &[BootError]| errors.iter().map(BootError::to_string).collect();
         Report {
-            obstacles: tell(&seen.obstacles),
+            obstacles: [tell(&seen.obstacles), peers.obstacles].concat(),
+            warnings: [peers.warnings, seen.overridden.clone()].concat(),
+            notes: peers.notes,
             taken: tell(&seen.taken),
             reasons_to_wait: seen.reasons_to_wait.clone(),
             differences: config
@@ -165,6 +175,8 @@ impl Report {
     fn refused(error: &BootError) -> Report {
         Report {
             obstacles: vec![error.to_string()],
+            warnings: Vec::new(),
+            notes: Vec::new(),
             taken: Vec::new(),
             reasons_to_wait: None,
             differences: Vec::new(),
@@ -179,6 +191,8 @@ impl Report {
         json!({
             "can_run": self.obstacles.is_empty(),
             "obstacles": self.obstacles,
+            "warnings": self.warnings,
+            "notes": self.notes,
             "in_use": self.taken,
             "may_stop": self.reasons_to_wait.as_ref().map(Vec::is_empty),
             "reasons_to_wait": self.reasons_to_wait,
@@ -200,6 +214,8 @@ impl Report {
         let differences = self.differences.iter();
         let differences = differences.map(|text| format!("differs from Kafka: {text}\n"));
         let mut text: String = obstacles.chain(taken).chain(differences).collect();
+        text.extend(self.warnings.iter().map(|it| format!("warning: {it}\n")));
+        text.extend(self.notes.iter().map(|it| format!("note: {it}\n")));
         for Finding {
             cost,
             is,
@@ -240,6 +256,9 @@ impl Report {
             (true, _) if !self.taken.is_empty() => "A broker is already running here.\n",
             (true, false) => {
                 "The broker can run here, but the settings above reduce its performance. The most important ones come first.\n"
+            }
+            (true, true) if !self.warnings.is_empty() => {
+                "The broker can run here, but see the warnings above.\n"
             }
             (true, true) => {
                 "The broker can run here, and all checked settings are as recommended.\n"

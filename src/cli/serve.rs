@@ -32,7 +32,7 @@ pub(super) struct Settled {
     pub config: BootConfig,
     /// True if the shards are to be pinned to their cores.
     pub is_pinned: bool,
-    duties: Duties,
+    pub duties: Duties,
     /// The settings with which a single node would be the controller of a cluster, if other nodes may join it.
     as_voter: Option<BrokerConfig>,
 }

@@ -42,6 +42,7 @@ mod registry;
 mod released;
 mod retention;
 mod security;
+mod setups;
 mod share_sessions;
 mod spread;
 mod telemetry;

@@ -13,6 +13,7 @@ use super::listener::{self, Listener};
 use super::near_misses;
 use super::node::NodeSettings;
 use super::peers::{self, Peers};
+use super::protections::Protections;
 use super::remote::{MetadataTopic, RemoteSettings};
 use super::security::{self, ListenerSecurity, OF_LISTENER};
 use super::setting::Unit;
@@ -321,6 +322,7 @@ impl Given {
         let mut given = Given::default();
         let last: BTreeMap<&str, usize> = pairs.iter().map(|it| it.0).zip(0..).collect();
         let value = |name: &str| Some(pairs[*last.get(name)?].1);
+        let protections = Protections::of(pairs);
         // As in Java, a later line replaces an earlier one before anything checks it.
         for (pair, (name, text)) in pairs.iter().enumerate() {
             if last[name] != pair && !near_misses::is_leader(name) {
@@ -335,7 +337,9 @@ impl Given {
                 (None, None) if has_effect(name) => {}
                 (None, None) => given.warn(pair, None),
             }
-            if let Some(why) = guards::refusal(name, text) {
+            if let Some(why) = guards::refusal(name, text)
+                && !protections.leave_unused(name)
+            {
                 let message = format!("{why}. Remove the setting, or keep Kafka on this node");
                 given.problems.push(ConfigProblem::at(pair, message));
             }

@@ -10,7 +10,7 @@
 //! | the broker's settings at startup, and after a change | [`BrokerConfig::parse`], [`BrokerConfig::with_dynamic`] |
 //! | a topic's settings | [`TopicConfig::resolve`] |
 //! | DescribeConfigs | [`describe_broker_config`], [`describe_topic_config`] |
-//! | unknown and misspelled names, and settings that must not be ignored | [`unknown`], [`near_misses`], [`guards`] |
+//! | unknown and misspelled names, and settings that must not be ignored | [`unknown`], [`near_misses`], [`guards`], [`protections`] |
 //!
 //! The tables follow Kafka's `LogConfig`, `GroupConfig` and `AbstractKafkaConfig`, but the descriptions are Ringlog's own.
 #![doc(hidden)]
@@ -56,6 +56,8 @@ mod oauth;
 mod peers;
 #[doc(hidden)]
 pub mod properties;
+#[doc(hidden)]
+pub mod protections;
 pub mod provider;
 mod quorum;
 #[doc(hidden)]

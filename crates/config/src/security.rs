@@ -17,6 +17,8 @@ use crate::sasl::{Mechanism, Passwords};
 /// The prefix of settings for one listener, before its name.
 pub(super) const OF_LISTENER: &str = "listener.name.";
 
+const ENABLED: &str = "sasl.enabled.mechanisms";
+
 /// The setting with the users of a mechanism.
 pub(super) const JAAS: &str = "sasl.jaas.config";
 
@@ -263,8 +265,11 @@ impl Settings<'_> {
     }
 
     fn logins(&self) -> Result<Logins, ConfigProblem> {
-        const ENABLED: &str = "sasl.enabled.mechanisms";
-        let names = self.items(ENABLED)?;
+        let mut names = self.items(ENABLED)?;
+        // To offer fewer mechanisms lets nobody else in. See `misleading` for the warning.
+        if names.iter().any(|it| Mechanism::by_name(it).is_some()) {
+            names.retain(|it| Mechanism::by_name(it).is_some());
+        }
         let mechanism = |name: &String| {
             let unknown = || {
                 let known = Mechanism::ALL.map(Mechanism::name).join(", ");
@@ -377,6 +382,14 @@ pub(super) fn misleading(
                     "{name} has a comma before User:, which makes it part of a name: separate users with a semicolon"
                 )
             }
+            _ if name.ends_with(ENABLED) && listeners.values().any(|it| it.logins.is_some()) => {
+                let mut mechanisms = text.split(',').map(str::trim);
+                let unknown =
+                    mechanisms.find(|it| !it.is_empty() && Mechanism::by_name(it).is_none())?;
+                format!(
+                    "{name} has {unknown}, which Ringlog does not support: clients can use only the other mechanisms"
+                )
+            }
             _ => return None,
         };
         Some((pair, why))
@@ -420,6 +433,7 @@ mod tests {
                 "set listener.name.sasl_ssl.ssl.client.auth",
             ),
             ("super.users", "User:a, User:b", "semicolon"),
+            (ENABLED, "NTLM,SCRAM-SHA-512", "has NTLM"),
         ] {
             let pairs = [
                 ("listeners", "SASL_SSL://:1"),
@@ -474,10 +488,9 @@ mod tests {
     #[test]
     fn logins_that_nobody_could_use_stop_the_start() {
         const JAAS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
-        const ENABLED: &str = "sasl.enabled.mechanisms";
         for (settings, part) in [
             (&[][..], "uses GSSAPI, which is Kafka's default"),
-            (&[(ENABLED, "PLAIN,NTLM")], "has NTLM"),
+            (&[(ENABLED, "NTLM")], "has NTLM"),
             (&[(ENABLED, "")], "nobody could authenticate"),
             (&[(ENABLED, "PLAIN")], JAAS),
             (&[(ENABLED, "PLAIN"), ("sasl.jaas.config", PLAIN)], JAAS),

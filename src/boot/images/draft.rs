@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::base::text;
 use crate::boot::environment::{Environment, IMAGE_ROOT, Variable};
+use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::{SecurityProtocol, listener_names, properties, security_protocol};
 
 /// The origin of a setting that no variable has caused.
@@ -57,6 +58,11 @@ impl Draft {
     pub(super) fn variable(&self, name: &str) -> Option<String> {
         let value = self.variables.get(name)?.trim();
         (!value.is_empty()).then(|| value.to_owned())
+    }
+
+    /// The system properties that Kafka's JVM would have.
+    pub(super) fn java(&self) -> SystemProperties {
+        SystemProperties::of(|name| self.variables.get(name).map(String::as_str))
     }
 
     pub(super) fn has_variable_with(&self, prefix: &str) -> bool {

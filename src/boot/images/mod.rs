@@ -66,9 +66,10 @@ pub(crate) fn adapt(all: Vec<(String, String)>, flags: &mut Flags) -> Result<Dut
 
 fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     let follows_bitnami = bitnami::is_followed(draft);
-    if follows_bitnami {
-        bitnami::complete_variables(draft)?;
-    }
+    let unreadable = match follows_bitnami {
+        true => bitnami::complete_variables(draft),
+        false => Vec::new(),
+    };
     let has_sign = SIGNS.iter().any(|it| draft.variable(it).is_some());
     // Whoever names a file of settings has written it for Ringlog.
     let has_defaults = mounted::has_default_file(draft, flags);
@@ -82,7 +83,6 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
     }
     if is_stand_in {
         flags.config = file;
-        bitnami::check_scripts(draft)?;
     }
     read_escapes(draft, is_stand_in);
     draft.read_settings(
@@ -92,6 +92,10 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
             .filter(|_| is_stand_in || !has_defaults),
     );
     derive_listeners(draft, has_sign, is_stand_in);
+    bitnami::check_unreadable(draft, unreadable)?;
+    if is_stand_in {
+        bitnami::check_scripts(draft)?;
+    }
     conflicts::check(draft, is_stand_in)?;
     name_cluster(draft);
     bitnami::apply_initial_controllers(draft)?;

@@ -1,3 +1,4 @@
+mod bitnami_users;
 mod conflicts;
 
 use std::fs;
@@ -401,25 +402,6 @@ fn bitnamis_certificates_ask_for_those_of_clients() {
 
     let container = container.with("bitnami/kafka/config/server.properties", "");
     assert_eq!(container.setting(&[tls], "ssl.client.auth"), None);
-}
-
-#[test]
-fn bitnamis_default_password_lets_nobody_in() {
-    let container = Container::new();
-    let sasl = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1";
-    assert!(container.refusal(&[sasl]).contains("no default password"));
-    assert!(
-        container
-            .refusal(&[sasl, "KAFKA_CLIENT_USERS=a"])
-            .contains("0 passwords")
-    );
-    let told = container.refusal(&[sasl, "KAFKA_CLIENT_PASSWORDS_FILE=@/none"]);
-    assert!(told.starts_with("KAFKA_CLIENT_PASSWORDS_FILE: cannot read"));
-    assert!(
-        container
-            .refusal(&[KRAFT, "KAFKA_NODE_ID_COMMAND=id"])
-            .contains("KAFKA_NODE_ID_COMMAND")
-    );
 }
 
 #[test]

@@ -79,6 +79,17 @@ impl Generated {
         self.run(&format!("{line} {options}"), input)
     }
 
+    fn assert_check_passes(&self, id: i32) {
+        let line = "check --config server.properties --admin 127.0.0.1:0 --cores 1";
+        let (code, report) = self.cluster.run(id, line);
+        // The test adds this setting, which a single node does not use.
+        let lines = report
+            .lines()
+            .filter(|it| !it.ends_with("(1): broker.session.timeout.ms"));
+        let is_warning = |line: &&str| ["warning", "differs"].iter().any(|it| line.starts_with(it));
+        assert_eq!((code, lines.filter(is_warning).count()), (0, 0), "{report}");
+    }
+
     pub(super) fn password(&self) -> String {
         let client = fs::read_to_string(self.path("admin.properties")).expect("written");
         client.split('"').nth(3).expect("a password").to_owned()
@@ -106,7 +117,9 @@ fn one_command_leads_to_an_authorized_record_and_leaves_no_port_open() {
         let line = format!("ringlog.{service}.listeners=https://127.0.0.1:0");
         generated.cluster.configure(1, &line);
     }
+    generated.assert_check_passes(1);
     generated.cluster.start(&[1, 2, 3]);
+    generated.assert_check_passes(2);
 
     let as_admin = |line, input| generated.run_as("admin", 1, line, input).expect(line);
     as_admin("topic create orders", "");
@@ -144,6 +157,7 @@ fn one_command_leads_to_an_authorized_record_and_leaves_no_port_open() {
 #[test]
 fn a_single_node_gets_its_administrator_only_at_its_first_start() {
     let mut generated = Generated::new(1, "");
+    generated.assert_check_passes(1);
     generated.cluster.start(&[1]);
     let change = "user add admin --password-file -";
     generated

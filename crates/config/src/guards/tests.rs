@@ -53,6 +53,17 @@ const HARMLESS: &[(&str, &str)] = &[
     ),
 ];
 
+/// A node that uses TLS and SASL.
+const PROTECTED: [(&str, &str); 4] = [
+    ("listeners", "PLAINTEXT://:1,A://:2"),
+    (
+        "listener.security.protocol.map",
+        "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,A:SASL_SSL",
+    ),
+    ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
+    ("ssl.keystore.location", "broker.pem"),
+];
+
 fn is_harmless(name: &str) -> bool {
     let mut patterns = HARMLESS.iter().flat_map(|(_, names)| names.split(' '));
     patterns.any(|pattern| match pattern.split_once('*') {
@@ -91,7 +102,8 @@ fn guarded_settings_stop_the_start_in_every_role_and_for_every_listener() {
             for role in [&MEMBER[..], &[]] {
                 let with = |texts: &[&str]| {
                     let own = texts.iter().map(|text| (name.as_str(), *text));
-                    error(&role.iter().copied().chain(own).collect::<Vec<_>>())
+                    let all = role.iter().copied().chain(PROTECTED).chain(own);
+                    error(&all.collect::<Vec<_>>())
                 };
                 assert!(with(&[text]).is_some_and(|it| it.contains(&name)), "{name}");
                 for accepted in guard.accepted {
@@ -99,6 +111,19 @@ fn guarded_settings_stop_the_start_in_every_role_and_for_every_listener() {
                 }
             }
         }
+    }
+}
+
+#[test]
+fn a_plugin_for_tls_or_sasl_has_only_a_warning_on_a_node_without_them() {
+    for name in [
+        "sasl.login.class",
+        "security.providers",
+        "ssl.engine.factory.class",
+        "listener.name.plaintext.ssl.provider",
+    ] {
+        let (_, warnings) = BrokerConfig::parse(&[(name, "com.example.Own")]).unwrap();
+        assert!(!warnings.is_empty(), "{name}");
     }
 }
 

@@ -44,23 +44,12 @@ impl JaasFile<'_> {
     /// `None` if Java would read no file.
     pub(super) fn open(java: &SystemProperties) -> Result<Option<JaasFile<'_>>, String> {
         let place = java.place(PROPERTY);
-        let path = match java.get(PROPERTY) {
-            Some(named) => {
-                // A second equals sign rules out Java's other files.
-                let named = java.expand(named.strip_prefix('=').unwrap_or(named));
-                path_of(&named.ok_or_else(|| {
-                    format!("{place} refers to a system property that is not set")
-                })?)
-            }
-            None => {
-                let default = java
-                    .get("user.home")
-                    .map(|it| Path::new(it).join(".java.login.config"));
-                let Some(default) = default.filter(|it| it.exists()) else {
-                    return Ok(None);
-                };
-                default
-            }
+        let default = || {
+            let home = Path::new(java.get("user.home")?);
+            Some(home.join(".java.login.config")).filter(|it| it.exists())
+        };
+        let Some(path) = jaas_path(java)?.or_else(default) else {
+            return Ok(None);
         };
         let shown = path.display();
         let text = read_text(&path)
@@ -173,6 +162,21 @@ fn first<'a>(
     option: &str,
 ) -> Option<(String, String)> {
     entries.find_map(|it| Some((option.to_owned(), it.options.get(option)?.clone())))
+}
+
+/// The JAAS file that Java's options name, if they name one.
+pub fn jaas_path(java: &SystemProperties) -> Result<Option<PathBuf>, String> {
+    let Some(named) = java.get(PROPERTY) else {
+        return Ok(None);
+    };
+    // A second equals sign rules out Java's other files.
+    match java.expand(named.strip_prefix('=').unwrap_or(named)) {
+        Some(named) => Ok(Some(path_of(&named))),
+        None => Err(format!(
+            "{} refers to a system property that is not set",
+            java.place(PROPERTY)
+        )),
+    }
 }
 
 /// Java takes a path, or a URL.

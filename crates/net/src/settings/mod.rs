@@ -21,8 +21,11 @@ use std::path::{Path, PathBuf};
 use crate::base::readings;
 use crate::base::text::{self, Decoded};
 use crate::metadata::config::properties::{self, Property};
+use crate::metadata::config::protections::Protections;
 use crate::metadata::config::unknown::{is_ignored, setting_def, unknown_setting};
 use crate::metadata::config::{BrokerConfig, ConfigProblem, ConfigWarning};
+#[doc(hidden)]
+pub use jaas::jaas_path;
 pub use kerberos_options::adopt_kerberos_file;
 use providers::Need;
 pub use ringlog_security::variables::Variables;
@@ -31,6 +34,7 @@ pub use ringlog_security::variables::Variables;
 pub const DIRECTORIES: [&str; 3] = ["log.dirs", "log.dir", "metadata.log.dir"];
 
 /// A setting, and the place where it was given. It has no `Debug`, because it may be a password.
+#[derive(Clone)]
 pub struct Given {
     pub place: String,
     pub name: String,
@@ -75,9 +79,23 @@ pub fn value<'a>(given: &'a [Given], name: &str) -> Option<&'a str> {
     Some(last.value.trim()).filter(|it| !it.is_empty())
 }
 
+/// The settings that decide this may have references themselves. Their errors are reported with those of all other settings.
+fn protections(given: &[Given], variables: &Variables) -> Protections {
+    let is_relevant =
+        |it: &&Given| Protections::depend_on(&it.name) || it.name.starts_with(providers::PROVIDERS);
+    let mut relevant = Vec::from_iter(given.iter().filter(is_relevant).cloned());
+    let _ = providers::resolve(&mut relevant, variables, |_| Need::Provider);
+    let pairs = relevant.iter().map(|it| (&*it.name, &*it.value));
+    Protections::of(&Vec::from_iter(pairs))
+}
+
 /// Replaces the references to `config.providers` in a broker's settings. Returns the warnings, or else the errors.
 pub fn provide(given: &mut [Given], variables: &Variables) -> Result<Vec<String>, Vec<String>> {
+    let protections = protections(given, variables);
     providers::resolve(given, variables, |name| {
+        if protections.leave_unused(name) {
+            return Need::Optional;
+        }
         // Taken literally, a reference is a password that everyone can guess, or a new and empty directory.
         if setting_def(name).is_some_and(|def| def.is_sensitive()) || DIRECTORIES.contains(&name) {
             return Need::Value;

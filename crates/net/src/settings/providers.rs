@@ -11,7 +11,7 @@ use crate::metadata::config::Place;
 use crate::metadata::config::references::{self, Reference};
 use crate::pattern::Pattern;
 
-const PROVIDERS: &str = "config.providers";
+pub(super) const PROVIDERS: &str = "config.providers";
 const KAFKAS: &str = "org.apache.kafka.common.config.provider.";
 
 /// Strimzi had this class before Kafka got its own.
@@ -32,6 +32,8 @@ const PEM_SETTINGS: [&str; 3] = [
 pub(super) enum Need {
     /// It has no effect.
     Nothing,
+    /// It has no effect on this node, because no listener uses it. Every problem is only a warning.
+    Optional,
     /// The provider must work. As in Kafka, a reference without a value stays as it is.
     Provider,
     /// A reference without a value is an error, too. So is one without a provider, unless nothing hints at providers.
@@ -117,6 +119,9 @@ pub(super) fn resolve(
                     return Some(file.map_or(found, |it| Place::reference(&it)));
                 }
                 Err(Miss::NoValue(why)) if need == Need::Provider => warnings.push(told(why)),
+                Err(Miss::NoValue(why) | Miss::Broken(why)) if need == Need::Optional => {
+                    warnings.push(format!("{}. No listener uses the setting", told(why)));
+                }
                 Err(Miss::NoValue(why) | Miss::Broken(why)) => errors.push(told(why)),
             }
             None

@@ -10,6 +10,9 @@ use crate::sasl::jaas::{KERBEROS_MODULE, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODUL
 
 const NAMED: &str = "-Djava.security.auth.login.config=@/jaas";
 const PLAIN: &str = "listeners=SASL_PLAINTEXT://:1\nsasl.enabled.mechanisms=PLAIN\n";
+/// A listener that uses TLS and SASL, and so needs their secrets.
+const PROTECTED: &str =
+    "\nlisteners=SASL_SSL://:1\nsasl.enabled.mechanisms=SCRAM-SHA-256\nssl.keystore.location=k";
 const PROVIDERS: &str = "config.providers=e,f, d,vault\n\
     config.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
     config.providers.e.param.allowlist.pattern=^OUR_.*\n\
@@ -221,7 +224,7 @@ fn a_reference_without_a_value_is_never_a_password_or_a_directory() {
         ("${d:@/open:../closed/all}", "has no file"),
         ("${d:one}", "no path"),
     ] {
-        let with = |name| host.broker(&format!("{PROVIDERS}{name}={reference}"));
+        let with = |name| host.broker(&format!("{PROVIDERS}{name}={reference}{PROTECTED}"));
         for name in [
             "listener.name.a.ssl.key.password",
             "listener.name.a.b.plain.sasl.jaas.config",
@@ -266,18 +269,45 @@ fn a_reference_without_a_provider_is_never_a_password_or_a_directory() {
             (PROVIDERS, "${hush:/run/s:pw}", "not in config.providers"),
         ] {
             let error = host
-                .broker(&format!("{providers}{name}=w/{reference}"))
+                .broker(&format!("{providers}{name}=w/{reference}{PROTECTED}"))
                 .unwrap_err();
             assert!(error.contains(part) && !error.contains("hush"), "{error}");
         }
     }
     // Without a sign of providers, it may be the password.
     for line in ["ssl.key.password=a${hush:b}", "broker.rack=${env:OUR_A}"] {
-        let (_, warning) = host.broker(line).unwrap();
+        let (_, warning) = host.broker(&format!("{line}{PROTECTED}")).unwrap();
         assert!(
             warning.contains("literal text") && !warning.contains("hush"),
             "{warning}"
         );
+    }
+}
+
+#[test]
+fn a_missing_secret_stops_only_a_broker_whose_listeners_can_use_it() {
+    let (store, module) = (
+        "ssl.keystore.password",
+        "listener.name.a.plain.sasl.jaas.config",
+    );
+    for (protocol, name, is_needed) in [
+        ("PLAINTEXT", store, false),
+        ("SASL_PLAINTEXT", store, false),
+        ("SSL", store, true),
+        ("SSL", module, false),
+        ("SASL_PLAINTEXT", module, true),
+        ("PLAINTEXT", "delegation.token.secret.key", true),
+    ] {
+        let host = Host::with(&[], &[("OUR_MAP", &format!("A:{protocol}"))]);
+        for reference in ["${e:OUR_UNSET}", "${vault:a:b}"] {
+            let started = host.broker(&format!(
+                "{PROVIDERS}listeners=A://:1\nlistener.security.protocol.map=${{e:OUR_MAP}}\nssl.keystore.location=k\n\
+                 sasl.enabled.mechanisms=SCRAM-SHA-256\n{name}={reference}"
+            ));
+            assert_eq!(started.is_err(), is_needed, "{protocol} {name}");
+            let told = started.map_or_else(|error| error, |it| it.1);
+            assert!(told.contains(&format!("{name} needs")), "{told}");
+        }
     }
 }
 
@@ -453,7 +483,7 @@ fn an_unfilled_template_is_no_password_in_silence() {
         "ssl.key.password=${PW}",
         "config.providers=env\nssl.key.password=${env.PW}",
     ] {
-        let (_, warnings) = host.broker(text).unwrap();
+        let (_, warnings) = host.broker(&format!("{text}{PROTECTED}")).unwrap();
         assert!(warnings.contains("without a provider") && !warnings.contains("PW"));
     }
 }

@@ -18,7 +18,15 @@ pub(in crate::boot::images) fn apply_initial_controllers(draft: &mut Draft) -> R
     if draft.setting("controller.quorum.voters").is_some() {
         return Ok(());
     }
-    let voters: Vec<_> = items(&text).map(parse).collect::<Result<_, _>>()?;
+    let voters: Vec<_> = match items(&text).map(parse).collect() {
+        Ok(voters) => voters,
+        // A broker founds no cluster, and the image does not read the variable for it.
+        Err(why) if draft.setting("process.roles") == Some("broker") => {
+            draft.warn(format!("{why}. This broker does not use the variable"));
+            return Ok(());
+        }
+        Err(why) => return Err(why),
+    };
     let given = draft.setting(BOOTSTRAP_SERVERS).unwrap_or_default();
     let mut addresses = Vec::from_iter(items(given));
     for (_, address) in &voters {

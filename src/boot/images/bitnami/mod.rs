@@ -7,6 +7,8 @@ mod users;
 use std::path::{Path, PathBuf};
 
 use super::draft::{Draft, JAVA_OPTIONS, read_named};
+use crate::metadata::config::SecurityProtocol;
+use crate::net::settings::jaas_path;
 pub(super) use certificates::{apply_certificates, client_auth};
 pub(super) use controllers::apply_initial_controllers;
 pub(super) use users::{apply_users, stale_users};
@@ -18,6 +20,7 @@ const STORE_TYPE: &str = "KAFKA_TLS_TYPE";
 const TRUSTSTORE: &str = "KAFKA_TLS_TRUSTSTORE_FILE";
 const CLIENT_AUTH: &str = "KAFKA_TLS_CLIENT_AUTH";
 const JAAS_OPTION: &str = "-Djava.security.auth.login.config";
+const JAAS_FILE: &str = "kafka_jaas.conf";
 
 /// The image copies the files of [`mounted_folder`] into this one. People also mount them here.
 pub(super) const OWN_FOLDER: &str = "/opt/bitnami/kafka/config";
@@ -87,13 +90,24 @@ pub(super) fn find(draft: &Draft, name: &str) -> Option<PathBuf> {
     paths.into_iter().find(|it| it.is_file())
 }
 
+/// A variable whose `NAME_FILE` cannot be read.
+pub(super) struct Unreadable {
+    variable: &'static str,
+    error: String,
+}
+
 /// Resolves `*_FILE` and older names, and names a mounted JAAS file in `KAFKA_OPTS`.
-pub(super) fn complete_variables(draft: &mut Draft) -> Result<(), String> {
-    for name in WITH_FILES {
-        let of_file = format!("{name}_FILE");
-        if let Some(path) = draft.variable(&of_file) {
-            let value = read_named(&of_file, Path::new(&path))?;
-            draft.set_variable(&of_file, name, value);
+pub(super) fn complete_variables(draft: &mut Draft) -> Vec<Unreadable> {
+    let mut unreadable = Vec::new();
+    for variable in WITH_FILES {
+        let of_file = format!("{variable}_FILE");
+        let Some(path) = draft.variable(&of_file) else {
+            continue;
+        };
+        draft.understand(&of_file);
+        match read_named(&of_file, Path::new(&path)) {
+            Ok(value) => draft.set_variable(&of_file, variable, value),
+            Err(error) => unreadable.push(Unreadable { variable, error }),
         }
     }
     for (old, name) in ALIASES {
@@ -106,12 +120,36 @@ pub(super) fn complete_variables(draft: &mut Draft) -> Result<(), String> {
         }
     }
     let options = draft.variable(JAVA_OPTIONS).unwrap_or_default();
-    if let Some(file) = find(draft, "kafka_jaas.conf")
+    if let Some(file) = find(draft, JAAS_FILE)
         && draft.is_in_image()
-        && !options.contains(JAAS_OPTION)
+        && named_jaas_file(draft).is_none_or(|it| !it.exists())
     {
         let options = format!("{options} {JAAS_OPTION}={}", file.display());
         draft.set_variable(JAVA_OPTIONS, JAVA_OPTIONS, options);
+    }
+    unreadable
+}
+
+/// The JAAS file that Java's options name.
+fn named_jaas_file(draft: &Draft) -> Option<PathBuf> {
+    jaas_path(&draft.java()).ok().flatten()
+}
+
+/// The image skips a file that it cannot read. That is safe only if no listener needs its value.
+pub(super) fn check_unreadable(draft: &mut Draft, all: Vec<Unreadable>) -> Result<(), String> {
+    let has = |protection| !draft.listeners(protection).is_empty();
+    let has_tls = has(SecurityProtocol::has_tls);
+    let has_users = has(SecurityProtocol::has_logins) || users::creates_scram_users(draft);
+    for Unreadable { variable, error } in all {
+        let is_needed = match variable {
+            STORE_PASSWORD | STORE_TYPE | TRUSTSTORE | CLIENT_AUTH => has_tls,
+            JAVA_OPTIONS | "KAFKA_KRAFT_CLUSTER_ID" | "KAFKA_MOUNTED_CONF_DIR" => true,
+            _ => has_users,
+        };
+        if is_needed {
+            return Err(error);
+        }
+        draft.warn(format!("{error}. No listener needs its value"));
     }
     Ok(())
 }
@@ -119,11 +157,20 @@ pub(super) fn complete_variables(draft: &mut Draft) -> Result<(), String> {
 /// Ringlog runs no commands from variables, and no scripts before its start.
 pub(super) fn check_scripts(draft: &mut Draft) -> Result<(), String> {
     for variable in ["KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND"] {
-        if draft.variable(variable).is_some() {
+        if draft.variable(variable).is_none() {
+            continue;
+        }
+        // With the default id, every node would be node 1.
+        let Some(id) = draft.setting("node.id").or(draft.setting("broker.id")) else {
             return Err(format!(
                 "{variable}: Ringlog does not run this command: set KAFKA_CFG_NODE_ID instead"
             ));
-        }
+        };
+        draft.warn(format!(
+            "{variable}: Ringlog does not run this command, so the node has the id {id} from its settings: make sure that no \
+             other node has that id"
+        ));
+        draft.understand(variable);
     }
     let scripts = draft.path("/docker-entrypoint-initdb.d");
     if scripts.read_dir().is_ok_and(|mut it| it.next().is_some()) {

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use ringlog_client::blocking::Patience;
 
+use super::causes::LoggedCauses;
 use super::connection::{Connection, SOON};
-use super::link::Cluster;
+use super::link::{Cluster, check_code};
 use super::position::PositionFile;
 use super::{MemberError, News};
 use crate::base::{LeaderEpoch, Offset, TopicId};
@@ -19,6 +20,7 @@ use crate::limits::{
     OUTDATED_RESPONSES_MAX,
 };
 use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::protocol::ErrorCode;
 use crate::protocol::messages::fetch::FetchResponse;
 use crate::protocol::messages::fetch_snapshot::{
     FetchSnapshotRequest, FetchSnapshotResponse, SnapshotPartition, SnapshotToFetch, SnapshotTopic,
@@ -81,7 +83,7 @@ pub(super) async fn run(cluster: &Cluster, file: PositionFile) {
     }
     let mut contradictions = Contradictions::default();
     let mut turns = cluster.bootstrap.iter().cycle();
-    let (mut is_lost, mut has_ever_read) = (false, false);
+    let (mut causes, mut has_ever_read) = (LoggedCauses::default(), false);
     let (mut silent, mut strangers) = (None::<String>, BTreeSet::new());
     loop {
         // A second wait for a silent host would use up the session. So it sits out one round.
@@ -90,7 +92,9 @@ pub(super) async fn run(cluster: &Cluster, file: PositionFile) {
         let Some(address) = address else { return };
         let epoch = observer.epoch();
         let (ended, has_read) = follow(cluster, &mut observer, &address).await;
-        is_lost &= !has_read;
+        if has_read {
+            causes.clear();
+        }
         has_ever_read |= has_read;
         if has_read && !matches!(ended, Ended::Diverged) {
             contradictions = Contradictions::default();
@@ -118,7 +122,7 @@ pub(super) async fn run(cluster: &Cluster, file: PositionFile) {
                 cluster.await_successor(None).await;
             }
             Ended::Lost(error) => {
-                if !std::mem::replace(&mut is_lost, true) {
+                if causes.is_new(&error) {
                     tracing::warn!(target: "ringlog::control::member::follow", controller = %address, %error, "lost the controller: looking for another one");
                 }
                 cluster.lose(&address);
@@ -191,7 +195,12 @@ async fn step(
     let response: FetchResponse<'_> = answer.read()?;
     let heard = match observer.take(&response) {
         Err(ObserveError::Older) => return Err(Ended::Diverged),
-        Err(why @ ObserveError::Refused(_)) => return Err(Ended::Lost(io::Error::other(why))),
+        Err(why @ ObserveError::Refused(code)) => {
+            if code == ErrorCode::ClusterAuthorizationFailed {
+                check_code(code.code())?;
+            }
+            return Err(Ended::Lost(io::Error::other(why)));
+        }
         heard => heard.map_err(Ended::Fatal)?,
     };
     let news = match heard {

@@ -9,6 +9,7 @@ use ringlog_client::blocking::Patience;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
+use super::causes::{LoggedCauses, is_rejection};
 use super::connection::{Answer, Connection, is_ringlog};
 use super::{MemberError, News, client_name};
 use crate::admin::vitals::Vitals;
@@ -24,7 +25,7 @@ use crate::protocol::messages::{
     ApiVersionsRequest, DescribeClusterRequest, DescribeClusterResponse, RinglogHelloRequest,
     RinglogHelloResponse,
 };
-use crate::protocol::{ErrorCode, Message};
+use crate::protocol::{ApiKey, ErrorCode, Message};
 
 /// The endpoint type of controllers in DescribeCluster.
 pub(in crate::control) const CONTROLLERS: i8 = 2;
@@ -79,7 +80,9 @@ impl Cluster {
 
     /// Connects to a controller.
     pub async fn connect(&self, address: &str) -> io::Result<Connection> {
-        Connection::open(address, &client_name(self.node), &self.security).await
+        require_controller(
+            Connection::open(address, &client_name(self.node), &self.security).await?,
+        )
     }
 
     /// The address of the active controller, if it is known.
@@ -230,15 +233,14 @@ impl Link {
 
 /// Asks the controllers for the id of their cluster, until one answers.
 pub async fn find_cluster(config: &BrokerConfig) -> String {
-    let mut is_told = false;
+    let mut causes = LoggedCauses::default();
     loop {
         match ask_for_cluster(config).await {
             Ok(id) => return id,
-            Err(why) if !is_told => {
-                is_told = true;
+            Err(MemberError::Unreachable { why, .. }) if !causes.is_new(&why) => {}
+            Err(why) => {
                 tracing::warn!(target: "ringlog::control::member::link", "{why}: retrying until a controller answers");
             }
-            Err(_) => {}
         }
         sleep(Duration::from_millis(CONTROLLER_RETRY_MS)).await;
     }
@@ -263,6 +265,11 @@ pub async fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberErro
                 if last
                     .as_ref()
                     .is_some_and(|it| it.1.kind() == io::ErrorKind::Unsupported) => {}
+            // A controller that is down must not hide the reason why another one rejects this node.
+            Err(why)
+                if why.kind() != io::ErrorKind::Unsupported
+                    && !is_rejection(&why)
+                    && last.as_ref().is_some_and(|it| is_rejection(&it.1)) => {}
             Err(why) => last = Some((address, why)),
         }
     }
@@ -309,7 +316,34 @@ pub(in crate::control) async fn log_in(
     name: &str,
     config: &BrokerConfig,
 ) -> io::Result<Connection> {
-    Connection::open_in_both_readings(address, name, &config.peers().controllers).await
+    let security = &config.peers().controllers;
+    require_controller(Connection::open_in_both_readings(address, name, security).await?)
+}
+
+/// A broker would answer the requests for controllers with errors that do not show the mistake.
+fn require_controller(connection: Connection) -> io::Result<Connection> {
+    match connection.versions().contains_key(&ApiKey::Produce.code()) {
+        false => Ok(connection),
+        true => Err(io::Error::other(
+            "this is a broker's listener for clients: name the port of the controller listener in controller.quorum.voters or \
+             controller.quorum.bootstrap.servers",
+        )),
+    }
+}
+
+/// Turns the error code of a controller into an error that names the next step.
+pub(in crate::control) fn check_code(code: i16) -> io::Result<()> {
+    Err(io::Error::other(match ErrorCode::from_code(code) {
+        Some(ErrorCode::None) => return Ok(()),
+        Some(ErrorCode::InconsistentClusterId) => {
+            "it belongs to another cluster: check the addresses and the data directories"
+        }
+        Some(ErrorCode::ClusterAuthorizationFailed) => {
+            "it denies ClusterAction to this node: require SASL or mTLS on the controller listener of all nodes, and give that \
+             permission only to the user that they authenticate as, by making it a super user. See docs/security/cluster.md"
+        }
+        other => other.unwrap_or(ErrorCode::UnknownServerError).name(),
+    }))
 }
 
 pub(in crate::control) async fn described_cluster(

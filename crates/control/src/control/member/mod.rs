@@ -7,9 +7,11 @@
 //! | registration, heartbeats, shutdown | [`presence`] |
 //! | what the controller needs to elect the most complete replica | [`log_ends`] |
 //! | requests that the controller decides | [`requests`], [`stand_in`] |
-//! | connections to controllers | [`link`], [`connection`] |
+//! | connections to controllers | [`link`], [`connection`], [`causes`] |
 //! | controllers that have lost metadata, or belong to another cluster | [`position`], [`split`], [`probe`] |
 
+#[doc(hidden)]
+pub mod causes;
 pub(super) mod connection;
 mod follow;
 pub mod link;

@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use super::apis::Api;
 use super::limits::{FOUNDING_LISTEN_MS, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS};
-use super::links::{check_code, connect};
+use super::links::connect;
 use super::shared::{Asked, Event, Frame, Shared};
 use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, TopicId};
 use crate::control::member::connection::{Connection, is_ringlog};
-use crate::control::member::link::described_cluster;
+use crate::control::member::link::{check_code, described_cluster, log_in};
 use crate::io::clock;
 use crate::io::worker::sleep;
-use crate::metadata::config::Listener;
+use crate::metadata::config::{BrokerConfig, Listener};
 use crate::node::ids::fresh_id;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
@@ -277,6 +277,27 @@ pub(super) async fn ask_hello(connection: &mut Connection, asker: NodeId) -> io:
         cluster_id: response.cluster_id.map(str::to_owned),
         is_fresh: response.is_fresh,
         has_first_voters: response.has_first_voters,
+    })
+}
+
+/// What a controller says about itself to `ringlog check`.
+pub struct Greeting {
+    /// `None` for Kafka's controllers, which do not say.
+    pub node: Option<NodeId>,
+    pub cluster_id: Option<String>,
+    /// False while the controller waits for a new cluster to be founded.
+    pub has_cluster: bool,
+}
+
+/// Connects to a controller as this node would. That changes nothing there.
+pub async fn greet(address: &str, config: &BrokerConfig) -> io::Result<Greeting> {
+    let name = format!("controller-{}", config.node_id);
+    let mut connection = log_in(address, &name, config).await?;
+    let hello = ask_hello(&mut connection, config.node_id).await?;
+    Ok(Greeting {
+        node: is_ringlog(connection.versions()).then_some(NodeId(hello.node)),
+        has_cluster: hello.cluster_id.is_some() && !hello.is_fresh,
+        cluster_id: hello.cluster_id,
     })
 }
 

@@ -13,13 +13,13 @@ use super::inquiry::Inquiry;
 use super::limits::{CONTACT_MS_MAX, LINK_QUEUE_MAX, PROBE_PAUSE_MS, PROBES_MAX};
 use super::shared::{Event, Finding, Shared};
 use crate::base::{LeaderEpoch, MonoMs, NodeId};
+use crate::control::member::causes::LoggedCauses;
 use crate::control::member::connection::{Connection, is_ringlog};
-use crate::control::member::link::{log_in, versions_request};
+use crate::control::member::link::{check_code, log_in, versions_request};
 use crate::io::clock;
 use crate::io::worker::{knock, sleep, spawn};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::topic_name::CLUSTER_METADATA;
-use crate::protocol::ErrorCode;
 use crate::protocol::messages::begin_quorum_epoch::{
     BeginQuorumEpochRequest, BeginQuorumEpochResponse, EpochPartition, EpochTopic, LeaderEndpoint,
 };
@@ -123,21 +123,6 @@ pub(super) async fn connect(shared: &Shared, address: &str) -> io::Result<Connec
     .await
 }
 
-/// Turns the error code of another controller into an error that names its cure.
-pub(super) fn check_code(code: i16) -> io::Result<()> {
-    Err(io::Error::other(match ErrorCode::from_code(code) {
-        Some(ErrorCode::None) => return Ok(()),
-        Some(ErrorCode::InconsistentClusterId) => {
-            "it belongs to another cluster: check the addresses and the data directories"
-        }
-        Some(ErrorCode::ClusterAuthorizationFailed) => {
-            "it denies ClusterAction to this node: require SASL or mTLS on the controller listener of all nodes, and give that \
-             permission only to the user that they authenticate as, by making it a super user. See docs/security/cluster.md"
-        }
-        other => other.unwrap_or(ErrorCode::UnknownServerError).name(),
-    }))
-}
-
 struct Link {
     shared: Arc<Shared>,
     recovery_epoch: LeaderEpoch,
@@ -147,7 +132,7 @@ struct Link {
 
 impl Link {
     async fn run(mut self, mut errands: Receiver<Errand>) {
-        let mut trouble = None;
+        let mut causes = LoggedCauses::default();
         loop {
             let mut all = Vec::new();
             if errands.recv_many(&mut all, LINK_QUEUE_MAX).await == 0 {
@@ -163,13 +148,12 @@ impl Link {
             {
                 sent = self.deliver(&all).await;
             }
-            let (controller, before) = (&self.address, trouble);
-            trouble = sent.as_ref().err().map(io::Error::kind);
+            let controller = &self.address;
             match sent {
-                Err(why) if trouble != before => {
+                Err(why) if causes.is_new(&why) => {
                     tracing::warn!(target: "ringlog::control::voter", controller, %why, "cannot reach a controller")
                 }
-                Ok(()) if before.is_some() => {
+                Ok(()) if causes.clear() => {
                     tracing::info!(target: "ringlog::control::voter", controller, "a controller answers again")
                 }
                 _ => {}

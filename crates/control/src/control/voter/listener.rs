@@ -16,6 +16,7 @@ use tokio::sync::Mutex;
 use tokio::task::{LocalSet, spawn_blocking, spawn_local};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::{Error as TlsError, InvalidMessage};
 
 use super::apis::{self, Api};
 use super::callers;
@@ -44,6 +45,9 @@ use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::protocol::{ApiKey, ErrorCode};
+
+/// The first two bytes of a TLS handshake, which a listener without TLS reads as the start of a length.
+const TLS_HANDSHAKE: [u8; 2] = [0x16, 0x03];
 
 /// What the connections share.
 struct Gate {
@@ -202,7 +206,12 @@ impl Connection {
         {
             Ok(Ok(stream)) => stream,
             Ok(Err(why)) if why.kind() == io::ErrorKind::InvalidData => {
-                let why = explained(why).to_string();
+                let why = match why.get_ref().and_then(|it| it.downcast_ref()) {
+                    Some(TlsError::InvalidMessage(InvalidMessage::InvalidContentType)) => {
+                        self.mismatch("does not use TLS", "requires it")
+                    }
+                    _ => explained(why).to_string(),
+                };
                 self.caller.audit_login("TLS", Some(&why));
                 return Err(why);
             }
@@ -260,6 +269,14 @@ impl Connection {
         }
     }
 
+    fn mismatch(&self, client: &str, own: &str) -> String {
+        let listener = &self.caller.listener;
+        format!(
+            "the client {client}, but the listener {listener} {own}: give {listener} the same protocol in \
+             listener.security.protocol.map on all nodes"
+        )
+    }
+
     fn deadline(&self) -> Instant {
         let idle_ms = self.gate.shared.config.connections_max_idle_ms;
         let idle_ms = idle_ms
@@ -280,6 +297,9 @@ impl Connection {
             .ok()
             .filter(|it| (2..=self.bytes_max(key)).contains(it))
         else {
+            if claimed.to_be_bytes().starts_with(&TLS_HANDSHAKE) {
+                return Ok(Err(self.mismatch("uses TLS", "does not")));
+            }
             return Ok(Err(format!(
                 "a request of {claimed} bytes: does the client use the listener's security protocol?"
             )));
@@ -380,7 +400,11 @@ impl Connection {
         );
         let progress = self
             .session
-            .log_in(request.auth_bytes, self.gate.image(), clock::now())
+            .log_in(
+                request.auth_bytes,
+                self.gate.shared.login_image(),
+                clock::now(),
+            )
             .await;
         // A refused token is audited at once, because its client may leave without another message.
         let failure = match &progress {

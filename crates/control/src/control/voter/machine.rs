@@ -126,6 +126,7 @@ impl Machine {
             state,
             whole,
         } = Opening::read(&shared.config, &home.path, &home.cluster_id)?;
+        shared.note_formatted(&found.first);
         let files = ReplicatedLog::open(&home.path, &found).map_err(|why| VoterError::Write {
             path: home.path.clone(),
             why,

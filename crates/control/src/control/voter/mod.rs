@@ -72,9 +72,13 @@ use crate::kraft::Record;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::net::listeners::Certificates;
+#[doc(hidden)]
+pub use founding::{Greeting, greet};
 use limits::{FIRST_VOTE_MS_MAX, FIRST_VOTE_PAUSE_MS, HAND_OVER_MS_MAX};
 use machine::Machine;
 use shared::{Event, Shared, Status};
+#[doc(hidden)]
+pub use state::formatted_records;
 pub use state::{Home, VoterError, check, committed_position, has_vote, logged_voters};
 
 /// A socket for controllers and brokers.

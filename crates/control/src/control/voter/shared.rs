@@ -17,6 +17,7 @@ use crate::kraft::{Record, SnapshotName, supported_features};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::metadata::{ClusterImage, PLAINTEXT};
+use crate::net::users::accepts;
 use crate::node::ids::fresh_id;
 use crate::protocol::messages::controller_registration::{
     ControllerLevels, ControllerListener, ControllerRegistrationRequest,
@@ -44,6 +45,8 @@ pub(super) struct Shared {
     pub endpoints: Vec<Listener>,
     /// The SCRAM credentials for a cluster that this node founds on an empty directory.
     pub first_users: Vec<Record>,
+    /// The credential of this node's own SCRAM user among the first records. See [`Shared::login_image`].
+    first_login: watch::Sender<Option<Record>>,
     /// It is set once the directory has it.
     pub cluster_id: OnceLock<String>,
     /// True while the node may found a cluster. False until it has looked at its directory.
@@ -211,6 +214,7 @@ impl Shared {
         let config = Arc::new(config.clone());
         Shared {
             image: watch::Sender::new(Arc::new(ClusterImage::empty(config.clone()))),
+            first_login: watch::Sender::new(own_credential(&config, &first_users)),
             config,
             incarnation: fresh_id(),
             endpoints,
@@ -232,6 +236,26 @@ impl Shared {
 
     pub(super) fn node(&self) -> NodeId {
         self.config.node_id
+    }
+
+    /// The state for authentication. The controllers of a new cluster must authenticate to each other before a log has any SCRAM
+    /// user. So a node without metadata accepts the user that it authenticates as itself, if the cluster begins with that user.
+    pub(super) fn login_image(&self) -> Arc<ClusterImage> {
+        let image = self.image.borrow().clone();
+        match &*self.first_login.borrow() {
+            Some(login) if image.features().is_empty() => {
+                image.apply([login]).map_or(image, Arc::new)
+            }
+            _ => image,
+        }
+    }
+
+    /// The records of `kafka-storage.sh format` replace the first users of the settings.
+    pub(super) fn note_formatted(&self, records: &[Record]) {
+        if !records.is_empty() {
+            self.first_login
+                .send_replace(own_credential(&self.config, records));
+        }
     }
 
     /// Passes an event on. False once the machine has ended.
@@ -273,6 +297,13 @@ impl Shared {
             features: features.collect(),
         }
     }
+}
+
+/// The password must be the node's current one, because the cluster may have changed it since its first records.
+fn own_credential(config: &BrokerConfig, records: &[Record]) -> Option<Record> {
+    let account = config.peers().controllers.account.as_ref()?;
+    let is_own = |record: &&Record| matches!(record, Record::UserScramCredential(it) if accepts(it, account));
+    records.iter().find(is_own).cloned()
 }
 
 pub(super) fn endpoint(name: &str, host: &str, port: u16) -> Listener {

@@ -240,6 +240,12 @@ pub fn check(config: &BrokerConfig, path: &Path) -> Result<Arc<ClusterImage>, Vo
     Ok(Opening::read(&Arc::new(config.clone()), path, "")?.whole)
 }
 
+/// The records that `kafka-storage.sh format` has left in this folder for the first leader.
+pub fn formatted_records(path: &Path) -> Vec<Record> {
+    let found = Found::read(path).ok().flatten();
+    found.map(|it| it.first).unwrap_or_default()
+}
+
 /// The last batch that the log in this folder knows as committed.
 pub fn committed_position(path: &Path) -> Option<BatchPosition> {
     let kept = Found::read(path).ok()??.kept;

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::balance::warn_of_min_insync;
 use super::chores::Chores;
 use super::limits::{
     CONTACT_MS_MAX, EVENTS_PER_TURN_MAX, GREETING_TICKS, HAND_OVER_MS_MAX, SHORTAGE_PAUSE_MS,
@@ -436,7 +435,6 @@ impl Machine {
             sessions,
             chores: Chores::new(now.mono),
         });
-        warn_of_min_insync(&image);
         self.fetchers.clear();
         self.announce();
         Ok(())

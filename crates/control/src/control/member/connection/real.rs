@@ -1,7 +1,7 @@
 //! The connection on a socket. Its calls block the worker's thread.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::io::{self, ErrorKind};
 
 use ringlog_client::blocking::{self, Patience, Stream, host_of};
 use ringlog_client::in_both_readings;
@@ -12,7 +12,14 @@ use crate::io::dial::dial;
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::Message;
 
-pub struct Connection(blocking::Connection);
+const SAME_PROTOCOL: &str =
+    "give that listener the same protocol in listener.security.protocol.map on all nodes";
+
+pub struct Connection {
+    inner: blocking::Connection,
+    /// True while nothing has shown that the listener serves this connection without SASL.
+    may_need_login: bool,
+}
 
 impl Connection {
     /// Connects to `host:port`, asks for the versions of the APIs there, and logs in. `name` is the client id.
@@ -38,17 +45,32 @@ impl Connection {
 
     fn open_now(address: &str, name: &str, security: &PeerSecurity) -> io::Result<Connection> {
         let socket = dial(address, SOON.silence)?;
-        let mut connection = blocking::Connection {
-            stream: Stream::new(socket, address, security.tls.as_ref(), SOON)?,
+        let stream = Stream::new(socket, address, security.tls.as_ref(), SOON).map_err(|why| {
+            explain_close(
+                why,
+                "during the TLS handshake. Its listener may not use TLS",
+            )
+        })?;
+        let mut inner = blocking::Connection {
+            stream,
             session: Session::new(name, host_of(address), security).asking_versions(),
         };
-        connection.prepare(SOON)?;
-        Ok(Connection(connection))
+        match inner.prepare(SOON) {
+            Ok(()) => Ok(Connection {
+                inner,
+                may_need_login: security.account.is_none(),
+            }),
+            Err(why) if security.tls.is_none() && inner.session.versions().is_empty() => {
+                let hint = "at the first request. This node does not use TLS, but its listener may require it";
+                Err(explain_close(why.into(), hint))
+            }
+            Err(why) => Err(why.into()),
+        }
     }
 
     /// The lowest and the highest version of each API.
     pub fn versions(&self) -> &BTreeMap<i16, (i16, i16)> {
-        self.0.session.versions()
+        self.inner.session.versions()
     }
 
     /// Sends a request in the newest version that both sides have, and waits for its response.
@@ -57,9 +79,29 @@ impl Connection {
         request: &Q,
         patience: Patience<'_>,
     ) -> io::Result<Answer> {
-        let version = self.0.session.version_of::<Q>()?;
-        self.0.prepare(SOON)?;
-        Ok(self.0.call(version, request, patience)?)
+        let version = self.inner.session.version_of::<Q>()?;
+        self.inner.prepare(SOON)?;
+        let may_need_login = std::mem::take(&mut self.may_need_login);
+        match self.inner.call(version, request, patience) {
+            Err(why) if may_need_login => {
+                let hint = "without an answer. Unless it is starting or stopping, its listener requires SASL";
+                Err(explain_close(why.into(), hint))
+            }
+            answer => Ok(answer?),
+        }
+    }
+}
+
+/// A listener with another security protocol just closes the connection. Only the moment shows which protocol it expects.
+fn explain_close(error: io::Error, hint: &str) -> io::Error {
+    match error.kind() {
+        kind @ (ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe) => {
+            io::Error::new(
+                kind,
+                format!("the other node closed the connection {hint}: {SAME_PROTOCOL}"),
+            )
+        }
+        _ => error,
     }
 }
 

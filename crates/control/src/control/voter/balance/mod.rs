@@ -20,4 +20,3 @@ mod survey;
 mod tests;
 
 pub(super) use balancer::Balancer;
-pub(super) use story::warn_of_min_insync;

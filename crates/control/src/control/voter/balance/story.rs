@@ -93,7 +93,7 @@ impl Story {
 }
 
 /// A single node that has grown keeps the value of its first start, so one disk still acknowledges alone.
-pub(in crate::control::voter) fn warn_of_min_insync(image: &ClusterImage) {
+fn warn_of_min_insync(image: &ClusterImage) {
     if let Some((stored, given)) = overridden_min_insync(image) {
         tracing::warn!(
             target: "ringlog::control::balance",

@@ -1,0 +1,100 @@
+//! The users of Bitnami's variables, and the mistakes in them that need not stop the start.
+
+use super::{Container, KRAFT, Start};
+use crate::boot::config;
+
+const SASL: &str = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1";
+const SHOP: [&str; 2] = ["KAFKA_CLIENT_USERS=shop", "KAFKA_CLIENT_PASSWORDS=example"];
+
+fn plain_users(start: &Start) -> Vec<String> {
+    let (config, _) = config::load(&start.flags).unwrap();
+    let logins = config.security("SASL_PLAINTEXT").unwrap().logins.clone();
+    logins.unwrap().passwords.0.into_keys().collect()
+}
+
+#[test]
+fn the_default_password_lets_nobody_in() {
+    let container = Container::new();
+    for variables in [&[KRAFT, SASL][..], &[KRAFT, SASL, SHOP[0]]] {
+        let start = container.start(variables).unwrap();
+        assert!(start.warnings().contains("no default password"));
+        assert!(plain_users(&start).is_empty() && start.duties.users.is_empty());
+    }
+    let uneven = [SASL, SHOP[0], "KAFKA_CLIENT_PASSWORDS=a,b"];
+    assert!(container.refusal(&uneven).contains("2 passwords"));
+}
+
+#[test]
+fn an_unreadable_file_stops_only_a_node_that_needs_it() {
+    let container = Container::new();
+    for (name, listener) in [
+        ("KAFKA_CLIENT_PASSWORDS_FILE", SASL),
+        ("KAFKA_TLS_CLIENT_AUTH_FILE", "KAFKA_CFG_LISTENERS=SSL://:1"),
+    ] {
+        let (variable, told) = (format!("{name}=@/none"), format!("{name}: cannot read"));
+        assert!(container.refusal(&[listener, &variable]).starts_with(&told));
+        let start = container.start(&[&variable]).unwrap();
+        assert!(start.warnings().contains(&told) && config::load(&start.flags).is_ok());
+    }
+    assert!(
+        container
+            .start(&["KAFKA_MOUNTED_CONF_DIR_FILE=@/none"])
+            .is_err()
+    );
+}
+
+#[test]
+fn variables_that_the_node_can_do_without_have_a_warning() {
+    let container = Container::new();
+    for (variable, needless_with) in [
+        ("KAFKA_NODE_ID_COMMAND", "KAFKA_CFG_NODE_ID=3"),
+        (
+            "KAFKA_INITIAL_CONTROLLERS",
+            "KAFKA_CFG_PROCESS_ROLES=broker",
+        ),
+    ] {
+        let given = format!("{variable}=id");
+        assert!(container.refusal(&[KRAFT, &given]).contains(variable));
+        let start = container.start(&[KRAFT, &given, needless_with]).unwrap();
+        assert!(start.warnings().contains(variable));
+    }
+}
+
+#[test]
+fn a_separate_controller_has_the_scram_users_of_all_nodes() {
+    let users = |more: &[&str]| {
+        let controller = [
+            "KAFKA_CFG_PROCESS_ROLES=controller",
+            "KAFKA_CFG_LISTENERS=CONTROLLER://:1",
+            "KAFKA_INTER_BROKER_PASSWORD=copies",
+        ];
+        let start = Container::new().start(&[&controller[..], &SHOP, more].concat());
+        Vec::from_iter(start.unwrap().duties.users.into_iter().map(|it| it.name))
+    };
+    let asked = "KAFKA_KRAFT_BOOTSTRAP_SCRAM_USERS=true";
+    let map = "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,CLIENT:SASL_SSL";
+    let of_brokers = "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512";
+    assert_eq!(users(&[asked]), ["shop"]);
+    assert_eq!(users(&[map, of_brokers]), ["shop", "user"]);
+    assert!(users(&[]).is_empty());
+    assert!(users(&[asked, "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN"]).is_empty());
+}
+
+#[test]
+fn a_jaas_file_counts_only_where_the_image_would_read_it() {
+    let jaas = r#"KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_old="a"; };"#;
+    let named = "KAFKA_OPTS=-Djava.security.auth.login.config=@/etc/jaas.conf";
+    let with_users = [KRAFT, SASL, named, SHOP[0], SHOP[1]];
+    for (file, variables, expected) in [
+        ("etc/other.conf", &with_users[..], "shop"),
+        ("etc/jaas.conf", &with_users, "shop"),
+        ("etc/jaas.conf", &[KRAFT, SASL, named], "old"),
+        ("bitnami/kafka/config/kafka_jaas.conf", &with_users, "old"),
+    ] {
+        let container = Container::new().with(file, jaas);
+        let start = container.start(variables).unwrap();
+        assert_eq!(plain_users(&start), [expected], "{file}");
+        let is_warned = start.warnings().contains("not from the JAAS file");
+        assert_eq!(is_warned, expected == "shop");
+    }
+}
