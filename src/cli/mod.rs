@@ -153,7 +153,7 @@ struct CheckArgs {
     caught_up: bool,
     /// Only wait until all voters respond and all replicas are in sync, and then exit with 0. Exits with 1 after this
     /// timeout.
-    #[arg(long, value_name = "SECONDS", conflicts_with_all = ["json", "root"])]
+    #[arg(long, value_name = "SECONDS", value_parser = ringlog_client::values::whole_seconds::<u32>, conflicts_with_all = ["json", "root"])]
     wait_to_stop: Option<u32>,
 }
 

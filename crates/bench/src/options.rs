@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
+use ringlog_client::values;
 
 use crate::cluster::Wanted;
 use crate::crew::Length;
@@ -83,7 +84,7 @@ pub struct CommonArgs {
     #[arg(long, value_name = "N|LIST")]
     pub cores: Option<String>,
     /// The timeout for each response from the broker, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 30, value_parser = values::positive_seconds)]
     pub timeout: u64,
 }
 
@@ -115,13 +116,13 @@ pub struct RecordArgs {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = positive)]
     pub producers: usize,
     /// The size of a record's value in bytes.
-    #[arg(long, value_name = "BYTES", default_value_t = 1024)]
+    #[arg(long, value_name = "BYTES", default_value_t = 1024, value_parser = values::byte_count::<usize>)]
     pub record_size: usize,
     /// The maximum size of a batch in bytes, before compression. A larger record gets its own batch.
-    #[arg(long, value_name = "BYTES", default_value_t = 16384)]
+    #[arg(long, value_name = "BYTES", default_value_t = 16384, value_parser = values::byte_count::<usize>)]
     pub batch_size: usize,
     /// How long a batch waits for more records, in milliseconds. Applies only with --rate.
-    #[arg(long, value_name = "MS", default_value_t = 5.0)]
+    #[arg(long, value_name = "MS", default_value_t = 5.0, value_parser = values::fractional_millis)]
     pub linger_ms: f64,
     /// The acknowledgement to wait for: 0 (none), 1 (written) or all.
     #[arg(
@@ -139,7 +140,7 @@ pub struct RecordArgs {
     pub idempotence: bool,
     /// The total number of records per second, across all producers. The rate is kept even if the broker is slow, and
     /// latency is measured from each record's scheduled send time [default: as fast as the broker accepts them].
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = values::event_rate)]
     pub rate: Option<f64>,
     /// The number of requests in flight on each connection.
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = positive)]
@@ -166,13 +167,13 @@ pub struct ReadArgs {
     #[arg(long)]
     pub share: bool,
     /// The maximum size of a fetch response, in bytes.
-    #[arg(long, value_name = "BYTES", default_value_t = 50 << 20)]
+    #[arg(long, value_name = "BYTES", default_value_t = 50 << 20, value_parser = values::byte_count::<i32>)]
     pub fetch_max_bytes: i32,
     /// The minimum number of bytes that a fetch waits for.
-    #[arg(long, value_name = "BYTES", default_value_t = 1)]
+    #[arg(long, value_name = "BYTES", default_value_t = 1, value_parser = values::byte_count::<i32>)]
     pub fetch_min_bytes: i32,
     /// The maximum time that a fetch waits, in milliseconds.
-    #[arg(long, value_name = "MS", default_value_t = 500)]
+    #[arg(long, value_name = "MS", default_value_t = 500, value_parser = values::whole_millis::<i32>)]
     pub fetch_max_wait_ms: i32,
     /// Verify the checksum of every batch, and check that no offset is missing.
     #[arg(long)]
@@ -183,16 +184,11 @@ pub struct ReadArgs {
 #[derive(Clone, Debug, Args)]
 pub struct LengthArgs {
     /// The duration of the warm-up, in seconds. The warm-up is excluded from the results.
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        default_value_t = 5,
-        conflicts_with = "records"
-    )]
+    #[arg(long, value_name = "SECONDS", default_value_t = 5, conflicts_with = "records", value_parser = values::whole_seconds::<u64>)]
     pub warm_up: u64,
     /// The duration of the measurement, in seconds. With --rate, overdue records are still sent afterward, for at most
     /// --timeout.
-    #[arg(long, value_name = "SECONDS", default_value_t = 30, conflicts_with = "records", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 30, conflicts_with = "records", value_parser = values::positive_seconds)]
     pub duration: u64,
     /// Send this number of records, instead of running for --duration.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
@@ -225,10 +221,10 @@ pub struct ConsumeArgs {
     #[arg(long)]
     pub repeat: bool,
     /// The duration of the warm-up, in seconds. The warm-up is excluded from the results.
-    #[arg(long, value_name = "SECONDS", default_value_t = 0, requires = "repeat")]
+    #[arg(long, value_name = "SECONDS", default_value_t = 0, requires = "repeat", value_parser = values::whole_seconds::<u64>)]
     pub warm_up: u64,
     /// The duration of the measurement, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 30, requires = "repeat", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 30, requires = "repeat", value_parser = values::positive_seconds)]
     pub duration: u64,
 }
 
@@ -251,14 +247,14 @@ pub struct CatchupArgs {
     #[command(flatten)]
     pub tail: EndToEndArgs,
     /// The size of the backlog for the cold consumers, in bytes. The backlog is produced first.
-    #[arg(long, value_name = "BYTES", default_value_t = 1 << 30)]
+    #[arg(long, value_name = "BYTES", default_value_t = 1 << 30, value_parser = values::byte_count::<u64>)]
     pub backlog: u64,
     /// The number of cold consumers, which read the backlog.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = positive)]
     pub cold_consumers: usize,
     /// How long to measure before the cold consumers start, in seconds [default: a third of --duration, or 0 with
     /// --records].
-    #[arg(long, value_name = "SECONDS")]
+    #[arg(long, value_name = "SECONDS", value_parser = values::whole_seconds::<u64>)]
     pub quiet: Option<u64>,
 }
 
@@ -271,18 +267,13 @@ pub struct ConnectionsArgs {
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = positive)]
     pub connections: usize,
     /// The total number of ApiVersions requests per second. The connections take turns sending them.
-    #[arg(long, value_name = "N", default_value_t = 100.0)]
+    #[arg(long, value_name = "N", default_value_t = 100.0, value_parser = values::event_rate)]
     pub rate: f64,
     /// The duration of the warm-up, in seconds. The warm-up is excluded from the results.
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        default_value_t = 5,
-        conflicts_with = "requests"
-    )]
+    #[arg(long, value_name = "SECONDS", default_value_t = 5, conflicts_with = "requests", value_parser = values::whole_seconds::<u64>)]
     pub warm_up: u64,
     /// The duration of the measurement, in seconds. Overdue requests are still sent afterward, for at most --timeout.
-    #[arg(long, value_name = "SECONDS", default_value_t = 30, conflicts_with = "requests", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 30, conflicts_with = "requests", value_parser = values::positive_seconds)]
     pub duration: u64,
     /// Send this number of requests, instead of running for --duration.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]

@@ -91,9 +91,18 @@ impl Cluster {
         timeout_s: u64,
         security: PeerSecurity,
     ) -> Result<Cluster, ClientError> {
+        Cluster::connect_within(servers, Duration::from_secs(timeout_s), security)
+    }
+
+    /// The same with a timeout that need not be whole seconds.
+    pub fn connect_within(
+        servers: &str,
+        timeout: Duration,
+        security: PeerSecurity,
+    ) -> Result<Cluster, ClientError> {
         let dialer = Dialer {
             client_id: CLIENT_ID,
-            timeout: Duration::from_secs(timeout_s),
+            timeout,
             security,
         };
         let servers = Vec::from_iter(servers.split(',').map(|it| it.trim().to_owned()));

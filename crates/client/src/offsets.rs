@@ -6,7 +6,7 @@ use crate::leaders::{self, EARLIEST, Isolation, LATEST, Place, Topic};
 use crate::protocol::ErrorCode;
 use crate::routes::{Reach, Refusals, accepts, partitions_of};
 use crate::total::Total;
-use crate::values::{Position, some};
+use crate::values::{Position, check_offset, now_ms, some};
 use crate::{ClientError, Cluster};
 
 pub type Offsets = BTreeMap<Place, i64>;
@@ -121,6 +121,10 @@ impl Cluster {
             // Negative timestamps have meanings of their own.
             Position::Time(ms) => self.offsets([topic], ms.max(0))?,
             Position::Offset(offset) => {
+                if let Some(end) = ends.values().max() {
+                    let invalid = |why| ClientError::Invalid(format!("{}: {why}", topic.name));
+                    check_offset(offset, *end, now_ms()).map_err(invalid)?;
+                }
                 let starts = self.offsets([topic], EARLIEST)?.into_iter();
                 starts
                     .map(|(place, start)| (place, offset.max(start)))

@@ -11,8 +11,10 @@ use super::table::{Cell, Table};
 use super::{CommandError, ServerArgs, expiry};
 use crate::commands::setting_tables::listed;
 use crate::io::terminal;
+use crate::metadata::config::broker_config_def;
 use crate::metadata::config::unknown::may_be_secret;
 use crate::net::settings::{self, Given, Variables};
+use crate::protocol::ErrorCode;
 
 #[derive(Clone, Debug, Args)]
 pub struct ConfigArgs {
@@ -69,8 +71,28 @@ pub(crate) fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {
             let mut cluster = server.connect()?;
             let resource = node.map_or(Resource::AllNodes, Resource::Node);
             expiry::set(server, &mut cluster, resource, settings, *yes)
+                .map_err(|error| with_restart_advice(error, settings))
         }
         ConfigCommand::Explain { file } => server.show(&explain(file)?),
+    }
+}
+
+/// The broker's error has Kafka's wording, which does not say how else to change a setting that is read only at startup.
+fn with_restart_advice(error: CommandError, settings: &[String]) -> CommandError {
+    let assigned = settings.iter().filter_map(|it| it.split_once('='));
+    let names = assigned
+        .filter(|(_, value)| !value.is_empty())
+        .map(|it| it.0);
+    let is_static = |name: &&str| broker_config_def(name).is_some_and(|it| !it.dynamic);
+    let names = Vec::from_iter(names.filter(is_static));
+    match error {
+        CommandError::Client(error) if error.is(ErrorCode::InvalidRequest) && !names.is_empty() => {
+            CommandError::Usage(format!(
+                "{error}. Set {} in the broker's server.properties, and restart the broker",
+                names.join(" and ")
+            ))
+        }
+        other => other,
     }
 }
 

@@ -43,10 +43,10 @@ pub struct ConsumeArgs {
     /// The topic to read.
     topic: String,
     /// Start at this position: earliest, latest, an offset, or a time such as 1h-ago.
-    #[arg(long, value_parser = Position::parse, default_value = "earliest")]
+    #[arg(long, value_parser = Position::parse, allow_hyphen_values = true, default_value = "earliest")]
     from: Position,
     /// Stop before this offset or time [default: the end of each partition when the command starts].
-    #[arg(long, visible_alias = "to", value_parser = Position::parse, conflicts_with = "follow")]
+    #[arg(long, visible_alias = "to", value_parser = Position::parse, allow_hyphen_values = true, conflicts_with = "follow")]
     until: Option<Position>,
     /// Print only the newest N records across all partitions, oldest first.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=LAST_MAX), conflicts_with = "group")]

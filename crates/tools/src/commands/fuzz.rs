@@ -2,7 +2,7 @@
 
 use ringlog_client::admin::letters::{Letter, Stored};
 use ringlog_client::admin::redriven::Scope;
-use ringlog_client::values::{Position, date, date_ms};
+use ringlog_client::values::{Position, date, timestamp};
 
 use super::backup::manifest::fuzz_manifest;
 use super::consume::shape::fuzz_format;
@@ -37,7 +37,17 @@ pub const TEXTS: &[Parser] = &[
     },
     Parser {
         entry: |bytes| lines(bytes).is_some_and(fuzz_position),
-        seeds: || texts(&["2026-02-28T18:00:05.123Z", "2028-02-29", "1.5h-ago", "17"]),
+        seeds: || {
+            texts(&[
+                "2026-02-28T18:00:05.123Z",
+                "2028-02-29",
+                "1.5h-ago",
+                "17",
+                "Thu, 24 Dec 2026 19:00:00 +0100",
+                "@1798135200",
+                "P1DT2H ago",
+            ])
+        },
     },
     Parser {
         entry: |bytes| {
@@ -80,9 +90,18 @@ fn fuzz_scope([name]: [&str; 1]) -> Option<()> {
     Some(())
 }
 
-/// A date means the day that it names.
+/// A date in UTC means the day that it names.
 fn fuzz_position([text]: [&str; 1]) -> bool {
-    if let Some(ms) = date_ms(text) {
+    let is_utc = |time: &str| time.bytes().all(|it| b"0123456789:.Z".contains(&it));
+    let (day, time) = text.split_once('T').unwrap_or((text, ""));
+    let is_iso = day
+        .split('-')
+        .map(|it| it.parse::<u16>().is_ok())
+        .eq([true; 3]);
+    if let Ok(ms) = timestamp(text)
+        && is_iso
+        && is_utc(time)
+    {
         assert_eq!(day_of(&date(ms)), day_of(text));
     }
     Position::parse(text).is_ok()
@@ -95,7 +114,10 @@ fn fuzz_time(ms: i64) {
         day_of(&text).is_some_and(|day| (1..=31).contains(&day)),
         "{text}"
     );
-    assert!(date_ms(&text).is_none_or(|read| read == ms), "{text}");
+    assert!(
+        timestamp(&text).ok().is_none_or(|read| read == ms),
+        "{text}"
+    );
 }
 
 fn day_of(date: &str) -> Option<i64> {

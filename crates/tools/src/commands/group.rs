@@ -60,14 +60,15 @@ struct Reset {
     )]
     partition: Vec<i32>,
     /// The new position: earliest, latest, an offset, or a time such as 2h-ago.
-    #[arg(long, value_parser = Position::parse, required_unless_present = "by")]
+    #[arg(long, value_parser = Position::parse, allow_hyphen_values = true, required_unless_present = "by")]
     to: Option<Position>,
     /// Shift each offset by this number: -100 rereads 100 records, and 100 skips 100 records.
     #[arg(
         long,
         visible_alias = "shift-by",
         value_name = "N",
-        allow_negative_numbers = true,
+        value_parser = values::integer,
+        allow_hyphen_values = true,
         conflicts_with = "to"
     )]
     by: Option<i64>,

@@ -39,6 +39,7 @@ pub mod views;
 use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use ringlog_client::{ClientError, Cluster, values};
@@ -106,22 +107,18 @@ pub struct ServerArgs {
     #[arg(long, value_name = "FILE", global = true)]
     command_config: Option<PathBuf>,
     /// The timeout for each response from a broker.
-    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = seconds, global = true)]
-    timeout: u64,
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = timeout, global = true)]
+    timeout: Duration,
     /// Print JSON.
     #[arg(long, global = true)]
     pub json: bool,
 }
 
-/// A plain number, or a time with a unit as in the other options.
-fn seconds(text: &str) -> Result<u64, String> {
-    let seconds = match text.parse() {
-        Ok(seconds) => seconds,
-        Err(_) => values::span(text).map_err(|why| why.to_string())?.as_secs(),
-    };
-    match seconds {
+fn timeout(text: &str) -> Result<Duration, String> {
+    let timeout = values::span_or_seconds(text)?;
+    match timeout.as_secs() {
         0 => Err("give at least one second".to_owned()),
-        _ => Ok(seconds),
+        _ => Ok(timeout),
     }
 }
 
@@ -174,7 +171,7 @@ impl ServerArgs {
         let is_plain = Context::of(self)?.command_config.is_none();
         let has_account = security.account.is_some();
         let mut cluster =
-            Cluster::connect(&address, self.timeout, security).map_err(|error| match error {
+            Cluster::connect_within(&address, self.timeout, security).map_err(|error| match error {
                 ClientError::Lost { .. } | ClientError::Protocol { .. } if is_plain => {
                     CommandError::NotLetIn(error)
                 }

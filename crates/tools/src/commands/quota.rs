@@ -130,7 +130,7 @@ fn parse_quota(text: &str) -> Result<Change, String> {
     let number = match value {
         "" => return Ok((key, None)),
         _ if is_size(key) => values::bytes(value)? as f64,
-        _ => value.trim_end_matches('%').parse().unwrap_or(f64::NAN),
+        _ => values::event_rate(value.trim_end_matches('%'))?,
     };
     match number.is_finite() && number > 0.0 {
         true => Ok((key, Some(number))),

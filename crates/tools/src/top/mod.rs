@@ -44,7 +44,7 @@ pub struct TopArgs {
     #[command(flatten)]
     admin: AdminArgs,
     /// The refresh interval.
-    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = ringlog_client::values::positive_seconds)]
     interval: u64,
     /// The number of rows in each table.
     #[arg(long, value_name = "N", default_value_t = 5)]

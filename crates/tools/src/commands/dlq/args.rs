@@ -37,7 +37,7 @@ pub struct RedriveArgs {
     #[arg(long, value_name = "TOPIC")]
     pub to: Option<String>,
     /// Write at most this number of records per second.
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = ringlog_client::values::whole_event_rate)]
     pub rate: Option<NonZeroU32>,
     /// Skip records that have already been redriven this many times.
     #[arg(long, value_name = "N", default_value_t = REDRIVES_MAX)]

@@ -6,7 +6,7 @@ use std::fmt;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ringlog_client::records::{Headers, Line};
-use ringlog_client::values::date_ms;
+use ringlog_client::values::timestamp;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
@@ -84,7 +84,7 @@ pub(super) fn parse(
         };
         let left_out = left_out.map(|why| match FIELDS[..3].iter().zip(last).find(is_meant) {
             Some((meant, _)) => (name.clone(), format!("you may mean {meant:?}")),
-            None => (name.clone(), why.to_owned()),
+            None => (name.clone(), why),
         });
         parsed.left_out.extend(left_out);
     }
@@ -138,24 +138,24 @@ fn encode(
 }
 
 /// Puts a field into the record, or returns why it has no place there.
-fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<&'static str>, String> {
+fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, String> {
     match name {
         "key" => line.key = bytes_of(raw)?,
         "value" => line.value = bytes_of(raw)?,
         "headers" | "partition" | "time" if raw.get() == "null" => {}
-        "headers" if !raw.get().starts_with(['[', '{']) => return Ok(Some(PAIRS)),
+        "headers" if !raw.get().starts_with(['[', '{']) => return Ok(Some(PAIRS.into())),
         "headers" => line.headers = headers(raw)?,
         "partition" => match raw.get().parse() {
             Ok(index) => line.partition = Some(index),
-            Err(_) => return Ok(Some("it is no number, so the key decides")),
+            Err(_) => return Ok(Some("it is no number, so the key decides".into())),
         },
         "time" => match time_ms(raw) {
-            Some(ms) => line.time_ms = Some(ms),
-            None => return Ok(Some("it is no time such as 2026-12-24T18:00:00.123Z")),
+            Ok(ms) => line.time_ms = Some(ms),
+            Err(why) => return Ok(Some(why)),
         },
         _ => {
             return Ok(Some(
-                "a record has only key, value, headers, partition and time",
+                "a record has only key, value, headers, partition and time".into(),
             ));
         }
     }
@@ -197,8 +197,9 @@ fn headers(raw: &RawValue) -> Result<Headers, String> {
 }
 
 /// A number is no time, because it may count seconds or milliseconds.
-fn time_ms(raw: &RawValue) -> Option<i64> {
-    date_ms(&serde_json::from_str::<String>(raw.get()).ok()?)
+fn time_ms(raw: &RawValue) -> Result<i64, String> {
+    let text = serde_json::from_str::<String>(raw.get());
+    timestamp(&text.map_err(|_| "it is no time such as 2026-12-24T18:00:00.123Z")?)
 }
 
 fn not_an_object(error: serde_json::Error) -> String {
@@ -264,6 +265,8 @@ mod tests {
         let all = r#"{"key":"k","value":{"a":1},"headers":[["h",null]],"partition":2,"time":"1970-01-02T00:00:00.12Z"}"#;
         assert_eq!(line(all), Ok(expected));
         assert_eq!(line(r#"{"value":null}"#), Ok(Line::default()));
+        let zoned = line(r#"{"value":null,"time":"1970-01-02T01:00:00+01:00"}"#);
+        assert_eq!(zoned.unwrap().time_ms, Some(86_400_000));
         let binary = line(r#"{"value":{"base64":"AP8="}}"#);
         assert_eq!(binary.unwrap().value, Some(vec![0, 255]));
         let headers = line(r#"{"value":1,"headers":{"z":"1","a":2.50,"z":null}}"#);
@@ -292,6 +295,7 @@ mod tests {
             (r#""values":[2]"#, "has only"),
             (r#""headers":"a=b""#, "give pairs"),
             (r#""time":5"#, "no time"),
+            (r#""time":"2026-12-24 18:00 IST""#, "time zone IST"),
             (r#""partition":"a""#, "no number"),
         ] {
             let text = format!(r#"{{{field},"value":1}}"#);

@@ -93,7 +93,7 @@ impl RegistryArgs {
         Ok(Registry {
             doors: doors.map_err(CommandError::Usage)?,
             current: AtomicUsize::new(0),
-            timeout: Duration::from_secs(server.timeout),
+            timeout: server.timeout,
         })
     }
 }

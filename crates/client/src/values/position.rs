@@ -1,0 +1,84 @@
+//! Reads a position in a partition: an offset or a time.
+
+use super::calendar::{date, now_ms};
+use super::durations::span;
+use super::number::{Decimal, integer, normalize};
+use super::times::timestamp;
+
+const FORMS: &str =
+    "give earliest, latest, an offset, or a time such as 2h-ago or 2026-12-24T18:00";
+
+/// An offset can be a mistaken time only if that time is between Kafka's first release and a year from now. So round numbers that
+/// stand for "everything", such as 1000000000 or 9999999999, remain offsets.
+const KAFKA_FIRST_RELEASE_MS: i64 = 1_293_840_000_000;
+const YEAR_MS: i64 = 365 * 86_400_000;
+
+/// A position in a partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Position {
+    Earliest,
+    Latest,
+    Offset(i64),
+    /// The first record of this time or later, in milliseconds since 1970.
+    Time(i64),
+}
+
+impl Position {
+    /// Reads `earliest`, `latest`, an offset, or a time such as `2h-ago` or `2026-12-24T18:00`.
+    pub fn parse(text: &str) -> Result<Position, String> {
+        Position::parse_at(text, now_ms())
+    }
+
+    pub(super) fn parse_at(text: &str, now_ms: i64) -> Result<Position, String> {
+        let text = normalize(text);
+        if let Some(ago) = duration_before_now(&text) {
+            let ago_ms = i64::try_from(span(ago)?.as_millis()).unwrap_or(i64::MAX);
+            return Ok(Position::Time(now_ms.saturating_sub(ago_ms)));
+        }
+        let is_number = Decimal::read(&text).is_ok_and(|(_, rest)| rest.is_empty());
+        match &*text.to_ascii_lowercase() {
+            "earliest" | "beginning" | "start" => Ok(Position::Earliest),
+            "latest" | "end" => Ok(Position::Latest),
+            "now" => Ok(Position::Time(now_ms)),
+            _ if is_number => integer(&text).map(Position::Offset).map_err(|why| {
+                format!("this is not an offset: {why}. For a Unix time, write @{text}")
+            }),
+            _ if integer(&text) == Ok(0) => Ok(Position::Offset(0)),
+            _ if integer(&text).is_ok() => Err(format!("an offset cannot be negative: {FORMS}")),
+            _ if !text.contains(|it: char| it.is_ascii_digit()) => Err(FORMS.to_owned()),
+            _ if span(&text).is_ok() => {
+                Err("this is a duration: for a time in the past, add -ago, as in 2h-ago".to_owned())
+            }
+            _ => timestamp(&text).map(Position::Time),
+        }
+    }
+}
+
+/// The duration in `2h-ago` or `2 hours ago`, in Grafana's `now-2h`, and in rpk's `@-2h` or just `-2h`.
+fn duration_before_now(text: &str) -> Option<&str> {
+    let lowercase = text.to_ascii_lowercase();
+    if let Some(duration) = ["-ago", " ago"]
+        .iter()
+        .find_map(|it| lowercase.strip_suffix(it))
+    {
+        return Some(&text[..duration.len()]);
+    }
+    let mut prefixes = ["now-", "now - ", "@-", "-"].iter();
+    let duration = prefixes.find_map(|it| lowercase.strip_prefix(it))?;
+    let is_negative_offset = integer(text).is_ok();
+    (!is_negative_offset).then(|| &text[text.len() - duration.len()..])
+}
+
+/// Rejects an offset that is far beyond the `end` of a topic, and is also a recent Unix time or a date such as 20261224. It would
+/// mean the end, so `topic trim` would delete all records, and a group would skip them.
+pub(crate) fn check_offset(offset: i64, end: i64, now_ms: i64) -> Result<(), String> {
+    let recent = KAFKA_FIRST_RELEASE_MS..=now_ms + YEAR_MS;
+    let as_time = timestamp(&format!("@{offset}")).ok();
+    match as_time.filter(|ms| recent.contains(ms) && end < offset / 2) {
+        None => Ok(()),
+        Some(ms) => Err(format!(
+            "the offset {offset} is far beyond the last offset, and looks like the time {}: write @{offset} for that time, or latest for the end",
+            date(ms)
+        )),
+    }
+}
