@@ -227,7 +227,9 @@ fn the_index_lists_every_page() {
 fn a_group_api_has_the_files_that_contributing_names() {
     let is_counted = |file: &&Source| {
         let is_other = file.path.contains("/messages/") || file.path.contains("/tests/");
-        file.library().is_some() && !is_other && file.code.contains("OffsetDelete")
+        // A command that sends the request is no part of serving it.
+        let is_command = file.path.starts_with("crates/tools/src/commands/");
+        file.library().is_some() && !is_other && !is_command && file.code.contains("OffsetDelete")
     };
     let guide = read("CONTRIBUTING.md");
     let files: Vec<&str> = source::tree()

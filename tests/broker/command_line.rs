@@ -10,6 +10,8 @@ mod input;
 mod other_registries;
 mod outages;
 mod schemas;
+mod several_topics;
+mod spellings;
 
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -155,6 +157,7 @@ fn check(kind: Kind) {
         assert_eq!(run(&broker, line, input), *expected, "ringlog {line}");
     }
     daily::check(&broker);
+    several_topics::check(&broker);
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub(super) fn check(broker: &Broker) {
 }
 
 /// The output of a command that must succeed.
-fn ok(broker: &Broker, line: &str, input: &str) -> String {
+pub(super) fn ok(broker: &Broker, line: &str, input: &str) -> String {
     let told = run(broker, line, input);
     let output = told.strip_suffix("\n0").or(told.strip_suffix('0'));
     output
@@ -40,7 +40,7 @@ fn ok(broker: &Broker, line: &str, input: &str) -> String {
 }
 
 /// The fields of each row of its JSON. Notes follow the first line.
-fn rows(broker: &Broker, line: &str, fields: &[&str]) -> Value {
+pub(super) fn rows(broker: &Broker, line: &str, fields: &[&str]) -> Value {
     let told = run(broker, &format!("{line} --json"), "");
     let rows = serde_json::from_str::<Vec<Value>>(told.lines().next().expect("a line"));
     let rows = rows.unwrap_or_else(|_| panic!("{line}: {told}"));
@@ -48,7 +48,7 @@ fn rows(broker: &Broker, line: &str, fields: &[&str]) -> Value {
     rows.iter().map(row).collect()
 }
 
-fn fails(broker: &Broker, line: &str, part: &str) {
+pub(super) fn fails(broker: &Broker, line: &str, part: &str) {
     let told = run(broker, line, "");
     assert!(
         told.contains(part) && told.ends_with("\n1"),

@@ -3,58 +3,65 @@
 mod decode;
 mod last;
 pub(super) mod shape;
+mod sources;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, IsTerminal, Write};
-use std::ops::Range;
 use std::process::ExitCode;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use ringlog_client::Cluster;
-use ringlog_client::admin::groups::Group;
-use ringlog_client::leaders::{EARLIEST, Isolation, LATEST, Topic};
-use ringlog_client::offsets::Offsets;
+use ringlog_client::leaders::{Isolation, Topic};
 use ringlog_client::values::Position;
 
-use super::reader::{ENDLESS, Piece, Reader};
+use super::reader::{ENDLESS, Piece, Reader, read_round};
 use super::registry::{RegistryArgs, with_stack};
 use super::{CommandError, ServerArgs};
 use crate::base::text::{escaped_json, escaped_lines};
-use crate::io::terminal;
 use crate::progress::Bar;
 use crate::protocol::records::Record;
 use crate::protocol::records::search::Filter;
 use decode::{Decoder, JSON_BYTES_MAX};
 use shape::{Format, Placed, write_json};
+use sources::Sources;
 
 /// The most records for `--last`. They are sorted in memory.
 const LAST_MAX: u64 = 100_000;
 
-/// How often `--follow` looks for partitions that are new, or have a leader again.
+/// How often `--follow` looks for new topics, and for partitions that are new or have a leader again.
 const SURVEY: Duration = Duration::from_secs(5);
+
+/// True if `--where` selects this record of this topic.
+type Matches<'a> = dyn Fn(&str, &Record<'_>) -> bool + 'a;
 
 #[derive(Clone, Debug, Args)]
 pub struct ConsumeArgs {
     #[command(flatten)]
     server: ServerArgs,
-    /// The topic to read.
-    topic: String,
+    /// The topics to read.
+    #[arg(value_name = "TOPIC", required = true)]
+    topics: Vec<String>,
+    /// Treat each topic as a regular expression that must match a whole topic name. Internal topics, and topics that
+    /// begin with _, are never selected. With --follow, new topics that match are read, too.
+    #[arg(short, long)]
+    regex: bool,
     /// Start at this position: earliest, latest, an offset, or a time such as 1h-ago.
     #[arg(long, value_parser = Position::parse, allow_hyphen_values = true, default_value = "earliest")]
     from: Position,
     /// Stop before this offset or time [default: the end of each partition when the command starts].
     #[arg(long, visible_alias = "to", value_parser = Position::parse, allow_hyphen_values = true, conflicts_with = "follow")]
     until: Option<Position>,
-    /// Print only the newest N records across all partitions, oldest first.
+    /// Print only the newest N records across all topics and partitions, oldest first.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=LAST_MAX), conflicts_with = "group")]
     last: Option<u64>,
     /// Start at this group's committed offsets, and commit after printing. The group must have no members.
     #[arg(short, long, value_name = "NAME")]
     group: Option<String>,
-    /// Read only this partition.
+    /// Read only this partition of each topic.
     #[arg(short, long)]
     partition: Option<i32>,
     /// Stop after this number of records.
@@ -92,7 +99,7 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         return consume(args, None);
     }
     with_stack(|| {
-        let decoder = Decoder::new(args.registry.open(&args.server)?, &args.topic);
+        let decoder = Decoder::new(args.registry.open(&args.server)?);
         consume(args, Some(&RefCell::new(decoder)))
     })
 }
@@ -111,15 +118,15 @@ fn consume(
         true => filter.matches_whole(record),
         false => filter.matches(record),
     };
-    let matches = |record: &Record<'_>| match decoder.filter(|_| args.filter.is_some()) {
+    let matches = |topic: &str, record: &Record<'_>| match decoder.filter(|_| args.filter.is_some())
+    {
         None => fits(record),
         // After a failure, the record goes on to the printer, which ends the command.
-        Some(decoder) => {
-            (decoder.borrow_mut().decode(record, None)).map_or(true, |it| fits(&it.shown(record)))
-        }
+        Some(decoder) => (decoder.borrow_mut().decode(topic, record, None))
+            .map_or(true, |it| fits(&it.shown(record))),
     };
     let mut cluster = args.server.connect()?;
-    let mut topic = cluster.topic(&args.topic)?;
+    let mut sources = Sources::open(&mut cluster, args)?;
     let mut printer = Printer {
         args,
         decoder,
@@ -127,40 +134,33 @@ fn consume(
             .format
             .clone()
             .unwrap_or_else(|| Format::plain(args.key_separator.as_deref())),
-        partitions: topic.partitions.len(),
         left: args.count.unwrap_or(u64::MAX),
     };
-    topic
-        .partitions
-        .retain(|it| args.partition.is_none_or(|only| it.index == only));
-    if topic.partitions.is_empty() {
-        return Err(CommandError::Usage(format!(
-            "{}: no such partition",
-            args.topic
-        )));
-    }
-    cluster.persist();
-    let unread = ranges(&mut cluster, args, &topic, args.from)?;
-    check_leaders(&topic, &unread)?;
-    let mut reader = Reader::new(topic, unread, args.isolation());
     if let Some(count) = args.last {
-        let after = reader
-            .unread
-            .iter()
-            .map(|(index, it)| (*index, it.end..it.end))
-            .collect();
-        printer.print_last(&mut cluster, &mut reader, count as usize, &matches)?;
-        reader.unread = after;
+        printer.print_last(&mut cluster, &mut sources.readers, count as usize, &matches)?;
     }
     if args.follow {
         cluster.set_patience(Duration::MAX);
-        reader.unread.values_mut().for_each(|it| it.end = ENDLESS);
+        let ranges = sources
+            .readers
+            .iter_mut()
+            .flat_map(|it| it.unread.values_mut());
+        ranges.for_each(|it| it.end = ENDLESS);
     }
-    printer.print_all(&mut cluster, &mut reader, &matches)?;
+    printer.print_all(&mut cluster, &mut sources, &matches)?;
     Ok(ExitCode::SUCCESS)
 }
 
 impl ConsumeArgs {
+    /// True if the records can come from different topics, so that the output must name the topic.
+    fn has_several_topics(&self) -> bool {
+        self.regex || self.topics.len() > 1
+    }
+
+    fn reads_partition(&self, index: i32) -> bool {
+        self.partition.is_none_or(|only| index == only)
+    }
+
     fn isolation(&self) -> Isolation {
         match self.read_committed {
             true => Isolation::Committed,
@@ -169,92 +169,10 @@ impl ConsumeArgs {
     }
 }
 
-/// The offsets to read in each partition that has a leader.
-fn ranges(
-    cluster: &mut Cluster,
-    args: &ConsumeArgs,
-    topic: &Topic,
-    from: Position,
-) -> Result<BTreeMap<i32, Range<i64>>, CommandError> {
-    let mut starts = cluster.positions(topic, from)?;
-    if let Some(group) = &args.group {
-        starts.extend(resumed(cluster, group, topic)?);
-    }
-    let until = args
-        .until
-        .map(|it| cluster.positions(topic, it))
-        .transpose()?;
-    let range = |(place, end): (_, i64)| {
-        // What an open transaction holds back is new to this reader.
-        let start = match from {
-            Position::Latest if args.group.is_none() => end.min(*starts.get(&place)?),
-            _ => *starts.get(&place)?,
-        };
-        let end = until
-            .as_ref()
-            .map_or(Some(end), |it| Some(end.min(*it.get(&place)?)))?;
-        Some((place.1, start..end.max(start)))
-    };
-    Ok(cluster
-        .readable_ends(topic, args.isolation())?
-        .into_iter()
-        .filter_map(range)
-        .collect())
-}
-
-/// Names the partitions that are left out. Fails if all are.
-fn check_leaders(topic: &Topic, unread: &BTreeMap<i32, Range<i64>>) -> Result<(), CommandError> {
-    let offline = topic
-        .partitions
-        .iter()
-        .filter(|it| !unread.contains_key(&it.index));
-    let offline = Vec::from_iter(offline.map(|it| it.index.to_string())).join(", ");
-    let why = format!(
-        "{}: cannot read partitions without a leader: {offline}",
-        topic.name
-    );
-    match unread.is_empty() {
-        true => return Err(CommandError::Usage(why)),
-        false if !offline.is_empty() => terminal::note(why),
-        false => {}
-    }
-    Ok(())
-}
-
-/// The committed offsets of a group in a topic, within the records that exist.
-fn resumed(cluster: &mut Cluster, name: &str, topic: &Topic) -> Result<Offsets, CommandError> {
-    if cluster
-        .find_group(name)?
-        .is_some_and(|it| it.is_share() || it.has_members())
-    {
-        let why = format!("--group {name}: give a consumer group without members");
-        return Err(CommandError::Usage(why));
-    }
-    // The list lacks a group whose coordinator is down, so it must not decide that the group has no offsets.
-    let group = Group {
-        name: name.to_owned(),
-        state: String::new(),
-        kind: String::new(),
-        node: cluster.coordinator(name)?,
-    };
-    let committed = cluster.committed_by(&group)?;
-    let (starts, ends) = (
-        cluster.offsets([topic], EARLIEST)?,
-        cluster.offsets([topic], LATEST)?,
-    );
-    let within = |(place, offset): (_, i64)| {
-        let offset = offset.max(*starts.get(&place)?).min(*ends.get(&place)?);
-        Some((place, offset))
-    };
-    Ok(committed.into_iter().filter_map(within).collect())
-}
-
 struct Printer<'a> {
     args: &'a ConsumeArgs,
     decoder: Option<&'a RefCell<Decoder>>,
     format: Format,
-    /// The number of the topic's partitions.
-    partitions: usize,
     /// The number of records that are still wanted.
     left: u64,
 }
@@ -263,46 +181,42 @@ impl Printer<'_> {
     fn print_all(
         &mut self,
         cluster: &mut Cluster,
-        reader: &mut Reader,
-        matches: &dyn Fn(&Record<'_>) -> bool,
+        sources: &mut Sources<'_>,
+        matches: &Matches<'_>,
     ) -> Result<(), CommandError> {
         // Records on a terminal, also through a pipe, would mix with the bar.
         let is_to_file = fs::metadata("/dev/stdout").is_ok_and(|it| it.is_file());
-        let all = reader.left();
+        let all = sources.left();
         let mut bar = Bar::new(if is_to_file && !self.args.follow {
             all
         } else {
             0
         });
-        let (mut committed, mut surveyed) = (Offsets::new(), Instant::now());
-        let first_count = self.partitions;
+        let mut surveyed = Instant::now();
         loop {
             // The first commit keeps the position of --from, even if there is nothing to read.
-            if let Some(group) = &self.args.group {
-                let next = |(index, it): (&i32, &Range<i64>)| {
-                    ((self.args.topic.clone(), *index), it.start)
-                };
-                let offsets = reader.unread.iter().map(next).collect();
-                if offsets != committed {
-                    // A commit names its topic, and another one may have that name by now.
-                    cluster.refresh(&[&reader.topic])?;
-                    cluster.commit(group, &offsets)?;
-                    committed = offsets;
-                }
+            if let Err(error) = sources.commit(cluster) {
+                sources.recover(error)?;
+                continue;
             }
-            bar.show(all.saturating_sub(reader.left()));
-            if self.left == 0 || reader.is_done() {
+            bar.show(all.saturating_sub(sources.left()));
+            let is_done = sources.readers.iter().all(Reader::is_done);
+            if self.left == 0 || is_done && !self.args.follow {
                 return Ok(());
             }
-            if self.args.follow && surveyed.elapsed() > SURVEY {
-                self.add_partitions(cluster, reader, first_count)?;
+            if is_done {
+                // No topic matches yet.
+                thread::sleep(SURVEY.saturating_sub(surveyed.elapsed()));
+            }
+            if self.args.follow && surveyed.elapsed() >= SURVEY {
+                sources.add_new(cluster).or_else(|it| sources.recover(it))?;
                 surveyed = Instant::now();
             }
             let mut lines = Vec::new();
-            let read = reader.round(cluster, &mut |piece| {
+            let read = read_round(&mut sources.readers, cluster, &mut |topic, piece| {
                 let mut written = Ok(());
-                let next = piece.each_record(matches, |record| {
-                    written = self.write(&piece, record, &mut lines);
+                let next = piece.each_record(&|it| matches(&topic.name, it), |record| {
+                    written = self.write(topic, &piece, record, &mut lines);
                     self.left -= 1;
                     let is_full = self.decoder.is_some() && lines.len() > JSON_BYTES_MAX;
                     self.left > 0 && written.is_ok() && !is_full
@@ -312,55 +226,32 @@ impl Printer<'_> {
             if !self.print(&lines)? {
                 return Ok(());
             }
-            read?;
+            read.or_else(|it| sources.recover(it))?;
         }
     }
 
-    /// Adds the partitions that had no leader, and those from `first_count` on, which the topic has gained.
-    fn add_partitions(
-        &mut self,
-        cluster: &mut Cluster,
-        reader: &mut Reader,
-        first_count: usize,
-    ) -> Result<(), CommandError> {
-        cluster.refresh(&[&reader.topic])?;
-        let now = cluster
-            .refreshed(&reader.topic.name)
-            .unwrap_or(&reader.topic)
-            .clone();
-        for (is_new, from) in [(false, self.args.from), (true, Position::Earliest)] {
-            let mut added = now.clone();
-            added.partitions.retain(|it| {
-                let is_wanted = self.args.partition.is_none_or(|only| it.index == only);
-                let is_missing = it.leader >= 0 && !reader.unread.contains_key(&it.index);
-                is_wanted && is_missing && (it.index as usize >= first_count) == is_new
-            });
-            if !added.partitions.is_empty() {
-                let ranges = ranges(cluster, self.args, &added, from)?.into_iter();
-                reader
-                    .unread
-                    .extend(ranges.map(|(index, it)| (index, it.start..ENDLESS)));
-            }
-        }
-        (self.partitions, reader.topic) = (now.partitions.len(), now);
-        Ok(())
-    }
-
+    /// Leaves the readers at the ends of their ranges.
     fn print_last(
         &mut self,
         cluster: &mut Cluster,
-        reader: &mut Reader,
+        readers: &mut [Reader],
         count: usize,
-        matches: &dyn Fn(&Record<'_>) -> bool,
+        matches: &Matches<'_>,
     ) -> Result<(), CommandError> {
-        let chosen = last::find(cluster, reader, count, matches)?;
+        let mut ends = Vec::from_iter(readers.iter().map(|it| it.unread.clone()));
+        (ends.iter_mut().flat_map(BTreeMap::values_mut)).for_each(|it| it.start = it.end);
+        let chosen = last::find(cluster, readers, count, matches)?;
         let mut lines = BTreeMap::<_, Vec<u8>>::new();
-        while !reader.is_done() {
-            reader.round(cluster, &mut |piece| {
+        while !readers.iter().all(Reader::is_done) {
+            read_round(readers, cluster, &mut |topic, piece| {
                 let mut written = Ok(());
-                let next = piece.each_record(matches, |record| {
-                    let place = (piece.partition, piece.batch.offset_of(record).get());
-                    written = self.write(&piece, record, lines.entry(place).or_default());
+                let next = piece.each_record(&|it| matches(&topic.name, it), |record| {
+                    let place = (
+                        topic.name.clone(),
+                        piece.partition,
+                        piece.batch.offset_of(record).get(),
+                    );
+                    written = self.write(topic, &piece, record, lines.entry(place).or_default());
                     written.is_ok()
                 });
                 written.and(next)
@@ -371,30 +262,45 @@ impl Printer<'_> {
                 self.left = if self.print(line)? { self.left - 1 } else { 0 };
             }
         }
+        for (reader, unread) in readers.iter_mut().zip(ends) {
+            reader.unread = unread;
+        }
         Ok(())
     }
 
     fn write(
         &self,
+        topic: &Topic,
         piece: &Piece<'_>,
         record: &Record<'_>,
         out: &mut Vec<u8>,
     ) -> Result<(), CommandError> {
-        let place = || Some((piece.partition, piece.batch.offset_of(record).get()));
+        let with_topic = self.args.has_several_topics();
+        let place = || {
+            let place = format!(
+                "{}@{}",
+                piece.partition,
+                piece.batch.offset_of(record).get()
+            );
+            match with_topic {
+                true => format!("{}-{place}", topic.name),
+                false => place,
+            }
+        };
         let decoded = self
             .decoder
-            .map(|it| it.borrow_mut().decode(record, place()));
+            .map(|it| it.borrow_mut().decode(&topic.name, record, Some(&place)));
         let decoded = decoded.transpose()?;
         let record = &decoded.as_ref().map_or(*record, |it| it.shown(record));
         let placed = Placed {
-            topic: &self.args.topic,
-            partitions: self.partitions,
+            topic: &topic.name,
+            partitions: topic.partitions.len(),
             partition: piece.partition,
             batch: piece.batch,
             record,
         };
         match self.args.server.json {
-            true => write_json(&placed, decoded.as_ref(), out),
+            true => write_json(&placed, decoded.as_ref(), with_topic, out),
             false => self.format.write(&placed, out),
         }
         Ok(())

@@ -1,5 +1,7 @@
 //! `ringlog group`.
 
+mod delete_offsets;
+
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
@@ -97,9 +99,11 @@ enum GroupCommand {
     },
     /// Reset the offsets of a group. The group must have no members.
     Reset(Reset),
-    /// Delete a group and its offsets.
+    /// Delete a group and its offsets, or only its offsets for one topic.
     Delete {
         name: String,
+        #[command(flatten)]
+        offsets: delete_offsets::OffsetSelection,
         /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]
         yes: bool,
@@ -117,7 +121,12 @@ pub fn run(args: &GroupArgs) -> Result<ExitCode, CommandError> {
         (Some(GroupCommand::Set { name, settings }), None) => {
             server.show(&alter(cluster, Resource::Group(name), settings)?)
         }
-        (Some(GroupCommand::Delete { name, yes }), None) => delete(server, cluster, name, *yes),
+        (Some(GroupCommand::Delete { name, offsets, yes }), None) => match &offsets.topic {
+            Some(topic) => {
+                delete_offsets::run(server, cluster, name, (topic, &offsets.partition), *yes)
+            }
+            None => delete(server, cluster, name, *yes),
+        },
     })
 }
 

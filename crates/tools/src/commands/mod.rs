@@ -32,6 +32,7 @@ pub mod status;
 pub(super) mod table;
 mod tiers;
 pub mod topic;
+mod topic_patterns;
 mod txn;
 pub mod users;
 pub mod views;
@@ -60,7 +61,7 @@ pub enum ClusterCommand {
     Group(group::GroupArgs),
     /// Write lines of input to a topic as records.
     Produce(produce::ProduceArgs),
-    /// Read records from a topic.
+    /// Read records from one or more topics.
     Consume(consume::ConsumeArgs),
     /// Manage the schemas in a schema registry.
     Schema(schema::SchemaArgs),

@@ -48,6 +48,10 @@ pub struct ProduceArgs {
     /// Write to this partition. By default, the key determines the partition, as in Kafka's clients.
     #[arg(short, long)]
     partition: Option<i32>,
+    /// Add this header to each record, as NAME=VALUE or NAME:VALUE. A NAME alone has a null value. Repeat the option for
+    /// more headers.
+    #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = parse_header)]
+    headers: Vec<(String, Option<String>)>,
     /// The encoding of the input. Records are written as UTF-8 [default: UTF-8 or UTF-16].
     #[arg(long, value_name = "NAME", ignore_case = true)]
     encoding: Option<Encoding>,
@@ -69,6 +73,17 @@ enum Kept {
     Partition,
     Time,
     None,
+}
+
+/// kcat separates the value with `=`, and rpk with `:`. Values such as URLs and Base64 contain both, so the first one counts.
+fn parse_header(text: &str) -> Result<(String, Option<String>), String> {
+    let (name, value) = text
+        .split_once(['=', ':'])
+        .map_or((text, None), |it| (it.0, Some(it.1)));
+    match name {
+        "" => Err("the header has no name: write NAME=VALUE".to_owned()),
+        _ => Ok((name.to_owned(), value.map(str::to_owned))),
+    }
 }
 
 pub fn run(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
@@ -156,7 +171,10 @@ fn produce(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
                 "{guess}. --encoding bytes keeps the bytes as they are"
             ));
         }
-        if let Some(line) = reading.parse(text).map_err(failed)? {
+        if let Some(mut line) = reading.parse(text).map_err(failed)? {
+            let headers = args.headers.iter().cloned();
+            line.headers
+                .extend(headers.map(|(name, value)| (name.into(), value.map(Vec::from))));
             add(&mut batches, reading.partition(&line, written), &line);
         }
         // Lines from a person are sent at once, those of a file together.

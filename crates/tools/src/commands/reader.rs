@@ -1,9 +1,9 @@
-//! Reads ranges of a topic's partitions, and follows their leaders. One that is away does not hold up the others.
+//! Reads ranges of the partitions of one or more topics, and follows their leaders. One that is away does not hold up the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use ringlog_client::fetch::{Fetch, intact_batches};
+use ringlog_client::fetch::{Fetch, FetchPosition, intact_batches};
 use ringlog_client::leaders::{EARLIEST, Isolation, Topic};
 use ringlog_client::retry::RetryState;
 use ringlog_client::routes::leaderless;
@@ -15,7 +15,7 @@ use crate::io::terminal;
 use crate::limits::STORED_INFLATED_BYTES_MAX;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::FetchResponse;
-use crate::protocol::messages::fetch::AbortedTransaction;
+use crate::protocol::messages::fetch::{AbortedTransaction, PartitionData};
 use crate::protocol::records::search::next_match;
 use crate::protocol::records::{BatchHeader, BatchView, Record};
 
@@ -64,6 +64,10 @@ impl Piece<'_> {
 /// Takes a piece. It may end the round with the offset at which its partition goes on.
 pub(super) type Visit<'a> = dyn FnMut(Piece<'_>) -> Result<Option<i64>, CommandError> + 'a;
 
+/// The same for several topics.
+pub(super) type VisitTopics<'a> =
+    dyn FnMut(&Topic, Piece<'_>) -> Result<Option<i64>, CommandError> + 'a;
+
 pub(super) struct Reader {
     pub topic: Topic,
     /// The offsets that are left in each partition.
@@ -75,7 +79,7 @@ pub(super) struct Reader {
     rounds: usize,
 }
 
-/// What a round has met.
+/// What a round has met in one topic.
 #[derive(Default)]
 struct Round {
     has_moved: bool,
@@ -119,107 +123,49 @@ impl Reader {
         cluster: &mut Cluster,
         visit: &mut Visit<'_>,
     ) -> Result<(), CommandError> {
-        self.skipped.clear();
-        let (mut round, mut by_leader) = (Round::default(), BTreeMap::<_, Vec<_>>::new());
-        for (&index, unread) in self.unread.iter().filter(|it| !it.1.is_empty()) {
-            match cluster.leader(&self.topic, index) {
-                Some(leader) => by_leader
-                    .entry(leader)
-                    .or_default()
-                    .push((index, unread.start)),
-                None => round.failure = Some(leaderless(&self.topic.name, index)),
-            }
-        }
-        let is_endless = self.unread.values().any(|it| it.end == ENDLESS);
-        let fetch = Fetch {
-            wait_ms: WAIT_MS / by_leader.len().max(1) as i32,
-            isolation: self.isolation,
-            ..Fetch::AT_ONCE
-        };
-        for (leader, mut from) in by_leader {
-            // A busy partition would otherwise fill every answer.
-            let first = if is_endless {
-                self.rounds % from.len()
-            } else {
-                0
-            };
-            from.rotate_left(first);
-            match cluster
-                .owner(leader, false)
-                .and_then(|it| fetch.send(it, &self.topic, &from))
-            {
-                Ok(answer) => self.take(cluster, &answer.read()?, &mut round, visit)?,
-                Err(error) if cluster.is_retriable(&error) => round.failure = Some(error),
-                Err(error) => return Err(error.into()),
-            }
-            if round.is_stopped {
-                return Ok(());
-            }
-        }
-        self.rounds += 1;
-        self.skip_deleted(cluster, &mut round)?;
-        if !round.has_moved && !is_endless && !self.is_done() {
-            round.failure.get_or_insert_with(|| {
-                ClientError::not_yet(
-                    format!("reading {} to its end", self.topic.name),
-                    "its leaders send no more records",
-                )
-            });
-        }
-        match round.failure {
-            None => self.failures = RetryState::default(),
-            Some(error) => {
-                if !round.has_moved {
-                    cluster.back_off(&mut self.failures, error)?;
-                }
-                cluster.refresh(&[&self.topic])?;
-            }
-        }
-        Ok(())
+        read_round(std::slice::from_mut(self), cluster, &mut |_, piece| {
+            visit(piece)
+        })
     }
 
     fn take(
         &mut self,
         cluster: &Cluster,
-        response: &FetchResponse<'_>,
+        part: &PartitionData<'_>,
         round: &mut Round,
-        visit: &mut Visit<'_>,
+        visit: &mut VisitTopics<'_>,
     ) -> Result<(), CommandError> {
-        check(response.error_code, || "reading records".to_owned())?;
-        for part in response.responses.iter().flat_map(|it| &it.partitions) {
-            let partition = part.partition_index;
-            match check(part.error_code, || format!("reading partition {partition}")) {
-                Ok(()) => {}
-                Err(error) if error.is(ErrorCode::OffsetOutOfRange) => {
-                    round.out_of_range.push((partition, error))
-                }
-                Err(error) if cluster.is_retriable_at_leader(&error) => round.failure = Some(error),
-                Err(error) => return Err(error.into()),
+        let partition = part.partition_index;
+        match check(part.error_code, || format!("reading partition {partition}")) {
+            Ok(()) => {}
+            Err(error) if error.is(ErrorCode::OffsetOutOfRange) => {
+                round.out_of_range.push((partition, error))
             }
-            let Some(unread) = self.unread.get_mut(&partition) else {
-                continue;
-            };
-            let mut aborted =
-                Aborted::new(part.aborted_transactions.as_deref().unwrap_or_default());
-            for batch in intact_batches(partition, part.records.as_ref())? {
-                let (header, wanted) = (*batch.header(), unread.clone());
-                let has_wanted = header.base_offset.get() < wanted.end
-                    && wanted.start < header.next_offset().get();
-                if aborted.spares(&header) && has_wanted {
-                    let piece = Piece {
-                        partition,
-                        batch: &batch,
-                        wanted,
-                    };
-                    if let Some(next) = visit(piece)? {
-                        (unread.start, round.is_stopped) = (next, true);
-                        return Ok(());
-                    }
+            Err(error) if cluster.is_retriable_at_leader(&error) => round.failure = Some(error),
+            Err(error) => return Err(error.into()),
+        }
+        let Some(unread) = self.unread.get_mut(&partition) else {
+            return Ok(());
+        };
+        let mut aborted = Aborted::new(part.aborted_transactions.as_deref().unwrap_or_default());
+        for batch in intact_batches(partition, part.records.as_ref())? {
+            let (header, wanted) = (*batch.header(), unread.clone());
+            let has_wanted =
+                header.base_offset.get() < wanted.end && wanted.start < header.next_offset().get();
+            if aborted.spares(&header) && has_wanted {
+                let piece = Piece {
+                    partition,
+                    batch: &batch,
+                    wanted,
+                };
+                if let Some(next) = visit(&self.topic, piece)? {
+                    (unread.start, round.is_stopped) = (next, true);
+                    return Ok(());
                 }
-                let next = header.next_offset().get().min(unread.end);
-                round.has_moved |= next > unread.start;
-                unread.start = next.max(unread.start);
             }
+            let next = header.next_offset().get().min(unread.end);
+            round.has_moved |= next > unread.start;
+            unread.start = next.max(unread.start);
         }
         Ok(())
     }
@@ -255,6 +201,139 @@ impl Reader {
         }
         Ok(())
     }
+}
+
+/// Fetches once from each leader, with one request for all topics. The readers must have the same isolation.
+pub(super) fn read_round(
+    readers: &mut [Reader],
+    cluster: &mut Cluster,
+    visit: &mut VisitTopics<'_>,
+) -> Result<(), CommandError> {
+    let Some(first) = readers.first() else {
+        return Ok(());
+    };
+    let (isolation, rotation) = (first.isolation, first.rounds);
+    let mut rounds = Vec::from_iter(readers.iter().map(|_| Round::default()));
+    let by_leader = group_by_leader(readers, cluster, &mut rounds);
+    let is_endless = (readers.iter().flat_map(|it| it.unread.values())).any(|it| it.end == ENDLESS);
+    let fetch = Fetch {
+        wait_ms: WAIT_MS / by_leader.len().max(1) as i32,
+        isolation,
+        ..Fetch::AT_ONCE
+    };
+    for (leader, mut led) in by_leader {
+        // A busy partition would otherwise fill every answer.
+        let first = if is_endless { rotation % led.len() } else { 0 };
+        led.rotate_left(first);
+        let request = fetch.request(led.iter().map(|&(at, index)| {
+            let Reader { topic, unread, .. } = &readers[at];
+            FetchPosition::new(&topic.name, topic.id, index, unread[&index].start)
+        }));
+        match cluster
+            .owner(leader, false)
+            .and_then(|it| it.fetch(&request))
+        {
+            Ok(answer) => take_response(readers, cluster, &answer.read()?, &mut rounds, visit)?,
+            Err(error) if cluster.is_retriable(&error) => rounds[led[0].0].failure = Some(error),
+            Err(error) => return Err(error.into()),
+        }
+        if rounds.iter().any(|it| it.is_stopped) {
+            return Ok(());
+        }
+    }
+    for (reader, round) in readers.iter_mut().zip(&mut rounds) {
+        reader.rounds += 1;
+        reader.skip_deleted(cluster, round)?;
+    }
+    finish_round(readers, cluster, rounds, is_endless)
+}
+
+/// The unfinished partitions of each leader, each as the index of its reader and its own index.
+fn group_by_leader(
+    readers: &mut [Reader],
+    cluster: &Cluster,
+    rounds: &mut [Round],
+) -> BTreeMap<i32, Vec<(usize, i32)>> {
+    let mut by_leader = BTreeMap::<_, Vec<_>>::new();
+    for (at, reader) in readers.iter_mut().enumerate() {
+        reader.skipped.clear();
+        for (&index, _) in reader.unread.iter().filter(|it| !it.1.is_empty()) {
+            match cluster.leader(&reader.topic, index) {
+                Some(leader) => by_leader.entry(leader).or_default().push((at, index)),
+                None => rounds[at].failure = Some(leaderless(&reader.topic.name, index)),
+            }
+        }
+    }
+    by_leader
+}
+
+fn take_response(
+    readers: &mut [Reader],
+    cluster: &Cluster,
+    response: &FetchResponse<'_>,
+    rounds: &mut [Round],
+    visit: &mut VisitTopics<'_>,
+) -> Result<(), CommandError> {
+    check(response.error_code, || "reading records".to_owned())?;
+    // Depending on its version, a response has either the IDs or the names of the topics.
+    let by_id = BTreeMap::from_iter(readers.iter().map(|it| it.topic.id).zip(0..));
+    let has_several = readers.len() > 1;
+    for of_topic in &response.responses {
+        let at = match of_topic.topic_id.is_zero() {
+            true => readers
+                .iter()
+                .position(|it| it.topic.name == of_topic.topic),
+            false => by_id.get(&of_topic.topic_id).copied(),
+        };
+        let Some(at) = at else { continue };
+        let (reader, round) = (&mut readers[at], &mut rounds[at]);
+        for part in &of_topic.partitions {
+            match reader.take(cluster, part, round, visit) {
+                Err(error) if has_several => {
+                    return Err(CommandError::Usage(format!(
+                        "{}: {error}",
+                        reader.topic.name
+                    )));
+                }
+                taken => taken?,
+            }
+            if round.is_stopped {
+                return Ok(());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// After a failure, looks for new leaders. If nothing was read, it first pauses, or gives up.
+fn finish_round(
+    readers: &mut [Reader],
+    cluster: &mut Cluster,
+    rounds: Vec<Round>,
+    is_endless: bool,
+) -> Result<(), CommandError> {
+    let has_moved = rounds.iter().any(|it| it.has_moved);
+    let mut failure = rounds.into_iter().find_map(|it| it.failure);
+    if let Some(unfinished) = readers
+        .iter()
+        .find(|it| !has_moved && !is_endless && !it.is_done())
+    {
+        failure.get_or_insert_with(|| {
+            ClientError::not_yet(
+                format!("reading {} to its end", unfinished.topic.name),
+                "its leaders send no more records",
+            )
+        });
+    }
+    // The first reader keeps the retry state for all.
+    let Some(error) = failure else {
+        readers[0].failures = RetryState::default();
+        return Ok(());
+    };
+    if !has_moved {
+        cluster.back_off(&mut readers[0].failures, error)?;
+    }
+    Ok(cluster.refresh(&Vec::from_iter(readers.iter().map(|it| &it.topic)))?)
 }
 
 /// The aborted transactions in the batches of one answer.

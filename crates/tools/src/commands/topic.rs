@@ -1,26 +1,27 @@
 //! `ringlog topic`.
 
+mod create;
+mod delete;
+mod outcome;
+
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use ringlog_client::Cluster;
-use ringlog_client::admin::groups::{Group, lag};
 use ringlog_client::admin::lags::{self, Readers};
 use ringlog_client::admin::settings::{Resource, Setting, describe_visible, overrides};
 use ringlog_client::admin::sizes::{SizeScope, total_size};
 use ringlog_client::admin::tiers::{ENABLE, is_tiered};
 use ringlog_client::leaders::{EARLIEST, Place, Topic};
 use ringlog_client::offsets::{Offsets, places, total_records, unknown_ends};
-use ringlog_client::topics::{create, delete_before, grow, remove};
+use ringlog_client::topics::{delete_before, grow};
 use ringlog_client::total::Total;
 use ringlog_client::values::Position;
 
 use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, expiry, name_before_command};
 use crate::io::terminal;
-use crate::metadata::topic_name::REMOTE_LOG_METADATA;
-use crate::protocol::ErrorCode;
 
 #[derive(Clone, Debug, Args)]
 pub struct TopicArgs {
@@ -38,19 +39,8 @@ enum TopicCommand {
     List,
     /// Describe a topic. Same as `ringlog topic NAME`.
     Describe { name: String },
-    /// Create a topic.
-    Create {
-        name: String,
-        /// The number of partitions [default: the broker's num.partitions].
-        #[arg(short, long, value_name = "N", default_value_t = -1, hide_default_value = true)]
-        partitions: i32,
-        /// The replication factor [default: the broker's default.replication.factor].
-        #[arg(short, long, value_name = "N", default_value_t = -1, hide_default_value = true)]
-        replicas: i16,
-        /// Topic settings, such as retention=3d or cleanup.policy=compact.
-        #[arg(value_name = "NAME=VALUE")]
-        settings: Vec<String>,
-    },
+    /// Create one or more topics.
+    Create(create::CreateArgs),
     /// Change the settings of a topic. NAME= restores the default.
     Set {
         name: String,
@@ -65,13 +55,8 @@ enum TopicCommand {
     Grow { name: String, partitions: i32 },
     /// Delete the oldest records of a topic.
     Trim(Trim),
-    /// Delete a topic and its records.
-    Delete {
-        name: String,
-        /// Apply the change. Without --yes, the command only prints its plan.
-        #[arg(long)]
-        yes: bool,
-    },
+    /// Delete topics and their records.
+    Delete(delete::DeleteArgs),
 }
 
 #[derive(Clone, Debug, Args)]
@@ -109,22 +94,7 @@ fn perform(
     let name = match command {
         TopicCommand::List => return all(server, cluster),
         TopicCommand::Describe { name } => name,
-        TopicCommand::Create {
-            name,
-            partitions,
-            replicas,
-            settings,
-        } => {
-            create(cluster, name, *partitions, *replicas, settings)?;
-            match cluster.await_partitions(name, *partitions) {
-                Err(error) if error.is(ErrorCode::TopicAuthorizationFailed) => {
-                    terminal::note(format!("Created {name}. You may not describe it."));
-                    return Ok(ExitCode::SUCCESS);
-                }
-                shown => shown?,
-            }
-            name
-        }
+        TopicCommand::Create(args) => return create::run(server, cluster, args),
         TopicCommand::Set {
             name,
             settings,
@@ -138,7 +108,7 @@ fn perform(
             name
         }
         TopicCommand::Trim(asked) => return trim(server, cluster, asked),
-        TopicCommand::Delete { name, yes } => return delete(server, cluster, name, *yes),
+        TopicCommand::Delete(args) => return delete::run(server, cluster, args),
     };
     one(server, cluster, name)
 }
@@ -367,51 +337,5 @@ fn trim(
     for ((_, index), offset) in wanted {
         delete_before(cluster, &topic, index, offset)?;
     }
-    Ok(ExitCode::SUCCESS)
-}
-
-fn delete(
-    server: &ServerArgs,
-    cluster: &mut Cluster,
-    name: &str,
-    yes: bool,
-) -> Result<ExitCode, CommandError> {
-    let mut topic = cluster.topic(name)?;
-    let [starts, ends] = cluster.extents(std::slice::from_mut(&mut topic))?;
-    let groups = cluster.groups()?;
-    let committed = cluster.visible_committed(&groups)?;
-    let reads = |group: &&Group| {
-        let offsets = committed.get(&group.name);
-        offsets.is_some_and(|offsets| offsets.keys().any(|(topic, _)| topic == name))
-    };
-    let readers: Vec<_> = groups
-        .iter()
-        .filter(reads)
-        .map(|it| it.name.clone())
-        .collect();
-    let uncounted = places(&topic).find(|it| !starts.contains_key(it) || !ends.contains_key(it));
-    if let Some((_, index)) = &uncounted {
-        terminal::note(format!(
-            "Warning: {name}-{index} has no leader that answers. Its records cannot be counted, but they are deleted, too."
-        ));
-    }
-    let plan = Table {
-        columns: &["topic", "partitions", "deleted_records", "read_by_groups"],
-        rows: vec![vec![
-            Cell::text(name),
-            Cell::Count(topic.partitions.len() as i64),
-            uncounted.map_or(Cell::Count(lag(&starts, &ends)), |_| Cell::None),
-            Cell::text(readers.join(", ")),
-        ]],
-    };
-    if name == REMOTE_LOG_METADATA {
-        terminal::note(
-            "Warning: without this topic, no broker finds the records of any topic in remote storage.",
-        );
-    }
-    if !server.is_confirmed(yes, &plan)? {
-        return Ok(ExitCode::from(NOT_CONFIRMED));
-    }
-    remove(cluster, name)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -18,9 +18,8 @@ pub(super) const JSON_BYTES_MAX: usize = 64 << 20;
 
 pub(super) struct Decoder {
     registry: Registry,
-    topic: String,
-    /// For keys and for values, with the reason if the registry has no such schema.
-    kept: BTreeMap<(&'static str, SchemaName), Result<Schema, String>>,
+    /// By subject, because a subject can select a context. An error is the reason why the registry has no such schema.
+    kept: BTreeMap<(String, SchemaName), Result<Schema, String>>,
     kept_bytes: usize,
     noted: BTreeSet<(&'static str, Option<SchemaName>)>,
     /// After it, no record counts as decoded or as left out by a filter.
@@ -44,10 +43,9 @@ impl Decoded {
 }
 
 impl Decoder {
-    pub(super) fn new(registry: Registry, topic: &str) -> Decoder {
+    pub(super) fn new(registry: Registry) -> Decoder {
         Decoder {
             registry,
-            topic: topic.to_owned(),
             kept: BTreeMap::new(),
             kept_bytes: 0,
             noted: BTreeSet::new(),
@@ -55,11 +53,12 @@ impl Decoder {
         }
     }
 
-    /// `place` is the partition and the offset, for a note.
+    /// `place` describes where the record is, for a note.
     pub(super) fn decode(
         &mut self,
+        topic: &str,
         record: &Record<'_>,
-        place: Option<(i32, i64)>,
+        place: Option<&dyn Fn() -> String>,
     ) -> Answer<Decoded> {
         self.failure.clone().map_or(Ok(()), Err)?;
         let sides = [
@@ -72,7 +71,7 @@ impl Decoder {
             let header = record.headers.iter().filter(|it| it.key == header).last();
             let framed = Framed::of(bytes, header.and_then(|it| it.value));
             let json = match &framed {
-                Some(framed) => self.json(side, framed)?,
+                Some(framed) => self.json(format!("{topic}-{side}"), framed)?,
                 // Most topics have plain keys.
                 None if side == "key" => continue,
                 None => Err("it names no schema".to_owned()),
@@ -83,8 +82,7 @@ impl Decoder {
                 Err(why)
                     if self.noted.len() < INPUT_NOTES_MAX && self.noted.insert((side, name)) =>
                 {
-                    let place =
-                        place.map(|(partition, offset)| format!(" at {partition}@{offset}"));
+                    let place = place.map(|it| format!(" at {}", it()));
                     let place = place.unwrap_or_default();
                     terminal::note(format!(
                         "A {side}{place} stays as it is, as do others like it: {why}"
@@ -97,15 +95,14 @@ impl Decoder {
     }
 
     /// The inner error concerns only this record.
-    fn json(&mut self, side: &'static str, framed: &Framed<'_>) -> Answer<Result<String, String>> {
+    fn json(&mut self, subject: String, framed: &Framed<'_>) -> Answer<Result<String, String>> {
         let name = framed.schema;
-        if !self.kept.contains_key(&(side, name)) {
+        let key = (subject, name);
+        if !self.kept.contains_key(&key) {
             if self.kept.len() >= KEPT_MAX || self.kept_bytes > KEPT_BYTES_MAX {
                 (self.kept, self.kept_bytes) = (BTreeMap::new(), 0);
             }
-            let stored = self
-                .registry
-                .named(name, Some(&format!("{}-{side}", self.topic)));
+            let stored = self.registry.named(name, Some(&key.0));
             let schema = match stored.and_then(|it| self.registry.parse(&it)) {
                 Ok((schema, bytes)) => {
                     self.kept_bytes += bytes;
@@ -122,9 +119,9 @@ impl Decoder {
                 ) => Err(why),
                 Err(failure) => return Err(self.failure.insert(failure).clone()),
             };
-            self.kept.insert((side, name), schema);
+            self.kept.insert(key.clone(), schema);
         }
-        Ok(match &self.kept[&(side, name)] {
+        Ok(match &self.kept[&key] {
             Ok(schema) => {
                 let json = schema.decode(framed, Style::Readable, JSON_BYTES_MAX);
                 json.map_err(|why| format!("it does not fit its schema {name}: {why}"))

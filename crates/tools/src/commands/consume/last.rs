@@ -1,29 +1,49 @@
-//! Finds the newest records of a topic.
+//! Finds the newest records of one or more topics.
 
 use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Range;
 
 use ringlog_client::Cluster;
 
+use super::Matches;
 use crate::commands::CommandError;
 use crate::commands::reader::Reader;
-use crate::protocol::records::Record;
 
 /// Each search of a partition covers this many times the offsets of the one before.
 const WIDENING: i64 = 4;
 
 /// The time and the offset of the last records that match in each partition, the newest at the end.
-type Tails = BTreeMap<i32, Vec<(i64, i64)>>;
+type Tails<P = i32> = BTreeMap<P, Vec<(i64, i64)>>;
 
-/// The partitions and offsets of the last `count` records that match, oldest first. The reader is left with just their ranges.
-///
-/// Offsets cannot be counted, because of filters, compaction and transactions. So each partition is read backwards, in steps.
+/// The topic, the partition and the offset of the last `count` records that match, oldest first. The readers are left with just
+/// their ranges.
 pub(super) fn find(
+    cluster: &mut Cluster,
+    readers: &mut [Reader],
+    count: usize,
+    matches: &Matches<'_>,
+) -> Result<Vec<(String, i32, i64)>, CommandError> {
+    let mut tails = Tails::new();
+    for (at, reader) in readers.iter_mut().enumerate() {
+        let of_topic = find_tails(cluster, reader, count, matches)?.into_iter();
+        tails.extend(of_topic.map(|(index, tail)| ((at, index), tail)));
+        reader.unread.clear();
+    }
+    let choose = |((at, index), offset): ((usize, i32), i64)| {
+        let reader = &mut readers[at];
+        reader.unread.entry(index).or_insert(offset..offset).end = offset + 1;
+        (reader.topic.name.clone(), index, offset)
+    };
+    Ok(newest(tails, count).into_iter().map(choose).collect())
+}
+
+/// Offsets cannot be counted, because of filters, compaction and transactions. So each partition is read backwards, in steps.
+fn find_tails(
     cluster: &mut Cluster,
     reader: &mut Reader,
     count: usize,
-    matches: &dyn Fn(&Record<'_>) -> bool,
-) -> Result<Vec<(i32, i64)>, CommandError> {
+    matches: &Matches<'_>,
+) -> Result<Tails, CommandError> {
     let mut unsearched = std::mem::take(&mut reader.unread);
     let (mut tails, mut width) = (Tails::new(), count as i64);
     while !unsearched.is_empty() {
@@ -42,28 +62,23 @@ pub(super) fn find(
         });
         width = width.saturating_mul(WIDENING);
     }
-    let chosen = newest(tails, count);
-    reader.unread.clear();
-    for &(index, offset) in &chosen {
-        reader.unread.entry(index).or_insert(offset..offset).end = offset + 1;
-    }
-    Ok(chosen)
+    Ok(tails)
 }
 
 fn search(
     cluster: &mut Cluster,
     reader: &mut Reader,
     count: usize,
-    matches: &dyn Fn(&Record<'_>) -> bool,
+    matches: &Matches<'_>,
 ) -> Result<Tails, CommandError> {
-    let mut found = Tails::new();
+    let (mut found, topic) = (Tails::new(), reader.topic.name.clone());
     while !reader.is_done() {
         reader.round(cluster, &mut |piece| {
             let tail = found.entry(piece.partition).or_default();
             if tail.len() > 2 * count {
                 tail.drain(..tail.len() - count);
             }
-            piece.each_record(matches, |record| {
+            piece.each_record(&|it| matches(&topic, it), |record| {
                 tail.push((
                     piece.batch.timestamp_of(record).0,
                     piece.batch.offset_of(record).0,
@@ -76,9 +91,9 @@ fn search(
 }
 
 /// Takes the newest last record of any partition, again and again. So each partition keeps its order, whatever its times are.
-fn newest(mut tails: Tails, count: usize) -> Vec<(i32, i64)> {
+fn newest<P: Copy + Ord>(mut tails: Tails<P>, count: usize) -> Vec<(P, i64)> {
     let indexes = Vec::from_iter(tails.keys().copied());
-    let mut take = |index: i32| {
+    let mut take = |index: P| {
         let (time, offset) = tails.get_mut(&index)?.pop()?;
         Some((time, index, offset))
     };
@@ -96,7 +111,7 @@ fn newest(mut tails: Tails, count: usize) -> Vec<(i32, i64)> {
 
 #[test]
 fn times_decide_between_partitions_and_offsets_within_one() {
-    let tails = Tails::from([
+    let tails: Tails = Tails::from([
         (0, vec![(10, 0), (90, 1), (30, 2)]),
         (1, vec![(20, 7), (40, 9)]),
         (2, vec![]),

@@ -129,14 +129,19 @@ impl Format {
 }
 
 /// A line that `ringlog produce --json` turns into the same record. What is decoded needs `--subject` there.
-pub(super) fn write_json(it: &Placed<'_>, decoded: Option<&Decoded>, out: &mut Vec<u8>) {
+pub(super) fn write_json(
+    it: &Placed<'_>,
+    decoded: Option<&Decoded>,
+    with_topic: bool,
+    out: &mut Vec<u8>,
+) {
     let exact = |bytes: &[u8]| match str::from_utf8(bytes) {
         Ok(text) => json!(text),
         Err(_) => json!({ "base64": BASE64_STANDARD.encode(bytes) }),
     };
     let headers = it.record.headers.iter();
     let headers = headers.map(|header| json!([exact(header.key), header.value.map(exact)]));
-    let object = json!({
+    let mut object = json!({
         "partition": it.partition,
         "partitions": it.partitions,
         "offset": it.batch.offset_of(it.record).0,
@@ -145,6 +150,9 @@ pub(super) fn write_json(it: &Placed<'_>, decoded: Option<&Decoded>, out: &mut V
         "value": it.record.value.map(exact),
         "headers": headers.collect::<Value>(),
     });
+    if with_topic {
+        object["topic"] = it.topic.into();
+    }
     let Some(decoded) = decoded else {
         return out.extend(format!("{object}\n").as_bytes());
     };
