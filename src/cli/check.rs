@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use super::check_schemas::SchemasReport;
 use super::serve::Settled;
 use super::{CheckArgs, serve};
 use crate::boot::preview::{Preview, preview};
@@ -43,7 +44,10 @@ pub(super) fn check(args: CheckArgs) -> ExitCode {
             let reasons = wait_to_stop(&config, args.wait_to_stop.unwrap_or_default());
             return answer(&reasons, MAY_STOP, MAY_NOT_STOP);
         }
-        Ok(settled) => Report::of(&settled, &host),
+        Ok(settled) => Report {
+            schemas: SchemasReport::of(&settled.config.broker, args.all_schemas),
+            ..Report::of(&settled, &host)
+        },
         // Without valid settings, there is nothing else to check.
         Err(error) => Report::refused(&error),
     };
@@ -104,6 +108,7 @@ struct Report {
     /// True if the kernel has TLS.
     has_kernel_tls: Option<bool>,
     shards: Option<Shards>,
+    schemas: Option<SchemasReport>,
     findings: Vec<Finding>,
 }
 
@@ -166,6 +171,7 @@ impl Report {
                 };
                 describe(&directories, seen.topics, oldest_kafka(version)) + journal
             }),
+            schemas: None,
             has_kernel_tls: Some(host.has_kernel_tls()),
             shards: seen.io.map(|io| Shards { count: config.cores.len(), is_pinned, io }),
             findings,
@@ -183,6 +189,7 @@ impl Report {
             data: None,
             has_kernel_tls: None,
             shards: None,
+            schemas: None,
             findings: Vec::new(),
         }
     }
@@ -199,6 +206,7 @@ impl Report {
             "differs_from_kafka": self.differences,
             "findings": self.findings,
             "data": self.data.as_deref().map(str::trim_end),
+            "schemas": self.schemas.as_ref().map(SchemasReport::json),
             "io": self.shards.as_ref().map(|it| it.io.backend.name()),
             "shards": self.shards.as_ref().map(|it| it.count),
             "pinned": self.shards.as_ref().map(|it| it.is_pinned),
@@ -243,6 +251,7 @@ impl Report {
             None => "",
         });
         text.push_str(self.data.as_deref().unwrap_or_default());
+        text.extend(self.schemas.as_ref().map(SchemasReport::text));
         if let Some(reasons) = &self.reasons_to_wait {
             text.push_str(&answer_text(reasons, MAY_STOP, MAY_NOT_STOP));
         }

@@ -247,7 +247,7 @@ impl Logs {
 }
 
 /// The contents of a folder, by name.
-fn entries(folder: &Path) -> Result<Vec<PathBuf>, LogFileError> {
+pub(super) fn entries(folder: &Path) -> Result<Vec<PathBuf>, LogFileError> {
     let paths = fs::read_dir(folder).and_then(|all| all.map(|it| Ok(it?.path())).collect());
     let mut paths: Vec<PathBuf> = paths.map_err(|why| LogFileError::Io {
         path: folder.to_owned(),
@@ -273,7 +273,7 @@ fn topic_of(segment: &Path) -> String {
 }
 
 /// The first offset of a segment or of a `.cut` file, by its name.
-fn base_of(path: &Path) -> Option<Offset> {
+pub(super) fn base_of(path: &Path) -> Option<Offset> {
     let name = path.file_name()?.to_str()?;
     if let Some(offset) = cut_offset(name) {
         return Some(offset);
@@ -282,7 +282,10 @@ fn base_of(path: &Path) -> Option<Offset> {
     (name.kind == FileKind::Log).then_some(name.offset)
 }
 
-fn read(path: &Path, on_batch: impl FnMut(u32, &BatchView<'_>)) -> Result<Recovered, LogFileError> {
+pub(super) fn read(
+    path: &Path,
+    on_batch: impl FnMut(u32, &BatchView<'_>),
+) -> Result<Recovered, LogFileError> {
     let base = base_of(path).ok_or_else(|| LogFileError::NotASegment(path.to_owned()))?;
     let io = |why| LogFileError::Io {
         path: path.to_owned(),

@@ -2,6 +2,7 @@
 
 mod bench;
 mod check;
+mod check_schemas;
 mod log;
 mod quorum;
 mod serve;
@@ -147,6 +148,9 @@ struct CheckArgs {
     /// Print JSON.
     #[arg(long)]
     json: bool,
+    /// Check all schemas in the schema registry's topic, even if that takes more than 10 seconds.
+    #[arg(long, conflicts_with_all = ["caught_up", "wait_to_stop"])]
+    all_schemas: bool,
     /// Only check whether the running node is ready, is in the ISR of all its partitions, and can vote if it is a
     /// controller. Exits with 0 if so, and otherwise with 1.
     #[arg(long, conflicts_with_all = ["json", "root", "wait_to_stop"])]

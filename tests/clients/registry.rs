@@ -19,6 +19,11 @@ fn confluent_kafka_serializers() {
 }
 
 #[test]
+fn confluent_kafka_protobuf() {
+    python("protobuf");
+}
+
+#[test]
 fn confluent_kafka_validation() {
     python("validation");
 }

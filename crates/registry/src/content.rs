@@ -1,6 +1,7 @@
 //! What an id stands for: the text of a schema, with its references, metadata and rules.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::sync::{Arc, OnceLock};
 
@@ -30,8 +31,11 @@ pub struct Content {
     pub references: Box<[Reference]>,
     pub(crate) contract: Contract,
     pub guid: Guid,
+    /// True if the registry that stored it has sorted its keys, as Karapace does. Clients send them in their original order.
+    pub(crate) has_reordered_keys: bool,
     /// The hashes of the text as this registry prints it, plain and normalized. Another one may have printed the stored text.
-    pub(crate) reprints: OnceLock<Option<Box<[Guid; 2]>>>,
+    /// If it does not parse, both are the hash of the text without its layout.
+    pub(crate) reprints: OnceLock<Box<[Guid; 2]>>,
     /// Stands for the text in the keys of jobs.
     pub(crate) text_digest: OnceLock<Box<[u8; 32]>>,
 }
@@ -75,6 +79,7 @@ impl Content {
             references: references.into(),
             contract,
             guid: Guid(hash.finalize().into()),
+            has_reordered_keys: false,
             reprints: OnceLock::new(),
             text_digest: OnceLock::new(),
         }
@@ -94,6 +99,17 @@ impl Content {
     /// True if the type and the references are the same.
     pub(crate) fn has_frame_of(&self, other: &Content) -> bool {
         self.type_name == other.type_name && self.references == other.references
+    }
+
+    /// The same, but the references may have another order.
+    pub(crate) fn has_unordered_frame_of(&self, other: &Content) -> bool {
+        fn set(content: &Content) -> BTreeSet<(&str, &str, i32)> {
+            let references = content.references.iter();
+            references
+                .map(|it| (&*it.name, &*it.subject, it.version))
+                .collect()
+        }
+        self.type_name == other.type_name && set(self) == set(other)
     }
 
     /// True if both may have one id. Some registries store the spaces that each client has sent, and Karapace sorts the keys.

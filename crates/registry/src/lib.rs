@@ -9,6 +9,7 @@
 //! | the work on schemas, and the child processes that do it | [`job`], `sandbox` |
 //! | how nodes read and write the topic together | [`log`] |
 //! | the way of a request | [`service`] |
+//! | what `ringlog check` reports about a topic | `inspection` |
 //! | the check of produced records | [`validation`] |
 //!
 //! The first four rows are pure. Nothing here runs on a shard.
@@ -21,6 +22,8 @@ mod contract;
 pub mod fault;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
+#[doc(hidden)]
+pub mod inspection;
 mod job;
 pub mod limits;
 mod log;

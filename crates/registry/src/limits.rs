@@ -131,6 +131,10 @@ pub(crate) const COMPILE_BACKOFF_MIN: Duration = Duration::from_secs(2);
 /// The cached results for lookups. That is several thousand ordinary schemas.
 pub(crate) const RESULT_CACHE_BYTES_MAX: usize = 8 << 20;
 
+/// How long `ringlog check` parses stored schemas by default. It runs before each start of the systemd unit, which has 90 s.
+#[doc(hidden)]
+pub const INSPECTION_MAX: Duration = Duration::from_secs(10);
+
 /// The faults that the answer to a produce names for one batch.
 pub const RECORD_ERRORS_MAX: usize = 10;
 

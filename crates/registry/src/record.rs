@@ -152,6 +152,17 @@ impl Entry {
         }
     }
 
+    /// Parses the value as a replay does. Valid JSON can fail there: `serde_json` limits the depth, and reserves one key.
+    pub(crate) fn check_readable(&self) -> serde_json::Result<()> {
+        let Some(value) = &self.value else {
+            return Ok(());
+        };
+        match Key::parse(&self.key)?.map(|it| it.kind) {
+            Some(Kind::Schema(_)) => serde_json::from_str::<SchemaValue>(value).map(drop),
+            _ => serde_json::from_str::<Map<String, Value>>(value).map(drop),
+        }
+    }
+
     /// A record that every registry passes over.
     pub(crate) fn nothing() -> Entry {
         Entry::tombstone(Key::new("", Kind::Noop).spelling())
@@ -191,6 +202,8 @@ pub(crate) struct SchemaValue {
     /// As JSON, each after a comma. A soft deletion writes them again.
     pub unknown_fields: String,
     type_name: Option<String>,
+    /// True if the type follows the text. Karapace writes that order, and Confluent's registry the other.
+    is_type_last: bool,
     text: Option<String>,
     references: Option<Vec<Reference>>,
     metadata: Option<Value>,
@@ -201,12 +214,20 @@ impl SchemaValue {
     pub(crate) fn take_content(&mut self) -> Option<Content> {
         let contract = Contract::new(self.metadata.take(), self.rules.take());
         let type_name = self.type_name.as_deref().unwrap_or(SchemaType::Avro.name());
-        Some(Content::new(
-            type_name,
-            self.text.take()?,
-            self.references.take().unwrap_or_default(),
-            contract,
-        ))
+        let text = self.text.take()?;
+        let has_reordered_keys = match SchemaType::by_name(type_name) {
+            // Java's Avro begins each type with this key.
+            Some(SchemaType::Avro) => text
+                .split_once('{')
+                .is_some_and(|it| !it.1.starts_with("\"type\"")),
+            Some(SchemaType::Json) => self.is_type_last,
+            _ => false,
+        };
+        let references = self.references.take().unwrap_or_default();
+        Some(Content {
+            has_reordered_keys,
+            ..Content::new(type_name, text, references, contract)
+        })
     }
 }
 
@@ -237,7 +258,10 @@ impl<'de> Visitor<'de> for SchemaValue {
             match &*name {
                 "id" => self.id = fields.next_value()?,
                 "deleted" => self.is_deleted = fields.next_value::<Option<bool>>()? == Some(true),
-                "schemaType" => self.type_name = fields.next_value()?,
+                "schemaType" => {
+                    (self.type_name, self.is_type_last) =
+                        (fields.next_value()?, self.text.is_some());
+                }
                 "schema" => self.text = fields.next_value()?,
                 "references" => self.references = fields.next_value()?,
                 "metadata" => self.metadata = fields.next_value()?,

@@ -16,6 +16,7 @@ use crate::state::State;
 use crate::{fault, names};
 
 /// The schemas that references lead to, each by its name, and before those that need it.
+#[derive(Default)]
 pub(crate) struct Imports {
     all: Vec<(String, Arc<Content>)>,
     subjects: Vec<String>,
@@ -40,7 +41,9 @@ impl Imports {
             }
             followed += 1;
             let subject = names::within(context, &reference.subject);
-            let Some(version) = state.version(&subject, reference.version) else {
+            // Other registries have stored -1, which means the latest version.
+            let latest = || state.latest(&subject).filter(|_| reference.version == -1);
+            let Some(version) = state.version(&subject, reference.version).or_else(latest) else {
                 let (name, subject, version) =
                     (short(&reference.name), short(&subject), reference.version);
                 return Err(Error::Invalid(format!(
@@ -125,6 +128,14 @@ impl Sources {
             content: content.clone(),
             imports: Imports::gather(state, names::split(subject).0, &content.references)?,
         })
+    }
+
+    /// For a schema whose references lead nowhere.
+    pub(crate) fn without_imports(content: &Arc<Content>) -> Sources {
+        Sources {
+            content: content.clone(),
+            imports: Imports::default(),
+        }
     }
 
     /// Blocks until a child process has tried it.

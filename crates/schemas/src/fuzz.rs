@@ -58,7 +58,7 @@ const JSON: &str = r##"{"$id":"http://h/a","title":"some words","required":["id"
 "patternProperties":{"^x\\d{1,2}":{"if":{"minLength":2},"then":{"enum":["ab",null]}}},
 "$defs":{"tag":{"oneOf":[{"type":["string","null"]},{"type":"integer"}]}}}"##;
 
-pub(crate) const PROTOBUF_SOURCES: [&str; 2] = [
+pub(crate) const PROTOBUF_SOURCES: [&str; 3] = [
     r#"syntax = "proto3"; package p; import "google/protobuf/any.proto"; import "google/protobuf/timestamp.proto";
 message M { map<string, M> by_name = 1; optional sint64 n = 2 [json_name = "N"]; repeated float f = 3 [packed = false];
   oneof o { E e = 4; bytes b = 5; } google.protobuf.Any a = 6; google.protobuf.Timestamp t = 7; reserved 9 to 11; reserved "x";
@@ -68,6 +68,10 @@ service S { rpc Get(M) returns (stream M) { option deprecated = true; } }"#,
 message Note { optional string text = 1 [default = "é"]; repeated int32 numbers = 2; extensions 100 to max;
   repeated group G = 3 { required double d = 1 [default = -inf]; } }
 extend google.protobuf.FileOptions { optional Note note = 5000; }"#,
+    r#"edition = "2024"; package p; import option "google/protobuf/go_features.proto"; option features.field_presence = IMPLICIT;
+export message M { int32 a = 1 [features.field_presence = LEGACY_REQUIRED]; M m = 2 [features = { message_encoding: DELIMITED }];
+  map<string, M> by_name = 3; repeated E e = 4 [targets = [TARGET_TYPE_FILE, TARGET_TYPE_ENUM]]; reserved x, y; extensions 9 [verification = UNVERIFIED];
+  local enum E { option features.enum_type = CLOSED; A = 1; } }"#,
 ];
 
 /// Schemas, each with a value.

@@ -27,7 +27,7 @@ use std::fmt;
 use avro::Avro;
 use findings::Findings;
 pub use findings::Roles;
-use json::Json;
+use json::{Form, Json};
 use json_schema::JsonSchema;
 pub use limits::Budget;
 use limits::{SCHEMA_BYTES_MAX, WITH_REFERENCES_BYTES_MAX};
@@ -66,6 +66,25 @@ impl SchemaType {
             Ok(json) if self != SchemaType::Protobuf => json.in_lines(),
             _ => text.to_owned(),
         }
+    }
+
+    /// A text without whitespace and comments, and with the keys of JSON sorted. It identifies a schema that does not parse.
+    #[doc(hidden)]
+    pub fn without_layout(self, text: &str) -> String {
+        let text = text.trim_start_matches(ringlog_base::text::MARK);
+        if self == SchemaType::Protobuf {
+            return Protobuf::without_layout(text);
+        }
+        let Ok(json) = Json::parse_with_comments(text) else {
+            return text.trim().to_owned();
+        };
+        let form = Form {
+            is_sorted: true,
+            ..Form::AS_GIVEN
+        };
+        let mut sorted = String::new();
+        json.write(form, &mut sorted);
+        sorted
     }
 }
 
@@ -157,6 +176,10 @@ impl Schema {
     ) -> Result<Schema> {
         let in_all = Schema::check_size(text, imports.iter().map(|it| it.text.len()).sum())?;
         let text = text.trim_start_matches(ringlog_base::text::MARK);
+        let imports = &Vec::from_iter(imports.iter().map(|it| Import {
+            text: it.text.trim_start_matches(ringlog_base::text::MARK),
+            ..*it
+        }));
         let parsed = match kind {
             SchemaType::Avro => Parsed::Avro(Avro::parse(text, imports, origin)?),
             SchemaType::Json => Parsed::Json(JsonSchema::parse(text, imports, origin)?),
@@ -231,6 +254,12 @@ impl Schema {
             (Parsed::Protobuf(schema), "serialized") => Some(schema.serialized()?),
             _ => None,
         })
+    }
+
+    /// The format `serialized` of a stored Protobuf schema whose syntax is valid, but which [`Schema::parse`] rejects.
+    #[doc(hidden)]
+    pub fn serialized_unlinked(text: &str) -> Result<String> {
+        Protobuf::serialized_unlinked(text.trim_start_matches(ringlog_base::text::MARK))
     }
 
     /// The full name of the record or of the first message, or the title.

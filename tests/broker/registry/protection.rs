@@ -293,7 +293,7 @@ fn the_audit_log_says_who_changed_which_subject() {
     admin.refused(
         "POST /subjects/a/versions",
         json!({"schema": r#""string""#}),
-        40901,
+        409,
     );
     ann.refused("DELETE /subjects/a", Value::Null, FORBIDDEN);
     ann.refused("GET /schemas/ids/1", Value::Null, FORBIDDEN);

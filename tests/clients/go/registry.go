@@ -102,7 +102,7 @@ func (r registry) compatibility() {
 		same(r.SetCompatibility(r.ctx, sr.SetCompatibility{Level: sr.CompatFullTransitive, Normalize: true}, subject), expected)
 		same(r.Compatibility(r.ctx, subject), expected)
 		same(must(r.CheckCompatibility(r.ctx, "users", -2, thirdUser)).Is, false)
-		same(code(r.CreateSchema(r.ctx, "users", thirdUser)), 40901)
+		same(code(r.CreateSchema(r.ctx, "users", thirdUser)), 409)
 		same(r.ResetCompatibility(r.ctx, subject), expected)
 	}
 	same(r.Compatibility(r.ctx), []sr.CompatibilityResult{{Level: sr.CompatBackward}})
@@ -240,7 +240,7 @@ func places(schemas []sr.SubjectSchema) string {
 func code(answer any, err error) int {
 	var refusal *sr.ResponseError
 	check(errors.As(err, &refusal), "line %d: %+v, %v instead of a refusal", callersLine(), answer, err)
-	check(refusal.StatusCode == refusal.ErrorCode/100, "line %d: status %d: %s", callersLine(), refusal.StatusCode, refusal.Raw)
+	check(refusal.StatusCode == refusal.ErrorCode/100 || refusal.StatusCode == refusal.ErrorCode, "line %d: status %d: %s", callersLine(), refusal.StatusCode, refusal.Raw)
 	return refusal.ErrorCode
 }
 

@@ -71,7 +71,7 @@ async function compatibility() {
     const answer = await Subject.compatible({ subject: 'people', body: { schema: JSON.stringify(schema) } })
     assert.equal(answer.data().is_compatible, fits)
   }
-  await refused(40901, client.register(avro(BROKEN), { subject: 'people' }))
+  await refused(409, client.register(avro(BROKEN), { subject: 'people' }))
 
   // The client takes a subject without a level of its own for a new one, and sets the level.
   const loose = { subject: 'loose', compatibility: COMPATIBILITY.NONE }

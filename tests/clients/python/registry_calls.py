@@ -86,7 +86,7 @@ def compatibility():
     same([client.test_compatibility("users", it, verbose=True) for it in (THIRD, BROKEN)], [True, False])
     same(client.test_compatibility("users", THIRD, version=1), False)
     refused(40402, client.test_compatibility, "users", THIRD, version=9)
-    message = refused(40901, client.register_schema, "users", record("User", ("id", "int"), ("email", "string")))
+    message = refused(409, client.register_schema, "users", record("User", ("id", "int"), ("email", "string")))
     assert "email" in message, message
 
     same(client.test_compatibility_all_versions("users", THIRD), True)
@@ -94,7 +94,7 @@ def compatibility():
     same(client.set_compatibility("users", "backward_transitive"), {"compatibility": "BACKWARD_TRANSITIVE"})
     same((client.get_compatibility("users"), client.get_compatibility()), ("BACKWARD_TRANSITIVE", "BACKWARD"))
     same(client.test_compatibility_all_versions("users", THIRD), False)
-    refused(40901, client.register_schema, "users", THIRD)
+    refused(409, client.register_schema, "users", THIRD)
     refused(42203, client.set_compatibility, "users", "sideways")
     same(client.delete_config("users").compatibility_level, ConfigCompatibilityLevel.BACKWARD_TRANSITIVE)
     refused(40408, client.get_config, "users")
@@ -239,7 +239,7 @@ def configuration():
 
     first = client.register_schema("groups", price("integer", region="us"))
     same(registry().get_schema(first).metadata.properties.properties, {"owner": "shop", "major": "1", "region": "eu"})
-    refused(40901, client.register_schema, "groups", price("string", major="1"))
+    refused(409, client.register_schema, "groups", price("string", major="1"))
     same(client.register_schema_full_response("groups", price("string", major="2")).version, 2)
 
 

@@ -186,9 +186,9 @@ def prefix(schema_id):
     return b"\0" + schema_id.to_bytes(4, "big")
 
 
-def create(*topics, partitions=1):
+def create(*topics, partitions=1, config=None):
     admin = AdminClient(BOOTSTRAP)
-    for future in admin.create_topics([NewTopic(topic, partitions, 1) for topic in topics]).values():
+    for future in admin.create_topics([NewTopic(topic, partitions, 1, config=config or {}) for topic in topics]).values():
         future.result()
 
 

@@ -143,7 +143,7 @@ def evolution():
     old = AvroSerializer(registry(), record("User", ("id", "int"), metadata=major("1")))({"id": 7}, context)
     second = record("User", ("id", "int"), ("name", "string", "nobody"), metadata=major("2"))
     new = AvroSerializer(registry(), second)({"id": 8, "name": "Ada"}, context)
-    refused(40901, AvroSerializer(registry(), record("User", ("id", "string"))), {"id": "9"}, context)
+    refused(409, AvroSerializer(registry(), record("User", ("id", "string"))), {"id": "9"}, context)
     same(AvroDeserializer(registry())(old, context), {"id": 7})
     same(AvroDeserializer(registry(), conf={"use.latest.version": True})(old, context), {"id": 7, "name": "nobody"})
     pinned = {"use.latest.with.metadata": {"major": "1"}}

@@ -1,11 +1,12 @@
-//! The schema in the body of a request: whether a subject has it, and whether it may follow the subject's versions.
+//! The schema in the body of a request, and whether it may follow the subject's versions. [`lookup`](super::lookup) finds it among them.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::Call;
+use super::{Call, Nature};
 use crate::access::Operation;
 use crate::content::{Content, Reference};
 use crate::contract::{Contract, check_metadata, check_rules};
@@ -37,21 +38,52 @@ pub(super) struct Body {
     pub version: Option<i32>,
 }
 
+/// The schema of a request, before it is parsed.
+pub(super) struct Submission {
+    /// With the text, the references, the metadata and the rules as they were sent.
+    pub sent: Arc<Content>,
+    /// The contract after the subject's config and its latest version have added theirs.
+    pub completed: Contract,
+    /// Invalid metadata or rules still find a version that another registry has stored with them.
+    contract_error: Option<Fault>,
+    pub is_normalized: bool,
+    /// False for a lookup, which stores nothing.
+    may_be_stored: bool,
+}
+
+impl Submission {
+    pub(super) fn has_contract_of(&self, version: &Version) -> bool {
+        let stored = &version.content.contract;
+        self.sent.contract.finds(stored) || self.completed.finds(stored)
+    }
+
+    pub(super) fn kind(&self) -> Result<SchemaType> {
+        self.sent.kind().ok_or_else(|| {
+            let name = short(&self.sent.type_name);
+            Error::Invalid(format!(
+                "the type {name} is none of AVRO, JSON and PROTOBUF"
+            ))
+            .into()
+        })
+    }
+}
+
+/// The schema of a request, after it is parsed and printed.
 pub(super) struct Candidate {
-    schema: SchemaInput,
+    pub schema: SchemaInput,
     top_level_fields: Vec<String>,
     /// With the metadata and the rules as they were sent.
-    pub sent: Content,
-    /// The same after the subject's config and its latest version have added theirs.
+    pub printed: Content,
     pub completed: Contract,
     /// The hash by which it finds a text that was printed differently, and whether that is the hash of the normalized text.
-    hash: (Guid, bool),
+    pub hash: (Guid, bool),
+    /// The reason why the printed text must not be stored.
+    pub read_back_error: Option<Error>,
 }
 
 impl<'a> Call<'a> {
-    pub(super) fn candidate(&self, subject: &str, body: Body, origin: Origin) -> Result<Candidate> {
-        check_metadata(&body.metadata)?;
-        check_rules(&body.rule_set)?;
+    pub(super) fn submission(&self, subject: &str, body: Body) -> Result<Submission> {
+        let checked = check_metadata(&body.metadata).and_then(|()| check_rules(&body.rule_set));
         let (contract, latest) = (
             Contract::new(Some(body.metadata), Some(body.rule_set)),
             self.state.latest(subject),
@@ -82,41 +114,63 @@ impl<'a> Call<'a> {
             }
         };
         let type_name = type_name.unwrap_or(SchemaType::Avro.name());
-        let unknown = || {
-            Error::Invalid(format!(
-                "the type {} is none of AVRO, JSON and PROTOBUF",
-                short(type_name)
-            ))
-        };
-        let kind = SchemaType::by_name(type_name).ok_or_else(unknown)?;
-        let is_normalized = self.request.flag("normalize")
-            || self.state.config(subject, "normalize") == Some(&Value::Bool(true));
-        let mut references = self.resolve(subject, references, origin)?;
-        let schema = Imports::gather(self.state, names::split(subject).0, &references)?.input(
-            kind,
-            InputText::Sent(text.into()),
-            origin,
-        )?;
-        if is_normalized {
-            references.sort_by(|a, b| (&a.subject, a.version).cmp(&(&b.subject, b.version)));
-        }
+        // This checks the caller's rights. The references stay as they were sent, because a stored one may have the version -1.
+        self.resolve(subject, references.clone(), Origin::Stored)?;
         let completed = contract.completed(latest.map(|it| &it.content.contract), &|name| {
             self.state.config(subject, name).cloned()
         });
+        Ok(Submission {
+            sent: Arc::new(Content::new(
+                type_name,
+                text.to_owned(),
+                references,
+                contract,
+            )),
+            completed,
+            contract_error: checked.err(),
+            is_normalized: self.request.flag("normalize")
+                || self.state.config(subject, "normalize") == Some(&Value::Bool(true)),
+            may_be_stored: self.request.is_check || self.request.nature != Nature::Read,
+        })
+    }
+
+    pub(super) fn candidate(
+        &self,
+        subject: &str,
+        submission: &Submission,
+        origin: Origin,
+    ) -> Result<Candidate> {
+        if let Some(why) = &submission.contract_error {
+            return Err(why.clone());
+        }
+        let (sent, kind, is_normalized) = (
+            &submission.sent,
+            submission.kind()?,
+            submission.is_normalized,
+        );
+        let mut references = self.resolve(subject, sent.references.to_vec(), origin)?;
+        // The order decides between references that define the same name, so the parser gets the order that is stored.
+        if is_normalized {
+            references.sort_by(|a, b| (&a.subject, a.version).cmp(&(&b.subject, b.version)));
+        }
+        let imports = Imports::gather(self.state, names::split(subject).0, &references)?;
+        let schema = imports.input(kind, InputText::Stored(sent.clone()), origin)?;
         // Clients look a version up by the descriptor that they got for it, in which names and maps are spelled out.
-        let is_descriptor = kind == SchemaType::Protobuf && !text.contains([';', '{']);
+        let is_descriptor = kind == SchemaType::Protobuf && !sent.text.contains([';', '{']);
         let hashes_normalized = is_normalized || is_descriptor;
         let printed: PrintedSchema = self.request.jobs().require(Job::Print {
             schema: schema.clone(),
             is_normalized,
             hashes_normalized,
+            may_be_stored: submission.may_be_stored,
         })?;
         Ok(Candidate {
-            sent: Content::new(type_name, printed.text, references, contract),
+            printed: Content::new(kind.name(), printed.text, references, sent.contract.clone()),
             schema,
             top_level_fields: printed.top_level_fields,
-            completed,
+            completed: submission.completed.clone(),
             hash: (Guid(printed.hash), hashes_normalized),
+            read_back_error: printed.read_back_error,
         })
     }
 
@@ -160,69 +214,6 @@ impl<'a> Call<'a> {
             }
         }
         Ok(references)
-    }
-
-    /// The newest version of a subject that is this schema, with a contract that `fits`. It fails if there is no match and a
-    /// child died on a version that could be one.
-    pub(super) fn find_same(
-        &self,
-        subject: &str,
-        candidate: &Candidate,
-        fits: &dyn Fn(&Version) -> bool,
-    ) -> Result<Option<&'a Version>> {
-        let (versions, sent) = (self.state.versions(subject), &candidate.sent);
-        if let Some(found) = versions
-            .iter()
-            .rfind(|it| it.content.text == sent.text && it.content.has_frame_of(sent) && fits(it))
-        {
-            return Ok(Some(found));
-        }
-        // Another registry, or another client's `normalize`, may have printed it differently.
-        let ((hash, is_normalized), mut budget) = (candidate.hash, Budget::for_comparisons());
-        let sorted = |it: &'_ Content| {
-            BTreeSet::from_iter(
-                it.references
-                    .iter()
-                    .map(|it| (it.name.clone(), it.subject.clone(), it.version)),
-            )
-        };
-        let has_frame = |it: &Content| {
-            it.has_frame_of(sent)
-                || is_normalized && it.type_name == sent.type_name && sorted(it) == sorted(sent)
-        };
-        let mut failure = None;
-        let found = versions.iter().rfind(|it| {
-            let content = &it.content;
-            let mut reprint = || {
-                budget.spend(1).ok()?;
-                let sources = Sources::gather(self.state, subject, content).ok()?;
-                budget.spend(sources.cost()).ok()?;
-                let hashes: Option<[[u8; 16]; 2]> = match sources.input() {
-                    Ok(input) => {
-                        let output = self.request.jobs().get(Job::Reprint(input))?;
-                        output
-                            .map_err(|why| failure = Some((it.number, why)))
-                            .ok()?
-                    }
-                    Err(_) => None,
-                };
-                Some(
-                    content
-                        .reprints
-                        .get_or_init(|| hashes.map(|it| Box::new(it.map(Guid)))),
-                )
-            };
-            let mut reprints = || content.reprints.get().or_else(&mut reprint)?.as_deref();
-            has_frame(content)
-                && fits(it)
-                && reprints().is_some_and(|it| it[usize::from(is_normalized)] == hash)
-        });
-        match (found, failure) {
-            (None, Some((number, why))) => Err(why
-                .within(format_args!("version {number} cannot be compared"))
-                .into()),
-            _ => Ok(found),
-        }
     }
 
     /// The reasons why a schema may not follow a subject's versions, or just this one.

@@ -2,6 +2,7 @@
 
 mod candidate;
 mod delete;
+mod lookup;
 mod read;
 mod register;
 mod request;
@@ -53,6 +54,20 @@ impl Outcome {
         Outcome {
             body: body.to_string(),
             records,
+        }
+    }
+
+    /// A record that the replay ignores would never confirm its change, and would still replace its key in a compaction.
+    fn checked(self) -> Result<Outcome> {
+        match self.records.iter().try_for_each(Entry::check_readable) {
+            Ok(()) => Ok(self),
+            Err(why) => Err(Fault::new(
+                fault::INVALID_SCHEMA,
+                format_args!(
+                    "Invalid metadata or rules: their stored form could not be read again: {}",
+                    short(&why.to_string())
+                ),
+            )),
         }
     }
 }
@@ -193,7 +208,7 @@ impl Call<'_> {
         let outcome = (self.request.handler)(self);
         let jobs = self.request.jobs().take_missing();
         if jobs.is_empty() {
-            Attempt::Decided(outcome)
+            Attempt::Decided(outcome.and_then(Outcome::checked))
         } else {
             Attempt::Needs(jobs)
         }

@@ -16,7 +16,7 @@ use crate::limits::{SCHEMAS_LISTED, list_bytes_max};
 use crate::names::{self, ANY_CONTEXT};
 use crate::schemas::json::write_string;
 use crate::schemas::wire::Guid;
-use crate::schemas::{SchemaType, short};
+use crate::schemas::{Error, SchemaType, short};
 use crate::sources::Sources;
 use crate::state::Version;
 
@@ -416,7 +416,11 @@ impl<'a> Call<'a> {
         else {
             return Ok(Cow::Borrowed(&content.text));
         };
-        let sources = Sources::gather(self.state, subject, content)?;
+        // A descriptor does not contain its imports, so it can do without a reference whose target is gone.
+        let sources = match Sources::gather(self.state, subject, content) {
+            Err(Error::Invalid(_)) if format == "serialized" => Sources::without_imports(content),
+            gathered => gathered?,
+        };
         if let Some(hidden) = sources
             .subjects()
             .iter()

@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::candidate::{Body, Candidate};
+use super::candidate::{Body, Candidate, Submission};
 use super::request::Wanted;
 use super::settings::Mode;
 use super::{Call, Outcome};
 use crate::access::Operation::{Describe, Write};
-use crate::content::Content;
+use crate::content::{Content, Reference};
 use crate::fault::{self, Fault, Result, not_permitted};
 use crate::names;
 use crate::record::{Entry, Key, Kind};
-use crate::schemas::{Origin, short};
+use crate::schemas::{Error, Origin, short};
 use crate::state::{Fields, Version};
 
 impl<'a> Call<'a> {
@@ -21,25 +21,26 @@ impl<'a> Call<'a> {
         let (subject, includes_deleted) = (self.subject(Describe)?, self.request.flag("deleted"));
         let body: Body = self.request.body()?;
         self.existing(&subject, includes_deleted)?;
+        let not_found = || Fault::new(fault::NO_SCHEMA, "Schema not found");
         if body.schema == "" {
-            return Err(Fault::new(fault::NO_SCHEMA, "Schema not found"));
+            return Err(not_found());
         }
-        let candidate = self.candidate(&subject, body, Origin::Stored)?;
+        let submission = self.submission(&subject, body)?;
+        let is_shown = |it: &Version| includes_deleted || !it.is_deleted;
+        let with_contract = |it: &Version| is_shown(it) && submission.has_contract_of(it);
+        if let Some(found) = self.find_without_parsing(&subject, &submission, &with_contract) {
+            return self.describe(&subject, found, true).map(Outcome::of);
+        }
+        let candidate = self.candidate(&subject, &submission, Origin::Stored);
         let find = |fits: &dyn Fn(&Version) -> bool| {
-            self.find_same(&subject, &candidate, &|it| {
-                (includes_deleted || !it.is_deleted) && fits(it)
-            })
-            .unwrap_or_default()
+            self.find_same(&subject, &submission, candidate.as_ref().ok(), fits)
+                .unwrap_or_default()
         };
         // A serializer knows only the schema, and not the metadata that somebody has added to it.
-        let found = find(&|it| has_contract(&candidate, it))
-            .or_else(|| find(&|_| candidate.sent.contract.is_empty()));
-        self.describe(
-            &subject,
-            found.ok_or_else(|| Fault::new(fault::NO_SCHEMA, "Schema not found"))?,
-            true,
-        )
-        .map(Outcome::of)
+        let found = find(&with_contract)
+            .or_else(|| find(&|it| is_shown(it) && submission.sent.contract.is_empty()));
+        let found = found.ok_or_else(|| candidate.err().unwrap_or_else(not_found))?;
+        self.describe(&subject, found, true).map(Outcome::of)
     }
 
     pub(super) fn check(&self) -> Result<Outcome> {
@@ -56,11 +57,28 @@ impl<'a> Call<'a> {
                 .latest(&subject)
                 .filter(|_| self.request.version.is_some()),
         };
-        let objections = self.objections(
-            &subject,
-            &self.candidate(&subject, self.request.body()?, Origin::New)?,
-            only,
-        )?;
+        let submission = self.submission(&subject, self.request.body()?)?;
+        let candidate = self.candidate(&subject, &submission, Origin::New);
+        let objections = candidate.and_then(|it| match &it.read_back_error {
+            Some(why) => Err(why.clone().into()),
+            None => self.objections(&subject, &it, only),
+        });
+        // A build that checks its unchanged schema must pass, even if that schema cannot be compared.
+        let is_compared = |it: &Version| {
+            !it.is_deleted
+                && only.is_none_or(|only| only.number == it.number)
+                && submission.has_contract_of(it)
+        };
+        let is_unchanged = || {
+            matches!(
+                self.find_same(&subject, &submission, None, &is_compared),
+                Ok(Some(_))
+            )
+        };
+        let objections = match objections {
+            Err(fault) if fault.code == fault::INVALID_SCHEMA && is_unchanged() => Vec::new(),
+            objections => objections?,
+        };
         let mut answer = json!({"is_compatible": objections.is_empty()});
         if self.request.flag("verbose") {
             answer["messages"] = objections.into();
@@ -70,52 +88,46 @@ impl<'a> Call<'a> {
 
     pub(super) fn register(&self) -> Result<Outcome> {
         let subject = self.subject(Write)?;
-        let body = || self.request.body::<Body>();
-        let (first, mode) = (body()?, self.mode_of(&subject));
-        let (id, number) = (
-            first.id.filter(|it| *it > 0),
-            first.version.filter(|it| *it > 0),
-        );
-        let is_import = mode == Mode::Import;
-        // Producers register their schemas at each start. That must work in every mode, and for schemas that are invalid today.
-        let (candidate, objection) = match self.candidate(
-            &subject,
-            first,
-            if is_import {
-                Origin::Stored
-            } else {
-                Origin::New
-            },
-        ) {
-            Ok(candidate) => (candidate, None),
-            Err(fault) if self.state.latest(&subject).is_none() => return Err(fault),
-            Err(fault) => (
-                self.candidate(&subject, body()?, Origin::Stored)?,
-                Some(fault),
-            ),
-        };
+        let body: Body = self.request.body()?;
+        let [id, number] = [body.id, body.version].map(|it| it.filter(|it| *it > 0));
+        let submission = self.submission(&subject, body)?;
+        let is_import = self.mode_of(&subject) == Mode::Import;
         let is_wanted = |it: &Version| {
-            id.is_none_or(|id| id == it.id) && number.is_none_or(|number| number == it.number)
+            !it.is_deleted
+                && id.is_none_or(|id| id == it.id)
+                && number.is_none_or(|number| number == it.number)
+                && submission.has_contract_of(it)
         };
-        if let Some(found) = self.find_same(&subject, &candidate, &|it| {
-            !it.is_deleted && is_wanted(it) && has_contract(&candidate, it)
-        })? {
+        // Producers register their schemas at each start. That must work in every mode, and for schemas that are invalid today.
+        if let Some(found) = self.find_without_parsing(&subject, &submission, &is_wanted) {
             return self.registered(&subject, found).map(Outcome::of);
         }
-        objection.map_or(Ok(()), Err)?;
-        // An import may be invalid, but its stored text must be readable.
-        if candidate.sent.text.trim().is_empty() {
-            return Err(Fault::new(
-                fault::INVALID_SCHEMA,
-                "Invalid schema: the schema is empty",
-            ));
+        let origin = if is_import {
+            Origin::Stored
+        } else {
+            Origin::New
+        };
+        let candidate = self.candidate(&subject, &submission, origin);
+        let may_be_inherited = candidate.is_err() && self.state.latest(&subject).is_some();
+        let lenient =
+            may_be_inherited.then(|| self.candidate(&subject, &submission, Origin::Stored));
+        let parsed = lenient.as_ref().unwrap_or(&candidate).as_ref().ok();
+        let found = self.find_same(&subject, &submission, parsed, &is_wanted);
+        if let Ok(Some(found)) = found {
+            return self.registered(&subject, found).map(Outcome::of);
+        }
+        let candidate = candidate?;
+        // The schema may be a duplicate of a version that could not be compared.
+        found?;
+        if let Some(why) = candidate.read_back_error {
+            return Err(why.into());
         }
         if self.state.versions(&subject).is_empty() {
             names::check(&subject, false)?;
         }
         self.demand_writable(&subject)?;
         let version = match id {
-            Some(id) if is_import => self.imported(&subject, candidate, id, number)?,
+            Some(id) if is_import => self.imported(&subject, &submission, candidate, id, number)?,
             None if !is_import => self.next_version(&subject, candidate, number)?,
             Some(_) => {
                 return Err(not_permitted(format!(
@@ -187,7 +199,7 @@ impl<'a> Call<'a> {
             text,
             references,
             ..
-        } = candidate.sent;
+        } = candidate.printed;
         let content = Content::new(
             &type_name,
             text.to_string(),
@@ -213,6 +225,7 @@ impl<'a> Call<'a> {
     fn imported(
         &self,
         subject: &str,
+        submission: &Submission,
         candidate: Candidate,
         id: i32,
         number: Option<i32>,
@@ -224,22 +237,30 @@ impl<'a> Call<'a> {
             .is_some_and(|it| it.id != id)
         {
             self.demand_unreferenced(subject, number, &|_, _| true)?;
+            let is_replaced = |it: &Reference| {
+                it.version == number
+                    && names::within(names::split(subject).0, &it.subject) == subject
+            };
+            if candidate.printed.references.iter().any(is_replaced) {
+                let why = format!("it refers to version {number}, which it would replace");
+                return Err(Error::Invalid(why).into());
+            }
         }
         let content = match self.state.uses(names::split(subject).0, id).next() {
             Some((other, known)) => {
                 let is_same = |it: &Version| {
-                    it.id == id && it.content.contract.is_same(&candidate.sent.contract)
+                    it.id == id && it.content.contract.is_same(&candidate.printed.contract)
                 };
                 let why = || {
                     not_permitted(format!(
                         "Overwrite new schema with id {id} is not permitted: another schema has that id"
                     ))
                 };
-                self.find_same(other, &candidate, &is_same)?
+                self.find_same(other, submission, Some(&candidate), &is_same)?
                     .map(|_| known.content.clone())
                     .ok_or_else(why)?
             }
-            None => Arc::new(candidate.sent),
+            None => Arc::new(candidate.printed),
         };
         Ok(new_version(number, id, content))
     }
@@ -254,11 +275,6 @@ impl<'a> Call<'a> {
             .checked_add(1)
             .ok_or_else(|| not_permitted("All versions of this subject are used"))
     }
-}
-
-fn has_contract(candidate: &Candidate, version: &Version) -> bool {
-    let stored = &version.content.contract;
-    candidate.sent.contract.finds(stored) || candidate.completed.finds(stored)
 }
 
 fn new_version(number: i32, id: i32, content: Arc<Content>) -> Version {

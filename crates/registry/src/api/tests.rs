@@ -1,3 +1,6 @@
+mod inherited;
+mod read_back;
+
 use serde_json::{Value, json};
 
 use crate::fuzz::Model;
@@ -126,7 +129,7 @@ fn each_level_asks_the_right_versions_in_the_right_direction() {
         let found = candidates.map(|it| {
             match model.decide(&format!("POST /subjects/s/versions {}", avro(it))) {
                 Ok(_) => 'y',
-                Err(fault) if fault.code == 40901 => 'n',
+                Err(fault) if fault.code == 409 => 'n',
                 Err(fault) => panic!("{fault:?}"),
             }
         });

@@ -28,9 +28,14 @@ pub(crate) enum Job {
         schema: SchemaInput,
         is_normalized: bool,
         hashes_normalized: bool,
+        /// Also tries to read the printed text again.
+        may_be_stored: bool,
     },
-    /// Returns the hashes of the plain and of the normalized text, or `None` for an invalid schema. An error means that the child died.
+    /// Returns the hashes of the plain and of the normalized text. Both are the fingerprint if the schema cannot be printed. An error
+    /// means that the child died.
     Reprint(SchemaInput),
+    /// Returns the hash of [`SchemaType::without_layout`].
+    Fingerprint(SchemaType, InputText),
     /// Returns [`Schema::in_format`].
     Convert(SchemaInput, String),
     /// Returns [`Schema::name`].
@@ -46,6 +51,8 @@ pub(crate) struct PrintedSchema {
     pub text: String,
     pub hash: [u8; 16],
     pub top_level_fields: Vec<String>,
+    /// The reason why `text` must not be stored.
+    pub read_back_error: Option<Error>,
 }
 
 impl Job {
@@ -60,32 +67,32 @@ impl Job {
                 schema,
                 is_normalized,
                 hashes_normalized,
+                may_be_stored,
             } => {
-                let schema = schema.parse()?;
-                let text = schema.text(*is_normalized)?;
-                let hash = if hashes_normalized == is_normalized {
-                    hash_of(&text)
-                } else {
-                    hash_of(&schema.text(*hashes_normalized)?)
-                };
-                encode(&PrintedSchema {
-                    text,
-                    hash: hash.0,
-                    top_level_fields: schema.top_level_fields(),
-                })
+                let mut printed = schema.print(*is_normalized, *hashes_normalized)?;
+                if *may_be_stored {
+                    printed.read_back_error = schema.read_back(&printed.text).err();
+                }
+                encode(&printed)
             }
             Job::Reprint(schema) => {
-                let hashes = schema
-                    .parse()
-                    .and_then(|it| Ok([hash_of(&it.text(false)?).0, hash_of(&it.text(true)?).0]));
-                encode(&hashes.ok())
+                let parsed = schema.parse().ok();
+                let hash =
+                    |is_normalized| Some(hash_of(&parsed.as_ref()?.text(is_normalized).ok()?).0);
+                let plain = hash(false).unwrap_or_else(|| fingerprint(schema.kind, &schema.text));
+                encode(&[plain, hash(true).unwrap_or(plain)])
             }
-            Job::Convert(schema, format) => encode(&schema.parse()?.in_format(format)?),
+            Job::Fingerprint(kind, text) => encode(&fingerprint(*kind, text)),
+            Job::Convert(schema, format) => encode(&schema.convert(format)?),
             Job::Name(schema) => encode(&schema.parse()?.name()),
             Job::Compare(comparison) => encode(&comparison.run()?),
             Job::Compile(schema) => encode(&schema.parse().map(drop)),
         }
     }
+}
+
+fn fingerprint(kind: SchemaType, text: &InputText) -> [u8; 16] {
+    hash_of(&kind.without_layout(text.as_str())).0
 }
 
 fn encode(value: &impl Serialize) -> JobOutput {
@@ -134,7 +141,12 @@ impl Comparison {
                 }
                 Ok(())
             });
-            compared.map_err(|why| why.within(format_args!("{old_name} cannot be compared")))?;
+            compared.map_err(|why| match why {
+                Error::Invalid(why) => Error::Invalid(format!(
+                    "{old_name} cannot be compared: {why}. To register without a comparison, set the subject's compatibility to NONE"
+                )),
+                too_large => too_large,
+            })?;
             if objections.len() >= FINDINGS_MAX {
                 break;
             }
@@ -165,6 +177,50 @@ impl SchemaInput {
             &Vec::from_iter(imports),
             self.origin,
         )
+    }
+
+    fn print(&self, is_normalized: bool, hashes_normalized: bool) -> Result<PrintedSchema> {
+        let schema = self.parse()?;
+        let text = schema.text(is_normalized)?;
+        let hash = if hashes_normalized == is_normalized {
+            hash_of(&text)
+        } else {
+            hash_of(&schema.text(hashes_normalized)?)
+        };
+        Ok(PrintedSchema {
+            text,
+            hash: hash.0,
+            top_level_fields: schema.top_level_fields(),
+            read_back_error: None,
+        })
+    }
+
+    /// Does what later requests will do with the printed text. Printing can make a schema larger and deeper than the limits allow.
+    fn read_back(&self, printed: &str) -> Result<()> {
+        let stored = SchemaInput {
+            text: InputText::Sent(printed.into()),
+            origin: Origin::Stored,
+            ..self.clone()
+        };
+        let result = stored.parse().and_then(|it| it.in_format("serialized"));
+        result.map(drop).map_err(|why| {
+            let context = "the registry could not read its stored form again";
+            match why {
+                Error::Invalid(why) => Error::Invalid(format!("{context}: {why}")),
+                Error::TooLarge(why) => Error::TooLarge(format!("{context}: {why}")),
+            }
+        })
+    }
+
+    fn convert(&self, format: &str) -> Result<Option<String>> {
+        match self.parse() {
+            Ok(schema) => schema.in_format(format),
+            Err(why @ Error::Invalid(_)) if self.kind == SchemaType::Protobuf => {
+                let unlinked = Schema::serialized_unlinked(self.text.as_str());
+                unlinked.map(Some).map_err(|_| why)
+            }
+            Err(why) => Err(why),
+        }
     }
 }
 

@@ -54,8 +54,11 @@ impl JobResults {
     }
 
     pub(crate) fn insert(&mut self, key: JobKey, job: &Job, output: JobOutput) {
-        if let (Some(cache), Job::Print { .. } | Job::Convert(..), Ok(json)) =
-            (self.cache, job, &output)
+        if let (
+            Some(cache),
+            Job::Print { .. } | Job::Fingerprint(..) | Job::Convert(..),
+            Ok(json),
+        ) = (self.cache, job, &output)
         {
             cache.insert(key, json);
         }

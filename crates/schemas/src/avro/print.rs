@@ -1,5 +1,6 @@
 //! Prints a schema as Java's `Schema.toString` does, byte for byte.
 
+use std::collections::HashSet;
 use std::fmt::Write;
 
 use super::{Avro, Field, Kind, TypeId, split};
@@ -22,6 +23,9 @@ impl Avro {
             is_known: (0..self.types.len())
                 .map(|id| id < self.own_from && !is_resolved)
                 .collect(),
+            names: (self.types.iter())
+                .filter_map(|it| Some(split(&it.name.as_ref()?.full)))
+                .collect(),
             out: String::new(),
         };
         printer.any(self.root, "", 0)?;
@@ -34,6 +38,8 @@ struct Printer<'a> {
     form: Form,
     /// The named types that need no definition any more.
     is_known: Vec<bool>,
+    /// The namespace and the simple name of each named type.
+    names: HashSet<(&'a str, &'a str)>,
     out: String,
 }
 
@@ -46,7 +52,15 @@ impl Printer<'_> {
             .map_or((outer, ""), |name| split(&name.full));
         match (&it.kind, &it.name) {
             (_, Some(name)) if std::mem::replace(&mut self.is_known[id], true) => {
-                write_string(relative(&name.full, outer), &mut self.out);
+                // Java omits the dot, and would then read the name as that of the type in the enclosing namespace.
+                let is_shadowed = namespace.is_empty()
+                    && self.names.contains(&(outer, simple))
+                    && !outer.is_empty();
+                let dot = if is_shadowed { "." } else { "" };
+                write_string(
+                    &format!("{dot}{}", relative(&name.full, outer)),
+                    &mut self.out,
+                );
                 return Ok(());
             }
             (Kind::Union(branches), _) => {

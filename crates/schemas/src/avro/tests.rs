@@ -378,3 +378,11 @@ fn large_schemas_work() {
     assert!(wide.reasons(&wide).is_empty());
     assert!((4 << 20..16 << 20).contains(&wide.weight()));
 }
+
+#[test]
+fn a_type_without_a_namespace_is_not_printed_as_its_namesake() {
+    let schema = Avro.of("{'type':'record','name':'n.R','fields':[
+          {'name':'a','type':{'type':'fixed','name':'.R','size':1}},{'name':'b','type':'.R'}]}");
+    let printed = Avro.of(&schema.text(false).unwrap());
+    assert_eq!(printed.reasons(&schema), [""; 0]);
+}

@@ -6,6 +6,7 @@ use prost_reflect::prost::Message;
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
 use super::link::Linker;
+use super::standard::{self, DESCRIPTORS};
 use crate::{Origin, Result, invalid, short};
 
 pub(super) const ANY: &str = "google.protobuf.Any";
@@ -93,6 +94,78 @@ const FILES: [(&str, &str); 20] = [
     ("google/type/timeofday", "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }"),
 ];
 
+/// The features and options that files with editions import. Each row has a name, and the source after the import of `descriptor.proto`.
+const OPTION_FILES: [(&str, &str); 7] = [
+    (
+        "google/protobuf/cpp_file_options.proto",
+        "package pb.file; extend google.protobuf.FileOptions { optional CppFileOptions cpp = 990; }
+         message CppFileOptions { optional string namespace = 1; }",
+    ),
+    (
+        "google/protobuf/cpp_options.proto",
+        "package pb; import public 'google/protobuf/cpp_file_options.proto';",
+    ),
+    (
+        "google/protobuf/json_enumvalue_options.proto",
+        "package pb.enumvalue; extend google.protobuf.EnumValueOptions { optional JsonEnumValueOptions json = 998; }
+         message JsonEnumValueOptions { optional string string = 1; }",
+    ),
+    (
+        "google/protobuf/json_options.proto",
+        "package pb; import public 'google/protobuf/json_enumvalue_options.proto';",
+    ),
+    (
+        "google/protobuf/cpp_features.proto",
+        "package pb; extend google.protobuf.FeatureSet { optional CppFeatures cpp = 1000; }
+         message CppFeatures {
+           optional bool legacy_closed_enum = 1; optional StringType string_type = 2; optional bool enum_name_uses_string_view = 3;
+           enum StringType { STRING_TYPE_UNKNOWN = 0; VIEW = 1; CORD = 2; STRING = 3; }
+         }",
+    ),
+    (
+        "google/protobuf/java_features.proto",
+        "package pb; extend google.protobuf.FeatureSet { optional JavaFeatures java = 1001; }
+         message JavaFeatures {
+           optional bool legacy_closed_enum = 1; optional Utf8Validation utf8_validation = 2; optional bool large_enum = 3;
+           optional bool use_old_outer_classname_default = 4; optional NestInFileClassFeature.NestInFileClass nest_in_file_class = 5;
+           enum Utf8Validation { UTF8_VALIDATION_UNKNOWN = 0; DEFAULT = 1; VERIFY = 2; }
+           message NestInFileClassFeature { enum NestInFileClass { NEST_IN_FILE_CLASS_UNKNOWN = 0; NO = 1; YES = 2; LEGACY = 3; } }
+         }",
+    ),
+    (
+        "google/protobuf/go_features.proto",
+        "package pb; extend google.protobuf.FeatureSet { optional GoFeatures go = 1002; }
+         message GoFeatures {
+           optional bool legacy_unmarshal_json_enum = 1; optional APILevel api_level = 2; optional StripEnumPrefix strip_enum_prefix = 3;
+           optional OptimizeModeFeature.OptimizeMode optimize_mode = 4;
+           message OptimizeModeFeature { enum OptimizeMode { OPTIMIZE_MODE_UNSPECIFIED = 0; SPEED = 1; CODE_SIZE = 2; } }
+           enum APILevel { API_LEVEL_UNSPECIFIED = 0; API_OPEN = 1; API_HYBRID = 2; API_OPAQUE = 3; }
+           enum StripEnumPrefix {
+             STRIP_ENUM_PREFIX_UNSPECIFIED = 0; STRIP_ENUM_PREFIX_KEEP = 1; STRIP_ENUM_PREFIX_GENERATE_BOTH = 2;
+             STRIP_ENUM_PREFIX_STRIP = 3;
+           }
+         }",
+    ),
+];
+
+/// True if this import needs no reference.
+pub(super) fn exists(name: &str) -> bool {
+    is_standard(name) || source(name).is_some()
+}
+
+fn source(name: &str) -> Option<String> {
+    if let Some((_, content)) = OPTION_FILES.iter().find(|it| it.0 == name) {
+        return Some(format!("import '{DESCRIPTORS}'; {content}"));
+    }
+    // Older clients for Python have the decimal under this name.
+    let stem = name.replace("confluent/types/", "confluent/type/");
+    let (path, content) = FILES
+        .iter()
+        .find(|it| stem.strip_suffix(".proto") == Some(it.0))?;
+    let package = path.rsplit_once('/')?.0.replace('/', ".");
+    Some(format!("syntax = 'proto3'; package {package}; {content}"))
+}
+
 /// True for the files of Protobuf itself.
 pub(super) fn is_standard(name: &str) -> bool {
     DescriptorPool::global().get_file_by_name(name).is_some()
@@ -100,6 +173,13 @@ pub(super) fn is_standard(name: &str) -> bool {
 
 /// The type of the value in an `Any`. A built-in one needs no import for that.
 pub(super) fn type_by_url(pool: &DescriptorPool, url: &str) -> Option<MessageDescriptor> {
+    let name = url.rsplit_once('/')?.1;
+    pool.get_message_by_name(name)
+        .or_else(|| all().get_message_by_name(name))
+}
+
+/// The built-in files with types for records.
+pub(super) fn all() -> &'static DescriptorPool {
     static ALL: LazyLock<DescriptorPool> = LazyLock::new(|| {
         let mut linker = Linker::new(Origin::New);
         linker.pool = DescriptorPool::global();
@@ -108,9 +188,7 @@ pub(super) fn type_by_url(pool: &DescriptorPool, url: &str) -> Option<MessageDes
             .try_for_each(|it| linker.provide(&format!("{}.proto", it.0)));
         all.map_or_else(|_| DescriptorPool::global(), |()| linker.pool)
     });
-    let name = url.rsplit_once('/')?.1;
-    pool.get_message_by_name(name)
-        .or_else(|| ALL.get_message_by_name(name))
+    &ALL
 }
 
 impl Linker {
@@ -119,7 +197,7 @@ impl Linker {
         if self.pool.get_file_by_name(name).is_some() {
             return Ok(());
         }
-        if let Some(file) = DescriptorPool::global().get_file_by_name(name) {
+        if let Some(file) = standard::file(name) {
             file.dependencies()
                 .try_for_each(|it| self.provide(it.name()))?;
             self.standard_bytes += file.file_descriptor_proto().encoded_len() * LINKED_PER_BYTE;
@@ -128,26 +206,13 @@ impl Linker {
                 .add_file_descriptor_proto(file.file_descriptor_proto().clone())
                 .map_err(invalid);
         }
-        // Older clients for Python have the decimal under this name.
-        let stem = name.replace("confluent/types/", "confluent/type/");
-        let found = FILES
-            .iter()
-            .find(|it| stem.strip_suffix(".proto") == Some(it.0));
-        let (path, content) = found.ok_or_else(|| {
+        let source = source(name).ok_or_else(|| {
             invalid(format_args!(
                 "the import {} is not among the references",
                 short(name)
             ))
         })?;
-        let package = path
-            .rsplit_once('/')
-            .unwrap_or_default()
-            .0
-            .replace('/', ".");
-        self.add_import(
-            name,
-            &format!("syntax = 'proto3'; package {package}; {content}"),
-        )
+        self.add_import(name, &source)
     }
 }
 
@@ -156,6 +221,9 @@ fn all_files_link_together() {
     let mut linker = Linker::new(Origin::New);
     for (path, _) in FILES {
         assert_eq!(linker.provide(&format!("{path}.proto")), Ok(()));
+    }
+    for (name, _) in OPTION_FILES {
+        assert_eq!(linker.provide(name), Ok(()));
     }
     assert!(
         linker

@@ -214,6 +214,8 @@ fn encoding(kind: &Kind) -> Option<Encoding> {
 fn type_name(field: &FieldDescriptor) -> String {
     if field.is_map() {
         "a map".to_owned()
+    } else if field.is_group() {
+        format!("{:?} (delimited)", field.kind())
     } else {
         format!("{:?}", field.kind())
     }

@@ -1,16 +1,20 @@
-//! Turns a file's descriptor back into source. Clients in most languages have only the descriptor.
+//! Converts between a file's descriptor and its source. Clients in most languages have only the descriptor.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+use prost_reflect::prost::Message;
 use prost_reflect::prost_types::uninterpreted_option::NamePart;
 use prost_reflect::prost_types::{FileDescriptorProto, UninterpretedOption};
 use prost_reflect::text_format::FormatOptions;
-use prost_reflect::{
-    DescriptorPool, DynamicMessage, FileDescriptor, Kind, MessageDescriptor, ReflectMessage, Value,
-};
+use prost_reflect::{DescriptorPool, DynamicMessage, FileDescriptor, Kind, ReflectMessage, Value};
 
+use super::edition::Edition;
 use super::options::{self, Order};
+use super::parse::ParsedFile;
 use super::print;
+use super::standard::descriptor_type;
 use super::weigh::{MESSAGE_BYTES, Weight};
 use crate::limits::Budget;
 use crate::{Result, invalid};
@@ -23,20 +27,54 @@ pub(super) fn source(
 ) -> Result<(String, bool)> {
     const NEITHER: &str = "it is neither source nor a descriptor in base64";
     let damaged = |why| invalid(why).within(NEITHER);
-    let known = descriptor_in(pool);
+    let known = descriptor_type(pool);
     let mut weight = Weight::default();
     weight
         .add_message(Some(&known), &mut &*bytes, 0)
         .map_err(|why| why.within(NEITHER))?;
     budget.spend(weight.bytes / MESSAGE_BYTES / 2)?;
     let mut message = DynamicMessage::decode(known, bytes).map_err(damaged)?;
+    let edition = Edition::of_descriptor(&mut message)?;
     let has_unknown_options = unlink(&mut message, Order::Maps);
     let mut file: FileDescriptorProto = message.transcode_to().map_err(damaged)?;
     file.syntax = file
         .syntax
         .filter(|it| !it.is_empty())
         .or_else(|| Some("proto2".to_owned()));
-    Ok((print::file(&file, false)?, has_unknown_options))
+    let option_imports = edition.iter().flat_map(|it| &it.option_imports);
+    file.dependency.extend(option_imports.cloned());
+    let source = print::file(&ParsedFile { file, edition }, false)?;
+    Ok((source, has_unknown_options))
+}
+
+/// The descriptor in base64. `bytes` is the form of `written` that the linker got, with other imports and without an edition.
+/// Clients fail on an import that they cannot load, so the result has only those that `is_available`.
+pub(super) fn serialized(
+    written: &ParsedFile,
+    bytes: &[u8],
+    is_available: impl Fn(&str) -> bool,
+) -> Result<String> {
+    // Unlike a plain descriptor, a dynamic one keeps custom options.
+    let kind = descriptor_type(&DescriptorPool::new());
+    let mut file = DynamicMessage::decode(kind, bytes).map_err(invalid)?;
+    let public_indexes = BTreeSet::from_iter(&written.file.public_dependency);
+    let (mut names, mut public) = (Vec::new(), Vec::new());
+    for (at, name) in (0..).zip(&written.file.dependency) {
+        if is_available(name) && !written.is_option_import(name) {
+            let index = Value::I32(names.len() as i32);
+            public.extend(public_indexes.contains(&at).then_some(index));
+            names.push(Value::String(name.clone()));
+        }
+    }
+    file.set_field_by_name("dependency", Value::List(names));
+    file.set_field_by_name("public_dependency", Value::List(public));
+    file.clear_field_by_name("weak_dependency");
+    if let Some(edition) = &written.edition {
+        edition.write_to(&mut file);
+    } else if let Some(syntax) = &written.file.syntax {
+        file.set_field_by_name("syntax", Value::String(syntax.clone()));
+    }
+    Ok(BASE64_STANDARD.encode(file.encode_to_vec()))
 }
 
 /// `written`, with each option as a client's descriptor would have it. `None` if one of them cannot be printed so.
@@ -44,7 +82,7 @@ pub(super) fn with_linked_options(
     written: &FileDescriptorProto,
     linked: &FileDescriptor,
 ) -> Option<FileDescriptorProto> {
-    let kind = descriptor_in(linked.parent_pool());
+    let kind = descriptor_type(linked.parent_pool());
     let mut message = Weight::default()
         .decode(kind, &linked.encode_to_vec(), 0)
         .ok()?;
@@ -65,12 +103,6 @@ pub(super) fn with_linked_options(
     (is_whole && lists.is_empty()).then_some(file)
 }
 
-/// The type of a file's descriptor, with the options that `pool` defines.
-fn descriptor_in(pool: &DescriptorPool) -> MessageDescriptor {
-    pool.get_message_by_name("google.protobuf.FileDescriptorProto")
-        .unwrap_or_else(|| FileDescriptorProto::default().descriptor())
-}
-
 /// Puts all options back into the form in which they were written. Returns true if it has dropped unknown ones. The decoder has
 /// bounded the depth.
 fn unlink(message: &mut DynamicMessage, order: Order) -> bool {
@@ -78,7 +110,7 @@ fn unlink(message: &mut DynamicMessage, order: Order) -> bool {
     for (field, value) in message.fields_mut() {
         match value {
             Value::Message(options) if field.name() == "options" => {
-                has_dropped |= options.unknown_fields().next().is_some();
+                has_dropped |= has_unknown_fields(options);
                 *options = as_written(options, order);
             }
             Value::List(items) => {
@@ -90,6 +122,14 @@ fn unlink(message: &mut DynamicMessage, order: Order) -> bool {
         }
     }
     has_dropped
+}
+
+/// The value of an option can have extensions too, such as the features of a language.
+fn has_unknown_fields(message: &DynamicMessage) -> bool {
+    let values = (message.fields().map(|it| it.1)).chain(message.extensions().map(|it| it.1));
+    let values = values.flat_map(|it| it.as_list().unwrap_or(std::slice::from_ref(it)));
+    message.unknown_fields().next().is_some()
+        || values.filter_map(Value::as_message).any(has_unknown_fields)
 }
 
 fn as_written(options: &DynamicMessage, order: Order) -> DynamicMessage {

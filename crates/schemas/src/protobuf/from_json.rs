@@ -12,6 +12,7 @@ use prost_reflect::{
 };
 
 use super::builtin::{ANY, type_by_url};
+use super::features::has_presence;
 use super::own_forms::has_own_form;
 use super::weigh::{ITEM_BYTES, MESSAGE_BYTES, Weight};
 use crate::json::{Json, Object};
@@ -84,6 +85,13 @@ impl Reader<'_> {
             plain.push(format!("{}:{json}", Json::String(name.clone())));
         }
         let mut message = flat(kind, &format!("{{{}}}", plain.join(",")))?;
+        // The encoder does not know implicit presence in editions, and would write the zero values.
+        let zeros = message
+            .fields()
+            .filter(|(field, value)| !has_presence(field) && value.is_default_for_field(field));
+        for field in Vec::from_iter(zeros.map(|it| it.0)) {
+            message.clear_field(&field);
+        }
         for (field, value) in fields {
             if let Some(oneof) = field.containing_oneof()
                 && oneof.fields().any(|it| message.has_field(&it))

@@ -9,18 +9,13 @@ use prost_reflect::prost::Message;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto};
 
-use super::options::{self, written};
+use super::features::{self, Features};
 use super::own_forms::check_own_forms;
-use super::{Protobuf, descriptor, indexes};
-use crate::json::position;
+use super::parse::{self, ParsedFile};
+use super::standard::{self, DESCRIPTORS};
+use super::{Protobuf, builtin, descriptor, imports, options};
 use crate::limits::{Budget, PROTOBUF_STEPS_MAX, check_count, check_name_length};
 use crate::{Origin, Result, invalid};
-
-/// The number of the field `syntax` in a file's descriptor.
-const SYNTAX: i32 = 12;
-
-/// The file that defines descriptors and their options.
-const DESCRIPTORS: &str = "google/protobuf/descriptor.proto";
 
 /// The memory that a linked schema keeps: at least, and for each step of its reading.
 const POOL_BYTES: usize = 8 << 10;
@@ -34,6 +29,8 @@ pub(super) struct Linker {
     /// By file, its public imports.
     exports: HashMap<String, Vec<String>>,
     budget: Budget,
+    /// The origin of the schema's own file. Its imports are always stored.
+    origin: Origin,
     /// The memory for Protobuf's own files in the pool. They take no steps.
     pub standard_bytes: usize,
     /// The part of the steps' memory that the imports do not keep.
@@ -42,11 +39,13 @@ pub(super) struct Linker {
 
 /// A file as it was written, and its forms for the linker.
 struct Prepared {
-    written: FileDescriptorProto,
+    written: ParsedFile,
     /// With only the options that change its meaning.
     plain: FileDescriptorProto,
     /// With all options, if it has others.
     full: Option<FileDescriptorProto>,
+    /// `plain` with its features resolved, unless the linker understands the file's syntax.
+    lowered: Option<FileDescriptorProto>,
 }
 
 impl Linker {
@@ -57,6 +56,7 @@ impl Linker {
             pool: DescriptorPool::new(),
             exports: HashMap::new(),
             budget: Budget::new(steps, "reading the schema with its references"),
+            origin,
             standard_bytes: 0,
             dropped_bytes: 0,
         }
@@ -68,27 +68,28 @@ impl Linker {
         let file = match as_descriptor(text) {
             Some(bytes) => {
                 let source =
-                    descriptor::source(&bytes, &DescriptorPool::global(), &mut self.budget)?.0;
-                self.prepare(name, &source)?
+                    descriptor::source(&bytes, &DescriptorPool::new(), &mut self.budget)?.0;
+                self.prepare(name, &source, Origin::Stored)?
             }
-            None => self.prepare(name, text)?,
+            None => self.prepare(name, text, Origin::Stored)?,
         };
         let counted = (self.budget.used() - steps_before) * STEP_BYTES;
         let kept = file.plain.encoded_len() * BYTES_PER_LINKED_BYTE;
         // Built-in files that it imports are among those steps, and are small.
         self.dropped_bytes = (self.dropped_bytes + counted.saturating_sub(kept))
             .min(self.budget.used() * STEP_BYTES);
-        link(&mut self.pool, file.plain)
+        link(&mut self.pool, file.lowered.unwrap_or(file.plain))
     }
 
     /// Adds the schema's own file.
     pub(super) fn finish(mut self, name: &str, text: &str) -> Result<Protobuf> {
         let file = match as_descriptor(text) {
             Some(bytes) => self.prepare_descriptor(name, &bytes)?,
-            None => self.prepare(name, text)?,
+            None => self.prepare(name, text, self.origin)?,
         };
         // Registries accept options that no import defines, and they change no record. So they are only tried.
         let trial = file.full.map(|full| (full, self.pool.clone()));
+        let lowered = file.lowered.map(|lowered| (lowered, self.pool.clone()));
         link(&mut self.pool, file.plain)?;
         check_own_forms(&self.pool)?;
         let with_options = trial
@@ -96,20 +97,33 @@ impl Linker {
             .and_then(|(full, pool)| link_options(pool, full));
         let has_linked_options = with_options.is_some();
         let pool = with_options.unwrap_or(self.pool);
-        let linked = pool.get_file_by_name(name);
+        let own_file = |pool: &DescriptorPool| {
+            let file = pool.get_file_by_name(name);
+            file.ok_or_else(|| invalid("the file cannot be linked"))
+        };
+        let declared = own_file(&pool)?;
+        let (linked, pools) = match lowered {
+            Some((lowered, mut pool)) => {
+                link(&mut pool, lowered)?;
+                (own_file(&pool)?, 2)
+            }
+            None => (declared.clone(), 1),
+        };
+        let pool_bytes =
+            POOL_BYTES + self.budget.used() * STEP_BYTES - self.dropped_bytes + self.standard_bytes;
         Ok(Protobuf {
             written: file.written,
-            linked: linked.ok_or_else(|| invalid("the file cannot be linked"))?,
+            declared,
+            linked,
             has_linked_options,
-            weight: POOL_BYTES + self.budget.used() * STEP_BYTES - self.dropped_bytes
-                + self.standard_bytes,
+            weight: pools * pool_bytes,
         })
     }
 
     fn prepare_descriptor(&mut self, name: &str, bytes: &[u8]) -> Result<Prepared> {
         let (source, has_unknown_options) =
-            descriptor::source(bytes, &DescriptorPool::global(), &mut self.budget)?;
-        let file = self.prepare(name, &source)?;
+            descriptor::source(bytes, &DescriptorPool::new(), &mut self.budget)?;
+        let file = self.prepare(name, &source, self.origin)?;
         if !has_unknown_options {
             return Ok(file);
         }
@@ -120,44 +134,68 @@ impl Linker {
             return Ok(file);
         }
         let source = descriptor::source(bytes, &trial, &mut self.budget)?.0;
-        self.prepare(name, &source)
+        self.prepare(name, &source, self.origin)
     }
 
     /// Reads and checks a file, and adds the built-in files that it imports.
-    fn prepare(&mut self, name: &str, source: &str) -> Result<Prepared> {
+    fn prepare(&mut self, name: &str, source: &str, origin: Origin) -> Result<Prepared> {
         // About one step for each statement, and for each item of a list.
         let marks = source.bytes().filter(|it| b";{[<,".contains(it)).count();
         let steps = 1 + marks + source.len() / 64;
         self.budget.spend(steps)?;
-        let written = read(name, source)?;
-        self.check_types(written.package(), &written.message_type, &written.enum_type)?;
-        self.check_scope(
-            "the file",
-            written.package(),
-            written.dependency.len() + written.extension.len(),
-        )?;
-        for service in &written.service {
-            let scope = format!("{}.{}", written.package(), service.name());
-            self.check_scope(service.name(), &scope, service.method.len())?;
+        let mut written = parse::file(name, source, origin)?;
+        self.check_file(&written.file)?;
+        let mut full = self.with_all_imports(&written, origin)?;
+        if origin == Origin::Stored {
+            for import in imports::missing(&full, &self.pool) {
+                self.provide(&import)?;
+                full.dependency.push(import.clone());
+                written.file.dependency.push(import);
+            }
         }
-        let full = self.with_all_imports(&written)?;
+        let has_edition = written.edition.is_some();
+        let defaults = if has_edition {
+            // The linker needs the definitions of the features.
+            self.provide(DESCRIPTORS)?;
+            Some(Features::EDITIONS)
+        } else if origin == Origin::Stored && breaks_proto3_rules(&full) {
+            full.syntax = None;
+            Some(Features::PROTO3)
+        } else {
+            None
+        };
         let mut plain = full.clone();
-        let has_custom_options = options::remove_custom(&mut plain, &mut self.budget)?;
+        let has_custom_options = options::remove_custom(&mut plain, has_edition, &mut self.budget)?;
+        standard::check_copy(&self.pool, &plain)?;
+        let lowered = defaults.map(|defaults| {
+            let mut lowered = plain.clone();
+            features::lower(&mut lowered, defaults).map(|()| lowered)
+        });
         Ok(Prepared {
             written,
             plain,
             full: has_custom_options.then_some(full),
+            lowered: lowered.transpose()?,
         })
     }
 
     /// The linker misses chains of public imports, and takes exponential time for others. So it gets them as plain imports.
-    fn with_all_imports(&mut self, written: &FileDescriptorProto) -> Result<FileDescriptorProto> {
+    fn with_all_imports(
+        &mut self,
+        parsed: &ParsedFile,
+        origin: Origin,
+    ) -> Result<FileDescriptorProto> {
+        let written = &parsed.file;
+        // Serializers do not register option imports, and other registries have accepted imports without references.
+        let is_optional = |name: &str| origin == Origin::Stored || parsed.is_option_import(name);
         let (mut open, mut all) = (written.dependency.clone(), BTreeSet::new());
         open.reverse();
         let mut steps = 0;
         while let Some(import) = open.pop() {
             steps += 1;
-            if all.insert(import.clone()) {
+            let is_available =
+                self.pool.get_file_by_name(&import).is_some() || builtin::exists(&import);
+            if (is_available || !is_optional(&import)) && all.insert(import.clone()) {
                 self.provide(&import)?;
                 open.extend(self.exports.get(&import).into_iter().flatten().cloned());
             }
@@ -175,6 +213,17 @@ impl Linker {
             weak_dependency: Vec::new(),
             ..written.clone()
         })
+    }
+
+    fn check_file(&mut self, file: &FileDescriptorProto) -> Result<()> {
+        self.check_types(file.package(), &file.message_type, &file.enum_type)?;
+        let items = file.dependency.len() + file.extension.len();
+        self.check_scope("the file", file.package(), items)?;
+        for service in &file.service {
+            let scope = format!("{}.{}", file.package(), service.name());
+            self.check_scope(service.name(), &scope, service.method.len())?;
+        }
+        Ok(())
     }
 
     /// The parser has bounded the depth.
@@ -202,13 +251,6 @@ impl Linker {
                 it.field.len() + it.extension.len() + ranges,
             )?;
             self.budget.spend(it.field.len() * ranges / 256)?;
-            let builtin =
-                DescriptorPool::global().get_message_by_name(name.trim_start_matches('.'));
-            if builtin.is_some_and(|it| it.parent_file().name() == DESCRIPTORS) {
-                return Err(invalid(format_args!(
-                    "{name} is built in: import {DESCRIPTORS}, which needs no reference"
-                )));
-            }
             check_map_entry(it)?;
             self.check_types(&name, &it.nested_type, &it.enum_type)?;
         }
@@ -225,7 +267,7 @@ impl Linker {
 }
 
 /// Source has at least one character that base64 lacks.
-fn as_descriptor(text: &str) -> Option<Vec<u8>> {
+pub(super) fn as_descriptor(text: &str) -> Option<Vec<u8>> {
     BASE64_STANDARD.decode(text.trim()).ok()
 }
 
@@ -253,44 +295,32 @@ fn has_distinct_extensions(pool: &DescriptorPool) -> bool {
     })
 }
 
-fn read(name: &str, source: &str) -> Result<FileDescriptorProto> {
-    let mut file = protox_parse::parse(name, source).map_err(|why| match why.span() {
-        Some(span) if source[source.floor_char_boundary(span.start)..].starts_with("edition") => {
-            invalid("editions are not supported: use the syntax proto2 or proto3")
-        }
-        // The parser has the wrong message for this fault.
-        Some(span)
-            if why.to_string() == "invalid group name"
-                && source[source.floor_char_boundary(span.start)..].starts_with(['"', '\'']) =>
-        {
-            invalid(format_args!(
-                "{}: an import needs a relative path, without . or .. as a part",
-                position(source, span.start)
-            ))
-        }
-        Some(span) => invalid(format_args!("{}: {why}", position(source, span.start))),
-        None => invalid(why),
-    })?;
-    let places = file.source_code_info.take().unwrap_or_default().location;
-    if places.iter().any(|it| it.path == [SYNTAX]) {
-        file.syntax.get_or_insert_with(|| "proto2".to_owned());
+/// True for a proto3 file with an enum that does not begin with 0, or with field names that differ only in case and underscores.
+fn breaks_proto3_rules(file: &FileDescriptorProto) -> bool {
+    fn in_scope(messages: &[DescriptorProto], enums: &[EnumDescriptorProto]) -> bool {
+        let has_similar_fields = |message: &DescriptorProto| {
+            let mut names = BTreeSet::new();
+            let mut fields = message.field.iter();
+            !fields.all(|it| names.insert(it.name().replace('_', "").to_lowercase()))
+        };
+        let mut first_values = enums.iter().filter_map(|it| it.value.first());
+        first_values.any(|it| it.number() != 0)
+            || messages
+                .iter()
+                .any(|it| has_similar_fields(it) || in_scope(&it.nested_type, &it.enum_type))
     }
-    indexes::arrange(&mut file);
-    Ok(file)
+    file.syntax() == "proto3" && in_scope(&file.message_type, &file.enum_type)
 }
 
 /// Source that was printed from a descriptor spells the entries of its maps out.
 fn check_map_entry(message: &DescriptorProto) -> Result<()> {
-    let is_entry = written!(message)
-        .iter()
-        .any(|it| options::name(it) == "map_entry" && it.identifier_value() != "false");
     let is_valid = matches!(&message.field[..], [key, value]
         if (key.number(), value.number()) == (1, 2)
             && message.field.iter().all(|it| it.label() == Label::Optional && it.r#type() != Type::Group)
             && message.field.iter().all(|it| it.default_value.is_none())
             && key.type_name.is_none()
             && !matches!(key.r#type(), Type::Float | Type::Double | Type::Bytes));
-    if is_entry && !is_valid {
+    if options::is_map_entry(message) && !is_valid {
         let rule =
             "needs exactly a key with the number 1 and a value with the number 2, without defaults";
         return Err(invalid(format_args!(

@@ -1,4 +1,5 @@
-//! Protobuf. `protox-parse` reads the source, and `prost-reflect` links it and converts its messages. Editions are refused.
+//! Protobuf. `protox-parse` reads the source, and `prost-reflect` links it and converts its messages. Neither knows editions, so
+//! [`parse`] and [`features`] translate those to proto2.
 //!
 //! The printer works on the parser's descriptor, in which names and options are still as they were written. A descriptor from a
 //! client is printed and parsed again, so only that parser's output ever gets linked.
@@ -6,33 +7,40 @@
 mod builtin;
 mod compare;
 mod descriptor;
+mod edition;
+mod features;
 mod from_json;
+mod imports;
 mod indexes;
 mod link;
 mod normalize;
 mod options;
 mod own_forms;
+mod parse;
 mod print;
+mod standard;
 #[cfg(test)]
 mod tests;
 mod to_json;
+mod tokens;
 mod values;
 mod weigh;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
+use prost_reflect::FileDescriptor;
 use prost_reflect::prost::Message;
-use prost_reflect::prost_types::FileDescriptorProto;
-use prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage, Value};
 
 use self::link::Linker;
-use crate::{Import, Origin, Result, invalid, short};
+use self::parse::ParsedFile;
+use crate::{Import, Origin, Result, short};
 
 /// The name of the schema's own file. Confluent's clients expect it in a descriptor.
 const OWN_FILE: &str = "default";
 
 pub(crate) struct Protobuf {
-    written: FileDescriptorProto,
+    written: ParsedFile,
+    /// With full names and interpreted options, for the normalized text and the descriptor.
+    declared: FileDescriptor,
+    /// The same with its features resolved, for comparisons and records.
     linked: FileDescriptor,
     /// False if the file has no custom options, or the linker could not tell the meaning of all.
     has_linked_options: bool,
@@ -69,30 +77,38 @@ impl Protobuf {
         if !is_normalized {
             return print::file(&self.written, false);
         }
-        let linked = self.linked.file_descriptor_proto();
+        let ParsedFile { file, edition } = &self.written;
         // The linker's options have one form, however they were written.
         let resolved = self
             .has_linked_options
-            .then(|| descriptor::with_linked_options(&self.written, &self.linked));
-        let file = resolved.flatten().unwrap_or_else(|| self.written.clone());
-        print::file(&normalize::file(file, linked), true)
+            .then(|| descriptor::with_linked_options(file, &self.declared));
+        let file = resolved.flatten().unwrap_or_else(|| file.clone());
+        let normalized = ParsedFile {
+            file: normalize::file(file, self.declared.file_descriptor_proto()),
+            edition: edition.clone(),
+        };
+        print::file(&normalized, true)
     }
 
     pub(crate) fn serialized(&self) -> Result<String> {
-        // The linker got other imports. Unlike a plain descriptor, a dynamic one keeps custom options.
-        let kind = self.written.descriptor();
-        let mut file =
-            DynamicMessage::decode(kind, &*self.linked.encode_to_vec()).map_err(invalid)?;
-        let names = self.written.dependency.iter().cloned().map(Value::String);
-        let public = self
-            .written
-            .public_dependency
-            .iter()
-            .copied()
-            .map(Value::I32);
-        file.set_field_by_name("dependency", Value::List(names.collect()));
-        file.set_field_by_name("public_dependency", Value::List(public.collect()));
-        Ok(BASE64_STANDARD.encode(file.encode_to_vec()))
+        let pool = self.declared.parent_pool();
+        descriptor::serialized(&self.written, &self.declared.encode_to_vec(), |name| {
+            pool.get_file_by_name(name).is_some()
+        })
+    }
+
+    /// The descriptor of a stored file that does not link. Its type names and options are as they were written.
+    pub(crate) fn serialized_unlinked(text: &str) -> Result<String> {
+        if link::as_descriptor(text).is_some() {
+            return Ok(text.trim().to_owned());
+        }
+        let written = parse::file(OWN_FILE, text, Origin::Stored)?;
+        descriptor::serialized(&written, &written.file.encode_to_vec(), |_| true)
+    }
+
+    /// The tokens of any text, with one space between them.
+    pub(crate) fn without_layout(text: &str) -> String {
+        tokens::tokens(text).flat_map(|it| [it.text, " "]).collect()
     }
 
     pub(crate) fn name(&self) -> Option<String> {
@@ -100,7 +116,12 @@ impl Protobuf {
     }
 
     pub(crate) fn top_level_fields(&self) -> Vec<String> {
-        let fields = self.written.message_type.iter().flat_map(|it| &it.field);
+        let fields = self
+            .written
+            .file
+            .message_type
+            .iter()
+            .flat_map(|it| &it.field);
         fields.map(|it| it.name().to_owned()).collect()
     }
 }

@@ -7,6 +7,7 @@ use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FileDescriptorProto, UninterpretedOption,
 };
 
+use super::features;
 use crate::limits::{Budget, check_count, deeper};
 use crate::{Result, invalid, short};
 
@@ -26,17 +27,34 @@ pub(super) use written;
 macro_rules! visit {
     ($visit:ident, $all:expr) => {
         for it in $all {
-            it.options
-                .iter_mut()
-                .for_each(|it| $visit(&mut it.uninterpreted_option));
+            if let Some(options) = &mut it.options
+                && !$visit(&mut options.uninterpreted_option)
+            {
+                it.options = None;
+            }
         }
     };
 }
 
-type Visit<'a> = dyn FnMut(&mut Vec<UninterpretedOption>) + 'a;
+/// Returns false to remove all options of the element.
+type Visit<'a> = dyn FnMut(&mut Vec<UninterpretedOption>) -> bool + 'a;
 
 /// Calls `visit` for each list of options.
-pub(super) fn each_list(file: &mut FileDescriptorProto, visit: &mut Visit<'_>) {
+pub(super) fn each_list(
+    file: &mut FileDescriptorProto,
+    visit: &mut dyn FnMut(&mut Vec<UninterpretedOption>),
+) {
+    in_file(file, &mut |it| {
+        visit(it);
+        true
+    });
+}
+
+pub(super) fn remove_all(file: &mut FileDescriptorProto) {
+    in_file(file, &mut |_| false);
+}
+
+fn in_file(file: &mut FileDescriptorProto, visit: &mut Visit<'_>) {
     visit!(visit, [&mut *file]);
     visit!(visit, &mut file.extension);
     visit!(visit, &mut file.service);
@@ -63,9 +81,21 @@ fn in_types(
     }
 }
 
+/// True for the entry of a map, whether `map<K, V>` implies it or the source spells it out.
+pub(super) fn is_map_entry(message: &DescriptorProto) -> bool {
+    message.options.as_ref().is_some_and(|it| it.map_entry())
+        || written!(message)
+            .iter()
+            .any(|it| name(it) == "map_entry" && it.identifier_value() != "false")
+}
+
 /// Keeps only the options that change the meaning of a file. Returns true if there were others. Their depth is checked here,
 /// because the linker has no limit for it.
-pub(super) fn remove_custom(file: &mut FileDescriptorProto, budget: &mut Budget) -> Result<bool> {
+pub(super) fn remove_custom(
+    file: &mut FileDescriptorProto,
+    has_edition: bool,
+    budget: &mut Budget,
+) -> Result<bool> {
     const NEEDED: [&str; 4] = [
         "allow_alias",
         "map_entry",
@@ -77,9 +107,16 @@ pub(super) fn remove_custom(file: &mut FileDescriptorProto, budget: &mut Budget)
         if checked.is_ok() {
             checked = check(options, budget);
         }
+        if checked.is_ok() && has_edition && options.iter().any(|it| name(it) == "packed") {
+            checked = Err(invalid(
+                "editions have no option packed: use features.repeated_field_encoding",
+            ));
+        }
+        let features = (has_edition && checked.is_ok()).then(|| features::as_options(options));
         let before = options.len();
         options.retain(|it| NEEDED.contains(&&*name(it)));
         has_removed |= options.len() < before;
+        options.extend(features.into_iter().flatten());
     });
     checked.map(|()| has_removed)
 }
@@ -187,6 +224,16 @@ pub(super) fn value(option: &UninterpretedOption, order: Order) -> Result<String
     })
 }
 
+/// The names and values in the braces of an option, up to the first error.
+pub(super) fn members(aggregate: &str) -> Vec<(String, String)> {
+    let mut tokens = Tokens {
+        rest: aggregate,
+        order: Order::Written,
+    };
+    let members = std::iter::from_fn(|| tokens.member(0).ok());
+    members.map(|it| (it.0, it.1.concat())).collect()
+}
+
 pub(super) fn quoted(bytes: &[u8]) -> String {
     let mut out = String::from('"');
     for chunk in bytes.utf8_chunks() {
@@ -248,29 +295,35 @@ impl<'a> Tokens<'a> {
     fn message(&mut self, end: &str, depth: usize) -> Result<String> {
         let (mut lines, mut by_name) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         while !self.takes(end) {
-            let mut name = self.word()?.to_owned();
-            while name.starts_with('[') && !name.ends_with(']') {
-                name.push_str(self.word()?);
-            }
-            self.takes(":");
-            let (depth, is_list) = (deeper(depth + OPTION_LEVEL)?, self.takes("["));
-            let values = if is_list {
-                self.items(depth)?
-            } else {
-                vec![self.value(depth)?]
-            };
+            let (name, values, is_list) = self.member(depth)?;
             if self.order == Order::Normal {
                 by_name.entry(name).or_default().extend(values);
             } else {
                 lines.push(self.line(&name, values, is_list));
             }
-            let _ = self.takes(",") || self.takes(";");
         }
         for (name, values) in by_name.into_iter().filter(|it| !it.1.is_empty()) {
             let is_list = values.len() > 1;
             lines.push(self.line(&name, values, is_list));
         }
         Ok(in_lines('{', &lines, '}'))
+    }
+
+    /// Returns the name, the values, and whether they were written as a list.
+    fn member(&mut self, depth: usize) -> Result<(String, Vec<String>, bool)> {
+        let mut name = self.word()?.to_owned();
+        while name.starts_with('[') && !name.ends_with(']') {
+            name.push_str(self.word()?);
+        }
+        self.takes(":");
+        let (depth, is_list) = (deeper(depth + OPTION_LEVEL)?, self.takes("["));
+        let values = if is_list {
+            self.items(depth)?
+        } else {
+            vec![self.value(depth)?]
+        };
+        let _ = self.takes(",") || self.takes(";");
+        Ok((name, values, is_list))
     }
 
     fn line(&self, name: &str, mut values: Vec<String>, is_list: bool) -> String {

@@ -4,43 +4,49 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{
-    DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto,
-    ServiceDescriptorProto, UninterpretedOption,
+    DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, ServiceDescriptorProto,
+    UninterpretedOption,
 };
 
+use super::edition::{Edition, nested_name};
 use super::options::{self, Order, in_lines, quoted, written};
+use super::parse::ParsedFile;
 use crate::limits::SCHEMA_BYTES_MAX;
 use crate::{Error, Result};
 
 /// The highest number of a field.
 const NUMBER_MAX: i32 = (1 << 29) - 1;
 
-pub(super) fn file(file: &FileDescriptorProto, is_normalized: bool) -> Result<String> {
+pub(super) fn file(parsed: &ParsedFile, is_normalized: bool) -> Result<String> {
+    let file = &parsed.file;
     let mut printer = Printer {
         is_proto3: file.syntax() == "proto3",
+        edition: parsed.edition.as_ref(),
         is_normalized,
+        path: String::new(),
         depth: 0,
         out: String::new(),
     };
-    if let Some(syntax) = &file.syntax {
+    if let Some(edition) = &parsed.edition {
+        printer.line(&format!("edition = \"{}\";", edition.name))?;
+    } else if let Some(syntax) = &file.syntax {
         printer.line(&format!("syntax = {};", quoted(syntax.as_bytes())))?;
     }
     if let Some(package) = &file.package {
         printer.line(&format!("package {package};"))?;
     }
     let public = BTreeSet::from_iter(&file.public_dependency);
-    let mut imports = Vec::from_iter(
-        (0..)
-            .zip(&file.dependency)
-            .map(|(at, name)| (public.contains(&at), name)),
-    );
+    // The number is the place of this kind of import.
+    let kind = |at, name| match public.contains(&at) {
+        _ if parsed.is_option_import(name) => (2, "option "),
+        true => (1, "public "),
+        false => (0, ""),
+    };
+    let imports = (0..).zip(&file.dependency);
+    let mut imports = Vec::from_iter(imports.map(|(at, name)| (kind(at, name), name)));
     imports.sort_by_key(|it| (it.0, is_normalized.then_some(it.1)));
-    printer.section(imports, |printer, (is_public, name)| {
-        printer.line(&format!(
-            "import {}{};",
-            if is_public { "public " } else { "" },
-            quoted(name.as_bytes())
-        ))
+    printer.section(imports, |printer, ((_, keyword), name)| {
+        printer.line(&format!("import {keyword}{};", quoted(name.as_bytes())))
     })?;
     printer.options(written!(file))?;
     let scope = Scope::of(&file.message_type, &file.extension);
@@ -82,14 +88,17 @@ impl<'a> Scope<'a> {
     }
 }
 
-struct Printer {
+struct Printer<'a> {
     is_proto3: bool,
+    edition: Option<&'a Edition>,
     is_normalized: bool,
+    /// The name of the current message or enum, without the package.
+    path: String,
     depth: usize,
     out: String,
 }
 
-impl Printer {
+impl Printer<'_> {
     fn line(&mut self, text: &str) -> Result<()> {
         for line in text.split('\n') {
             self.out
@@ -107,7 +116,7 @@ impl Printer {
     fn section<T>(
         &mut self,
         items: impl IntoIterator<Item = T>,
-        mut print: impl FnMut(&mut Printer, T) -> Result<()>,
+        mut print: impl FnMut(&mut Self, T) -> Result<()>,
     ) -> Result<()> {
         for (at, item) in items.into_iter().enumerate() {
             if at == 0 && !self.out.is_empty() && !self.out.ends_with("{\n") {
@@ -118,11 +127,7 @@ impl Printer {
         Ok(())
     }
 
-    fn block(
-        &mut self,
-        head: &str,
-        body: &mut dyn FnMut(&mut Printer) -> Result<()>,
-    ) -> Result<()> {
+    fn block(&mut self, head: &str, body: &mut dyn FnMut(&mut Self) -> Result<()>) -> Result<()> {
         self.line(&format!("{head} {{"))?;
         let begin = self.out.len();
         self.depth += 1;
@@ -167,15 +172,31 @@ impl Printer {
         self.section(
             messages.map(Ok).chain(enums.iter().map(Err)),
             |printer, it| match it {
-                Ok(message) => printer
-                    .block(&format!("message {}", message.name()), &mut |printer| {
-                        printer.members(message)
-                    }),
-                Err(choice) => printer.block(&format!("enum {}", choice.name()), &mut |printer| {
+                Ok(message) => printer.definition("message", message.name(), &mut |printer| {
+                    printer.members(message)
+                }),
+                Err(choice) => printer.definition("enum", choice.name(), &mut |printer| {
                     printer.constants(choice)
                 }),
             },
         )
+    }
+
+    fn definition(
+        &mut self,
+        keyword: &str,
+        name: &str,
+        body: &mut dyn FnMut(&mut Self) -> Result<()>,
+    ) -> Result<()> {
+        let path = nested_name(&self.path, name);
+        let head = match self.edition.and_then(|it| it.visibility.get(&path)) {
+            Some(visibility) => format!("{} {keyword} {name}", visibility.keyword()),
+            None => format!("{keyword} {name}"),
+        };
+        let outer = std::mem::replace(&mut self.path, path);
+        self.block(&head, body)?;
+        self.path = outer;
+        Ok(())
     }
 
     fn members(&mut self, message: &DescriptorProto) -> Result<()> {
@@ -226,7 +247,10 @@ impl Printer {
     }
 
     fn reserved(&mut self, ranges: Vec<String>, names: &[String]) -> Result<()> {
-        let names = Vec::from_iter(names.iter().map(|it| quoted(it.as_bytes())));
+        let names = Vec::from_iter(names.iter().map(|it| match self.edition {
+            Some(_) => it.clone(),
+            None => quoted(it.as_bytes()),
+        }));
         let per_line = if self.is_normalized { 1 } else { usize::MAX };
         let lines = ranges.chunks(per_line).chain(names.chunks(per_line));
         self.section(lines, |printer, items| {
@@ -237,6 +261,7 @@ impl Printer {
     fn field(&mut self, field: &FieldDescriptorProto, scope: &Scope<'_>) -> Result<()> {
         let label = match field.label() {
             Label::Repeated => "repeated ",
+            _ if self.edition.is_some() => "",
             Label::Required => "required ",
             Label::Optional
                 if field.proto3_optional() || !(self.is_proto3 || field.oneof_index.is_some()) =>

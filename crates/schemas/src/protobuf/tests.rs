@@ -1,3 +1,5 @@
+mod dialects;
+
 use crate::SchemaType::Protobuf;
 use crate::Style::{Readable, Standard};
 use crate::json::Json;
@@ -125,7 +127,7 @@ fn invalid_schemas_are_refused() {
     };
     Protobuf.refuses(&[
         ("message M {\n  int32 }", "line 2, column 9"),
-        ("edition = '2023';", "editions are not supported"),
+        ("edition = '2022';", "the edition 2022 is not supported"),
         ("; // nothing", "the schema is empty"),
         ("AAAA", "neither source nor a descriptor"),
         ("import '/etc/passwd';", "an import needs a relative path"),
@@ -145,7 +147,7 @@ fn invalid_schemas_are_refused() {
             "X has the option map_entry",
         ),
         (
-            "package google.protobuf; message FieldOptions {}",
+            "package google.protobuf; message FieldOptions { repeated bool packed = 2; }",
             "is built in",
         ),
     ]);

@@ -11,6 +11,7 @@ use prost_reflect::{
 };
 
 use super::builtin::{ANY, type_by_url};
+use super::features::has_presence;
 use super::own_forms::has_own_form;
 use super::weigh::Weight;
 use crate::limits::{beyond_room, deeper};
@@ -69,7 +70,7 @@ impl Writer {
         let kind = message.descriptor();
         self.weight.add(kind.fields().len())?;
         for field in kind.fields() {
-            if !field.supports_presence() || message.has_field(&field) {
+            if !has_presence(&field) || message.has_field(&field) {
                 self.key(if self.is_readable {
                     field.name()
                 } else {

@@ -25,7 +25,7 @@ impl Protobuf {
 
     fn read(&self, framed: &Framed<'_>, weight: &mut Weight) -> Result<DynamicMessage> {
         let (indexes, bytes) = framed.message()?;
-        let found = indexes::name_at(&self.written, &indexes)
+        let found = indexes::name_at(&self.written.file, &indexes)
             .and_then(|name| self.linked.parent_pool().get_message_by_name(&name))
             .ok_or_else(|| invalid("its indexes name no message of the schema"))?;
         weight.decode(found, bytes, 0)
