@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 
+use crate::access::Access;
 use crate::node::services::{Delivery, RegistryLink, Submission, Validated, Verdicts};
 use crate::shard::calls::oneshot::{Receiver, Sender, oneshot};
 
@@ -34,10 +35,16 @@ impl Validation {
     }
 
     /// `number` must be new. The check goes on if the receiver is dropped.
-    pub(super) fn submit(&self, number: u64, submission: Submission) -> Receiver<Verdicts> {
+    pub(super) fn submit(
+        &self,
+        number: u64,
+        producer: Access,
+        submission: Submission,
+    ) -> Receiver<Verdicts> {
         let ((sender, receiver), inbox) = (oneshot(), self.link.inbox.clone());
         self.waiting.borrow_mut().insert(number, sender);
-        self.link.validator.clone().submit(
+        self.link.validator.clone().submit_as(
+            producer,
             submission,
             Box::new(move |verdicts| inbox.put(Delivery::Verdicts(number, verdicts))),
         );

@@ -1,7 +1,10 @@
 //! The HTTP proxy.
 
+mod browsers;
+mod certificates;
 mod consumers;
 mod groups;
+mod isolation;
 mod logins;
 mod memory;
 mod records;

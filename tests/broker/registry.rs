@@ -4,5 +4,6 @@ mod inherited;
 mod limits;
 mod protection;
 mod sandbox;
+mod subjects;
 mod topic;
 mod validation;

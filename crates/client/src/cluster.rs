@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use ringlog_http::route::Route;
+use ringlog_http::route::{ProxyRoute, Route};
 
 use crate::leaders::{self, Topic, unknown_topic};
 use crate::limits::CORE_NODE_ID_STEP;
@@ -58,15 +58,31 @@ struct Dialer {
     client_id: &'static str,
     timeout: Duration,
     security: PeerSecurity,
+    /// The user as whom every connection acts, instead of the owner of its certificate.
+    impersonated: Option<String>,
 }
 
 impl Dialer {
+    /// All connections begin here, so that none keeps the permissions of an impersonating certificate.
+    fn connect(
+        &self,
+        address: &str,
+        limit: Duration,
+        security: &PeerSecurity,
+    ) -> Result<Client, ClientError> {
+        let client = Client::connect(address, self.client_id, limit, security)?;
+        match &self.impersonated {
+            Some(user) => client.impersonating(user),
+            None => Ok(client),
+        }
+    }
+
     fn dial(&self, address: &str, is_hasty: bool) -> Result<Client, ClientError> {
         let limit = match is_hasty {
             true => (self.timeout / HASTE).max(CONNECT_LIMIT_MIN),
             false => self.timeout,
         };
-        let mut client = Client::connect(address, self.client_id, limit, &self.security)?;
+        let mut client = self.connect(address, limit, &self.security)?;
         client.set_timeout(self.timeout);
         Ok(client)
     }
@@ -104,6 +120,7 @@ impl Cluster {
             client_id: CLIENT_ID,
             timeout,
             security,
+            impersonated: None,
         };
         let servers = Vec::from_iter(servers.split(',').map(|it| it.trim().to_owned()));
         let first = dialer.dial_any(&servers)?;
@@ -123,11 +140,37 @@ impl Cluster {
         client_id: &'static str,
         timeout: Duration,
     ) -> Result<Cluster, ClientError> {
-        let address = route.address.to_string();
-        let first = Client::connect(&address, client_id, timeout, &route.security)?;
-        let nodes = route.nodes.clone();
-        let mut cluster = Cluster::around(first, nodes, client_id, timeout, route.remote.clone())?;
-        cluster.first_security = Some(route.security.clone());
+        let (route, impersonated) = (route.clone(), None);
+        Cluster::via_proxy(
+            ProxyRoute {
+                route,
+                impersonated,
+            },
+            client_id,
+            timeout,
+        )
+    }
+
+    /// The same for a caller whom the connections may have to impersonate.
+    #[doc(hidden)]
+    pub fn via_proxy(
+        ProxyRoute {
+            route,
+            impersonated,
+        }: ProxyRoute,
+        client_id: &'static str,
+        timeout: Duration,
+    ) -> Result<Cluster, ClientError> {
+        let dialer = Dialer {
+            client_id,
+            timeout,
+            security: route.remote,
+            impersonated,
+        };
+        let first = dialer.connect(&route.address.to_string(), timeout, &route.security)?;
+        let mut cluster = Cluster::new(first, route.nodes, dialer, Vec::new());
+        cluster.first_security = Some(route.security);
+        cluster.describe(Some(&[]))?;
         Ok(cluster)
     }
 
@@ -143,6 +186,7 @@ impl Cluster {
             client_id,
             timeout,
             security,
+            impersonated: None,
         };
         let mut cluster = Cluster::new(first, first_nodes, dialer, Vec::new());
         cluster.describe(Some(&[]))?;
@@ -200,7 +244,7 @@ impl Cluster {
         });
         let (passed, other) = passed.unzip();
         let security = self.first_security.as_ref().unwrap_or(&dialer.security);
-        let again = || Client::connect(address, dialer.client_id, CONNECT_LIMIT_MIN, security).ok();
+        let again = || dialer.connect(address, CONNECT_LIMIT_MIN, security).ok();
         if let Some(next) = other.or_else(again) {
             self.first = next;
             self.first.set_timeout(self.dialer.timeout);
@@ -270,12 +314,7 @@ impl Cluster {
     /// A connection to an address that may well be closed to this client.
     pub fn try_briefly(&self, address: &str) -> Result<Client, ClientError> {
         let dialer = &self.dialer;
-        Client::connect(
-            address,
-            dialer.client_id,
-            CONNECT_LIMIT_MIN,
-            &dialer.security,
-        )
+        dialer.connect(address, CONNECT_LIMIT_MIN, &dialer.security)
     }
 
     pub fn node(&mut self, id: i32) -> Result<&mut Client, ClientError> {

@@ -15,7 +15,9 @@ use crate::io::listener::RawConnection;
 use crate::io::socket::Socket;
 use crate::io::tls::Channel;
 use crate::metadata::config::PeerSecurity;
-use crate::protocol::{ApiKey, Message};
+use crate::protocol::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
+use crate::protocol::{ApiKey, ErrorCode, Message};
+use crate::sasl::impersonation;
 use blocking::{Connection, Patience, Stream, host_of};
 pub use readings::in_both_readings;
 use session::{Fault, Session};
@@ -90,6 +92,22 @@ impl Client {
         let prepared = client.connection.prepare(patience);
         prepared.map_err(|fault| client.failed(fault))?;
         Ok(client)
+    }
+
+    /// Gives up the permissions of this connection's certificate for those of a user.
+    pub(crate) fn impersonating(mut self, user: &str) -> Result<Client, ClientError> {
+        let message = impersonation::message(user);
+        let answer = self.send(&SaslAuthenticateRequest {
+            auth_bytes: &message,
+        })?;
+        let response: SaslAuthenticateResponse<'_> = answer.read()?;
+        let why = match ErrorCode::from_code(response.error_code) {
+            Some(ErrorCode::None) => return Ok(self),
+            Some(ErrorCode::IllegalSaslState) => "it is a Kafka broker, or an older Ringlog broker",
+            _ => response.error_message.unwrap_or("it gives no reason"),
+        };
+        let what = format!("acting as User:{user} at {}", self.address);
+        Err(ClientError::refused(what, why))
     }
 
     /// The address of the broker.

@@ -8,7 +8,7 @@
 //! | the nodes of a cluster, and the connections to them | [`Cluster`], [`pool`] |
 //! | how a request finds its leader or coordinator | [`leaders`], [`routes`] |
 //! | which errors are retried, and for how long | [`retry`] |
-//! | reading and writing records | [`fetch`], [`offsets`], [`writer`], [`records`] |
+//! | reading and writing records | [`fetch`], [`aborted`], [`offsets`], [`writer`], [`records`] |
 //! | creating, growing and deleting topics | [`topics`] |
 //! | groups, settings, sizes, health and dead-letter records | [`admin`] |
 //! | sums of which a part is unknown | [`total`] |
@@ -19,6 +19,7 @@
 #![doc(hidden)]
 #![forbid(unsafe_code)]
 
+pub mod aborted;
 pub mod admin;
 mod cluster;
 pub mod compat;

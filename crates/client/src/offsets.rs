@@ -19,11 +19,17 @@ impl Cluster {
         topics: impl IntoIterator<Item = &'t Topic>,
         timestamp: i64,
     ) -> Result<Offsets, ClientError> {
-        self.list_offsets(
-            &Vec::from_iter(topics),
-            (timestamp, Isolation::Uncommitted),
-            None,
-        )
+        self.readable_offsets(topics, timestamp, Isolation::Uncommitted)
+    }
+
+    /// The same for a reader with this isolation.
+    pub fn readable_offsets<'t>(
+        &mut self,
+        topics: impl IntoIterator<Item = &'t Topic>,
+        timestamp: i64,
+        isolation: Isolation,
+    ) -> Result<Offsets, ClientError> {
+        self.list_offsets(&Vec::from_iter(topics), (timestamp, isolation), None)
     }
 
     /// The ends of a topic's partitions for a reader with this isolation.

@@ -8,6 +8,7 @@ use crate::sasl::Mechanism;
 use crate::topic_name;
 
 const ADVERTISED_URL: &str = "ringlog.proxy.advertised.url";
+const PRINCIPALS: &str = "ringlog.proxy.principals";
 
 /// The addresses of a service, and its protection.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -129,7 +130,42 @@ impl BrokerConfig {
         Some(self.text(ADVERTISED_URL).trim_end_matches('/')).filter(|it| !it.is_empty())
     }
 
+    #[doc(hidden)]
+    pub fn proxy_reads_committed(&self) -> bool {
+        self.text("ringlog.proxy.consumer.isolation.level") == "read_committed"
+    }
+
+    /// The principals that may impersonate other users.
+    #[doc(hidden)]
+    pub fn proxy_principals(&self) -> impl Iterator<Item = &str> {
+        let names = self.text(PRINCIPALS).split(';').map(str::trim);
+        names.filter(|it| !it.is_empty())
+    }
+
+    /// The origins of the web pages that may use a service. `*` stands for all.
+    #[doc(hidden)]
+    pub fn cors_origins(&self, service: &str) -> impl Iterator<Item = &str> + use<'_> {
+        let origins = self
+            .values
+            .items(&format!("ringlog.{service}.cors.origins"));
+        origins.iter().map(|it| as_browsers_send(it))
+    }
+
     pub(super) fn check_services(&self) -> Result<(), String> {
+        for service in ["registry", "proxy"] {
+            if let Some(wrong) = self.cors_origins(service).find(|it| !is_origin(it)) {
+                return Err(format!(
+                    "ringlog.{service}.cors.origins has {wrong}: write SCHEME://HOST or SCHEME://HOST:PORT without a path or a wildcard, or only *"
+                ));
+            }
+        }
+        let is_wrong =
+            |it: &&str| !it.starts_with("User:") || it.replace(' ', "").contains(",User:");
+        if let Some(wrong) = self.proxy_principals().find(is_wrong) {
+            return Err(format!(
+                "{PRINCIPALS} has {wrong}: write User:NAME, and separate users with a semicolon"
+            ));
+        }
         if let Some(url) = self
             .proxy_advertised_url()
             .filter(|it| !it.starts_with("http://") && !it.starts_with("https://"))
@@ -154,6 +190,28 @@ impl BrokerConfig {
         }
         Ok(())
     }
+}
+
+/// A browser sends an origin without a final slash, and without the default port of its scheme.
+fn as_browsers_send(origin: &str) -> &str {
+    let origin = origin.strip_suffix('/').unwrap_or(origin);
+    let without = |scheme, port| {
+        origin
+            .strip_suffix(port)
+            .filter(|it| it.starts_with(scheme))
+    };
+    let short = without("http://", ":80").or(without("https://", ":443"));
+    short.unwrap_or(origin)
+}
+
+/// `null` is not accepted, because every page can send that origin from a sandboxed frame.
+fn is_origin(text: &str) -> bool {
+    let is_part = |part: &str| {
+        let is_legal = |it: u8| it.is_ascii_alphanumeric() || b".-_+:[]".contains(&it);
+        !part.is_empty() && part.bytes().all(is_legal)
+    };
+    let parts = text.split_once("://");
+    text == "*" || parts.is_some_and(|(scheme, host)| is_part(scheme) && is_part(host))
 }
 
 fn needs_certificates(security: &ListenerSecurity) -> bool {
@@ -197,6 +255,17 @@ fn a_service_has_the_strictest_listener_unless_one_is_named() {
             "write http://HOST:PORT",
         ),
         (&[https], "has no certificate"),
+        (&[("ringlog.proxy.cors.origins", "*,null")], "has null"),
+        (
+            &[("ringlog.proxy.cors.origins", "https://*.a.org")],
+            "wildcard",
+        ),
+        (
+            &[("ringlog.registry.cors.origins", "https://a.org/b")],
+            "without a path",
+        ),
+        (&[(PRINCIPALS, "CN=a")], "write User:NAME"),
+        (&[(PRINCIPALS, "User:a, User:b")], "semicolon"),
         (&[http, (named, "OTHER")], "not one of listeners"),
         (
             &[http, ("ssl.client.auth", "required")],

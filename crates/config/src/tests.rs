@@ -83,6 +83,11 @@ fn wrong_topic_settings_are_refused_in_kafkas_words() {
     }
     check(&[("foo", "1")], "Unknown topic config name: foo");
     check(
+        &[("redpanda.key.schema.id.validation", "true")],
+        "Unknown topic config name: redpanda.key.schema.id.validation. Set it on the topic's subject instead: \
+         ringlog schema set TOPIC-key validation=id",
+    );
+    check(
         &[("message.downconversion.enable", "true")],
         "Unknown topic config name: message.downconversion.enable",
     );

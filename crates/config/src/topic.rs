@@ -117,9 +117,26 @@ fn check_names(overrides: &BTreeMap<String, String>) -> Result<(), InvalidValue>
         .keys()
         .find(|name| topic_config_def(name).is_none())
     {
-        Some(name) => Err(InvalidValue(format!("Unknown topic config name: {name}"))),
+        Some(name) => Err(InvalidValue(format!(
+            "Unknown topic config name: {name}{}",
+            validation_hint(name)
+        ))),
         None => Ok(()),
     }
+}
+
+/// Confluent Server and Redpanda configure schema validation with topic settings. In Ringlog, it belongs to the topic's subjects.
+fn validation_hint(name: &str) -> String {
+    let setting = match name.split('.').collect::<Vec<_>>()[..] {
+        [_, part @ ("key" | "value"), "subject", "name", "strategy"] => {
+            format!("TOPIC-{part} {name}=STRATEGY")
+        }
+        [_, part @ ("key" | "value"), "schema", .., "validation"] => {
+            format!("TOPIC-{part} validation=id")
+        }
+        _ => return String::new(),
+    };
+    format!(". Set it on the topic's subject instead: ringlog schema set {setting}")
 }
 
 /// Checks the rules for several settings together (`LogConfig.validateTopicLogConfigValues`).

@@ -17,8 +17,13 @@ pub(super) const NAME_BYTES_MAX: usize = 200;
 /// The letters in which a typo differs from a name.
 pub(super) const SLIP_LETTERS_MAX: usize = 3;
 
-/// Lines that people copy from the file of another schema registry.
-const OF_REGISTRIES: [(&str, &str); 3] = [
+/// Lines that people copy from the file of another schema registry or HTTP proxy.
+const OF_REGISTRIES: [(&str, &str); 5] = [
+    ("access.control.allow.origin", "ringlog.proxy.cors.origins"),
+    (
+        "consumer.isolation.level",
+        "ringlog.proxy.consumer.isolation.level",
+    ),
     ("kafkastore.topic", "ringlog.registry.topic"),
     (
         "schema.compatibility.level",

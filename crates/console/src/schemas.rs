@@ -41,6 +41,8 @@ pub(super) struct Seeker {
 /// The schemas that one visitor may see, for one request.
 pub(super) struct Source {
     origin: Origin,
+    /// True if the broker has an authorizer, so that the tenant of a context must not decide how other users' records are shown.
+    has_acls: bool,
     /// The reason why schemas may be missing.
     pub gap: Option<String>,
 }
@@ -77,16 +79,18 @@ impl Seeker {
     /// Brings the source up to date. It blocks, so it is for the thread of a worker.
     pub(super) fn open(&self, cluster: &mut Cluster) -> Outcome<Source> {
         let settings = self.caller.image.settings();
+        let has_acls = settings.authorizer.is_some();
         let registry = self.console.pages.surveyor.service::<Registry>();
         if let Some(registry) = registry.filter(|_| admits_visitors(settings)) {
             let caught_up = Handle::current().block_on(registry.catch_up());
             return Ok(Source {
                 origin: Origin::Registry(registry, Box::new(rights_of(&self.caller))),
+                has_acls,
                 gap: caught_up.err().map(|it| it.message + "."),
             });
         }
         let name = settings.registry().topic;
-        let gap = match self.console.replayed.read(cluster, &name) {
+        let gap = match self.console.replayed.read(cluster, &name, has_acls) {
             Ok(source) => return Ok(source),
             Err(ClientError::Unknown { .. }) => None,
             Err(ClientError::Refused { why, .. } | ClientError::Invalid(why)) => {
@@ -99,6 +103,7 @@ impl Seeker {
         };
         Ok(Source {
             origin: Origin::Nothing,
+            has_acls,
             gap,
         })
     }
@@ -144,7 +149,8 @@ impl Source {
         }
     }
 
-    /// The versions that records of a topic name. Each context has its own ids, so the topic's own subjects come first.
+    /// The versions that records of a topic name. Each context has its own ids, so the topic's own subjects come first. With
+    /// ACLs, the whole default context comes before its subjects in other contexts.
     pub(super) fn find(
         &self,
         topic: &str,
@@ -160,9 +166,14 @@ impl Source {
                     }
                 }
             }
+            let is_trusted = |it: &String| !self.has_acls || names::split(it).0 == DEFAULT_CONTEXT;
+            let (trusted, others) = own.split_at(own.partition_point(is_trusted));
             for name in wanted {
                 if all.len() < CONSOLE_SCHEMAS_MAX {
-                    all.extend(catalog.find(&own, *name).map(|found| (*name, found)));
+                    let found = catalog
+                        .find(trusted, *name)
+                        .or_else(|| catalog.find(others, *name));
+                    all.extend(found.map(|found| (*name, found)));
                 }
             }
             all
@@ -172,7 +183,10 @@ impl Source {
     pub(super) fn parsed(&self, found: &Found) -> Option<Arc<Schema>> {
         let (subject, content) = (&found.subject, &found.version.content);
         match &self.origin {
-            Origin::Registry(registry, _) => registry.parsed(subject, content).ok(),
+            Origin::Registry(registry, rights) => {
+                let is_visible = registry.shows_references(rights, subject, content);
+                is_visible.then(|| registry.parsed(subject, content).ok())?
+            }
             Origin::Topic(replay) => {
                 let gather = || Sources::gather(&lock(&replay.progress).state, subject, content);
                 replay.parsed.get(content, gather).ok()
@@ -251,7 +265,12 @@ impl Kept {
         }
     }
 
-    fn read(&self, cluster: &mut Cluster, name: &str) -> Result<Source, ClientError> {
+    fn read(
+        &self,
+        cluster: &mut Cluster,
+        name: &str,
+        has_acls: bool,
+    ) -> Result<Source, ClientError> {
         let topic = cluster.topic(name)?;
         let replay = {
             let mut kept = lock(&self.0);
@@ -261,6 +280,7 @@ impl Kept {
         let gap = lock(&replay.progress).advance(cluster, &topic)?;
         Ok(Source {
             origin: Origin::Topic(replay),
+            has_acls,
             gap,
         })
     }
@@ -378,6 +398,41 @@ fn a_weaker_admin_port_does_not_open_the_registry() {
             admits_visitors(&settings.unwrap().0),
             expected,
             "{admin} {registry}"
+        );
+    }
+}
+
+#[test]
+fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
+    use crate::base::TimestampMs;
+    use crate::protocol::records::BatchBuilder;
+    use serde_json::json;
+    let mut batch = BatchBuilder::new();
+    for (subject, version, id) in [
+        ("Payment", 1, 1),
+        (":.a:t-value", 1, 1),
+        (":.a:t-value", 2, 2),
+    ] {
+        let key = json!({"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1});
+        let schema = json!({"type": "fixed", "name": "F", "size": id}).to_string();
+        let value = json!({"subject": subject, "version": version, "id": id, "schema": schema, "deleted": false});
+        let [key, value] = [key, value].map(|it| it.to_string().into_bytes());
+        batch.push(TimestampMs(0), Some(&key), Some(&value), &[]);
+    }
+    let (replay, bytes) = (Arc::<Replay>::default(), batch.build().unwrap());
+    lock(&replay.progress)
+        .apply(&BatchView::first(&bytes).unwrap())
+        .unwrap();
+    for (has_acls, first) in [(true, "Payment"), (false, ":.a:t-value")] {
+        let source = Source {
+            origin: Origin::Topic(replay.clone()),
+            has_acls,
+            gap: None,
+        };
+        let found = source.find("t", &[1, 2].map(SchemaName::Id).into());
+        assert_eq!(
+            Vec::from_iter(found.iter().map(|it| &*it.1.subject)),
+            [first, ":.a:t-value"]
         );
     }
 }

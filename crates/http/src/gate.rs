@@ -190,7 +190,7 @@ impl Gate {
         Some(lock(&certificate.config).clone())
     }
 
-    fn image(&self) -> Arc<ClusterImage> {
+    pub(crate) fn image(&self) -> Arc<ClusterImage> {
         self.image.borrow().clone()
     }
 

@@ -19,6 +19,15 @@ pub struct Route {
     pub remote: PeerSecurity,
 }
 
+/// A route that can also serve a caller who has only a certificate.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ProxyRoute {
+    pub route: Route,
+    /// If set, the route shows the broker's certificate, and each connection must switch to this user before any other request.
+    pub impersonated: Option<String>,
+}
+
 /// The reasons why the brokers would see somebody with other rights than the caller.
 pub enum Unfit {
     Certificate,
@@ -47,13 +56,22 @@ impl Route {
     pub fn of(
         caller: &Caller,
         listener: &str,
+        address: SocketAddr,
+        is_local: bool,
+    ) -> Result<Route, Unfit> {
+        if has_only_certificate(caller) {
+            return Err(Unfit::Certificate);
+        }
+        Route::of_any(caller, listener, address, is_local)
+    }
+
+    fn of_any(
+        caller: &Caller,
+        listener: &str,
         mut address: SocketAddr,
         is_local: bool,
     ) -> Result<Route, Unfit> {
         let settings = caller.image.settings();
-        if caller.has_login() && caller.account.is_none() {
-            return Err(Unfit::Certificate);
-        }
         if !is_local && caller.access(ApiKey::Metadata).depends_on_host() {
             return Err(Unfit::Hosts(caller.principal.to_string()));
         }
@@ -62,7 +80,7 @@ impl Route {
         }
         let tls = settings.security(listener).and_then(|it| it.tls.as_ref());
         let security = |checks_host| PeerSecurity {
-            tls: tls.map(|tls| client_tls(tls, checks_host, caller.account.is_some())),
+            tls: tls.map(|tls| client_tls(tls, checks_host, caller)),
             account: caller.account.clone(),
             grant: None,
         };
@@ -81,12 +99,37 @@ impl Route {
     }
 }
 
-/// The broker's certificate is shown only together with a login, which then decides who the client is.
-fn client_tls(listener: &Tls, checks_host: bool, has_login: bool) -> PeerTls {
+impl ProxyRoute {
+    /// Like [`Route::of`], but impersonates a caller with a certificate if `ringlog.proxy.principals` is set.
+    pub fn of(
+        caller: &Caller,
+        listener: &str,
+        address: SocketAddr,
+        is_local: bool,
+    ) -> Result<ProxyRoute, Unfit> {
+        let impersonated = has_only_certificate(caller).then(|| caller.principal.name.clone());
+        if impersonated.is_some() && caller.image.settings().proxy_principals().next().is_none() {
+            return Err(Unfit::Certificate);
+        }
+        let route = Route::of_any(caller, listener, address, is_local)?;
+        Ok(ProxyRoute {
+            route,
+            impersonated,
+        })
+    }
+}
+
+fn has_only_certificate(caller: &Caller) -> bool {
+    caller.has_login() && caller.account.is_none()
+}
+
+/// The broker's certificate is shown only together with a login or an impersonation, which then decides who the client is.
+fn client_tls(listener: &Tls, checks_host: bool, caller: &Caller) -> PeerTls {
     let is_required = listener.client_certificates == ClientCertificates::Required;
+    let shows_certificate = has_only_certificate(caller) || caller.account.is_some() && is_required;
     let authorities = listener.authorities.as_ref();
     PeerTls {
-        identity: (has_login && is_required).then(|| listener.identity.clone()),
+        identity: shows_certificate.then(|| listener.identity.clone()),
         authorities: authorities.unwrap_or(&listener.identity).clone(),
         own: Some(listener.identity.clone()),
         checks_host,

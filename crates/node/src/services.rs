@@ -9,6 +9,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use ringlog_auth::access::Access;
 
 use crate::base::lock;
 use crate::io::event::{EventFd, EventWaiter};
@@ -36,6 +37,17 @@ pub trait Validator: Send + Sync {
 
     /// Returns at once. `reply` is called on another thread.
     fn submit(self: Arc<Self>, submission: Submission, reply: Box<dyn FnOnce(Verdicts) + Send>);
+
+    /// The same, but the reasons describe only schemas that this producer may read.
+    #[doc(hidden)]
+    fn submit_as(
+        self: Arc<Self>,
+        _producer: Access,
+        submission: Submission,
+        reply: Box<dyn FnOnce(Verdicts) + Send>,
+    ) {
+        self.submit(submission, reply);
+    }
 }
 
 /// The topics whose batches a [`Validator`] wants to see.

@@ -189,7 +189,7 @@ impl<'a> Converter<'a> {
         let schema = match known.schema.upgrade() {
             Some(schema) => schema,
             None => {
-                let named = registry.named(subject, known.name)?;
+                let named = registry.named_for(self.caller, subject, known.name)?;
                 let (id, schema) = named.map_err(|why| Fault::new(INVALID_SCHEMA, why))?;
                 (known.id, known.schema) = (id, Arc::downgrade(&schema));
                 self.recent = [Some(schema.clone()), self.recent[0].take()];
@@ -295,7 +295,7 @@ impl<'a> Converter<'a> {
     }
 }
 
-/// The name of the schema for [`Registry::named`], and its version. This checks the caller's rights.
+/// The name of the schema for [`Registry::named_for`], and its version. This checks the caller's rights.
 fn find(
     (proxy, registry): (&Proxy, &Arc<Registry>),
     caller: &Caller,

@@ -8,7 +8,7 @@ use ringlog_client::writer::Writer;
 use ringlog_client::{ClientError, Cluster};
 use ringlog_http::gate::Caller;
 use ringlog_http::rest::Budget;
-use ringlog_http::route::Route;
+use ringlog_http::route::{ProxyRoute, Unfit};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::Proxy;
@@ -22,7 +22,7 @@ const CLIENT_ID: &str = "ringlog-proxy";
 type Work = Box<dyn FnOnce(&Proxy, &Caller, &mut Link) -> Result<String> + Send>;
 
 pub(crate) struct Link {
-    route: Route,
+    route: ProxyRoute,
     pub cluster: Cluster,
     pub writer: Writer,
     /// It is in the future while a quota mutes a connection.
@@ -86,27 +86,24 @@ impl Links {
     }
 }
 
-pub(crate) fn connect(route: &Route) -> Result<Cluster, ClientError> {
-    Cluster::via(route, CLIENT_ID, BROKER_ANSWER_MAX)
+pub(crate) fn connect(route: &ProxyRoute) -> Result<Cluster, ClientError> {
+    Cluster::via_proxy(route.clone(), CLIENT_ID, BROKER_ANSWER_MAX)
 }
 
 impl Proxy {
-    pub(crate) fn route(&self, caller: &Caller) -> Result<Route> {
-        let route = Route::of(
+    pub(crate) fn route(&self, caller: &Caller) -> Result<ProxyRoute> {
+        let route = ProxyRoute::of(
             caller,
             &self.listener.0,
             self.listener.1,
             caller.host().is_loopback(),
         );
         route.map_err(|unfit| {
-            Fault::new(
-                fault::FORBIDDEN,
-                unfit.explain(
-                    "proxy",
-                    "ringlog.proxy.listener.name",
-                    "Use a client of Kafka.",
-                ),
-            )
+            let why = match unfit {
+                Unfit::Certificate => "The proxy serves callers with client certificates only if ringlog.proxy.principals names the principals of the brokers' own certificates".to_owned(),
+                Unfit::Hosts(_) => unfit.explain("proxy", "ringlog.proxy.listener.name", "Use a client of Kafka."),
+            };
+            Fault::new(fault::FORBIDDEN, why)
         })
     }
 
@@ -124,7 +121,7 @@ impl Proxy {
         self.threads.run(job).await
     }
 
-    pub(crate) fn link(&self, route: Route) -> Result<Link, ClientError> {
+    pub(crate) fn link(&self, route: ProxyRoute) -> Result<Link, ClientError> {
         let (mut idle, now) = (lock(&self.links.idle), Instant::now());
         let kept = idle
             .iter()

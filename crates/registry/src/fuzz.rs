@@ -88,10 +88,12 @@ impl Model {
     pub(crate) fn decide(&self, line: &str) -> Result<(String, Vec<Entry>)> {
         let mut words = line.splitn(3, ' ');
         let [method, target, body] = [(); 3].map(|()| words.next().unwrap_or_default());
+        let mut request = Request::new(method, target, body.to_owned().into())?;
+        request.has_acls = !self.forbidden.is_empty();
         let call = Call {
             state: &self.state,
             rights: &|_, scope| !self.forbidden.contains(&scope),
-            request: &Request::new(method, target, body.to_owned().into())?,
+            request: &request,
             level: Level::parse("BACKWARD").expect("a level"),
             cluster_id: "cluster",
             own_topics: &["_schemas".to_owned()],

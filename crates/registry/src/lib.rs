@@ -5,6 +5,7 @@
 //! | the topic's records, and what they add up to | [`record`], [`state`] |
 //! | a schema with its references, metadata and rules | [`content`], [`text`], [`contract`], [`sources`] |
 //! | subjects and contexts | [`names`] |
+//! | what a caller may learn through IDs, contexts and references | [`visibility`] |
 //! | the answer to each request, and the records that it writes | [`api`] |
 //! | the work on schemas, and the child processes that do it | [`job`], `sandbox` |
 //! | how nodes read and write the topic together | [`log`] |
@@ -12,7 +13,7 @@
 //! | what `ringlog check` reports about a topic | `inspection` |
 //! | the check of produced records | [`validation`] |
 //!
-//! The first four rows are pure. Nothing here runs on a shard.
+//! The first five rows are pure. Nothing here runs on a shard.
 #![forbid(unsafe_code)]
 
 pub mod api;
@@ -36,6 +37,7 @@ pub mod sources;
 pub mod state;
 pub mod text;
 mod validation;
+mod visibility;
 
 use ringlog_auth::access;
 use ringlog_io::io;

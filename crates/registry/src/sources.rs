@@ -19,7 +19,6 @@ use crate::{fault, names};
 #[derive(Default)]
 pub(crate) struct Imports {
     all: Vec<(String, Arc<Content>)>,
-    subjects: Vec<String>,
     /// The references that were followed. Many can lead to one schema.
     followed: usize,
 }
@@ -83,7 +82,6 @@ impl Imports {
         Ok(Imports {
             all: found,
             followed,
-            subjects: seen.into_iter().map(|it| it.1).collect(),
         })
     }
 
@@ -159,11 +157,6 @@ impl Sources {
             InputText::Stored(self.content.clone()),
             Origin::Stored,
         )
-    }
-
-    /// The subjects that it refers to, also through others.
-    pub(crate) fn subjects(&self) -> &[String] {
-        &self.imports.subjects
     }
 
     pub(crate) fn len_bytes(&self) -> usize {

@@ -5,6 +5,7 @@
 //! | a format: its text, its rules of compatibility, its records | [`avro`], [`protobuf`], [`json_schema`] |
 //! | JSON that keeps its order and its numbers | [`json`] |
 //! | how a record names its schema | [`wire`] |
+//! | what a broker accepts from a producer | [`validation`] |
 //! | the result of a comparison | [`findings`] |
 //!
 //! Strangers write schemas and records. So all work is bounded ([`limits`]), and a schema sees only the texts that it is given.
@@ -20,6 +21,7 @@ pub mod limits;
 mod protobuf;
 #[cfg(test)]
 mod testing;
+mod validation;
 pub mod wire;
 
 use std::fmt;

@@ -11,6 +11,10 @@ pub const WITH_REFERENCES_BYTES_MAX: usize = 8 << 20;
 /// Levels of JSON, and of types within types. A record of Avro takes about four, and each level takes stack.
 pub const NESTING_MAX: usize = 200;
 
+/// The levels of a JSON Schema that the validation of one value may enter. In a recursive schema, each level of the value takes
+/// several: a reference, a choice, and the object or array.
+pub(crate) const VALIDATION_DEPTH_MAX: usize = 5 * NESTING_MAX;
+
 /// A full name or an address. A short name in a long namespace would otherwise multiply the size of a schema.
 pub const NAME_BYTES_MAX: usize = 1024;
 
@@ -28,6 +32,9 @@ pub const PROTOBUF_STEPS_MAX: usize = 30_000;
 
 /// The fields, constants and reserved ranges of one message or enum. Checking them takes the square of their number.
 pub const PROTOBUF_ITEMS_MAX: usize = 5000;
+
+/// The messages that validation tries for ambiguous message indexes. Each map field beside a nested message adds one.
+pub(crate) const INDEX_READINGS_MAX: usize = 32;
 
 /// The digits of a number. Their conversion takes the square of that.
 pub const NUMBER_BYTES_MAX: usize = 400;

@@ -5,6 +5,7 @@
 //!   message does not say whether the user exists.
 //! - A token of OAUTHBEARER that is not valid first gets an answer with an error in its message (RFC 7628, KIP-255).
 //! - From version 1, the last answer says when the client must log in again (KIP-368).
+//! - On a listener without SASL, the certificates in `ringlog.proxy.principals` may ask to act as another user.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::sasl_authenticate::{
     SaslAuthenticateRequest, SaslAuthenticateResponse,
 };
+use crate::sasl::impersonation;
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Frame, Handled, Response};
@@ -26,6 +28,10 @@ use crate::shard::peers::session::{Progress, Refused};
 
 pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let asked: SaslAuthenticateRequest<'_> = request.decode()?;
+    let has_sasl = request.peer.session.logins().is_some();
+    if let Some(user) = impersonation::user_of(asked.auth_bytes).filter(|_| !has_sasl) {
+        return Ok(impersonate(&shard, &request, user).await);
+    }
     if request.peer.session.is_open() {
         let response = SaslAuthenticateResponse {
             error_code: ErrorCode::IllegalSaslState.code(),
@@ -56,6 +62,30 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         }
     };
     Ok(response)
+}
+
+/// From now on, the connection has only the user's permissions and quotas. A refused connection is closed, so that it cannot
+/// go on with its own permissions.
+async fn impersonate(shard: &Shard, request: &Request, user: &str) -> Response {
+    const MECHANISM: &str = "IMPERSONATION";
+    let (peer, proxy) = (&request.peer, request.peer.principal());
+    let name = proxy.to_string();
+    // Without SASL, only a certificate gives a connection a name.
+    let is_allowed =
+        !proxy.is_anonymous() && shard.config().proxy_principals().any(|it| it == name);
+    if is_allowed {
+        peer.principal.replace(Arc::new(Principal::user(user)));
+        peer.audit_login(MECHANISM, None);
+        return Response::encode(&request.header, &SaslAuthenticateResponse::default());
+    }
+    let reason = format!("{name} is not in ringlog.proxy.principals");
+    peer.audit_login(MECHANISM, Some(&reason));
+    let response = SaslAuthenticateResponse {
+        error_code: ErrorCode::SaslAuthenticationFailed.code(),
+        error_message: Some(&reason),
+        ..Default::default()
+    };
+    after_delay(shard, Response::encode(&request.header, &response), &reason).await
 }
 
 /// Handles a message of the login that has no request around it.

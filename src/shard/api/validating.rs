@@ -3,8 +3,8 @@
 use crate::limits::RECORD_ERRORS_PER_REQUEST_MAX;
 use crate::node::calls::shard::ProduceItem;
 use crate::node::services::Submission;
-use crate::protocol::ErrorCode;
 use crate::protocol::records::BatchError;
+use crate::protocol::{ApiKey, ErrorCode};
 use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::calls::oneshot::oneshot;
@@ -33,6 +33,7 @@ pub(super) async fn validate(
     let (verdicts, (sender, receiver)) = (
         validation.submit(
             shard.number(),
+            peer.access(&image, ApiKey::Produce),
             Submission {
                 batches,
                 inflated_bytes_max,

@@ -56,7 +56,7 @@ pub(super) fn start(options: Options) -> (Broker, Http, Http) {
     (broker, admin, ann)
 }
 
-fn rule(broker: &Broker, name: &str, operation: i8, allows: bool) {
+pub(super) fn rule(broker: &Broker, name: &str, operation: i8, allows: bool) {
     let rule = acl(TOPIC_RESOURCE, name, "User:ann")
         .with_operation(operation)
         .with_permission_type(if allows { 3 } else { 2 });

@@ -6,6 +6,8 @@
 pub mod client;
 pub mod fuzz;
 pub mod http;
+#[doc(hidden)]
+pub mod impersonation;
 pub mod jaas;
 pub mod kerberos;
 pub mod oauth;

@@ -276,10 +276,16 @@ table! {
         string "ringlog.proxy.advertised.url";
         /// The HTTP proxy closes a consumer that receives no request for this long.
         long "ringlog.proxy.consumer.idle.ms" = "300000", at_least(1);
+        /// The isolation level of the HTTP proxy's consumers, unless a consumer is created with its own isolation.level.
+        string "ringlog.proxy.consumer.isolation.level" = "read_uncommitted", one_of(&["read_uncommitted", "read_committed"]);
+        /// The origins of the web pages that may use the HTTP proxy, such as https://app.example.org, or * for all pages.
+        list "ringlog.proxy.cors.origins" = "", distinct;
         /// The listener whose TLS and authentication settings apply to the HTTP proxy. The default is the admin port's listener, or else the strictest listener.
         string "ringlog.proxy.listener.name";
         /// Enables the HTTP proxy at these addresses: http://HOST:PORT or https://HOST:PORT.
         list "ringlog.proxy.listeners" = "", distinct;
+        /// The principals of the brokers' certificates, separated by semicolons. They may act as any user, so that the HTTP proxy can serve callers with client certificates.
+        string "ringlog.proxy.principals";
         /// Whether a single controller accepts other nodes. If true, it accepts them from startup. If false, it never does. If unset, it does once another node connects.
         boolean "ringlog.quorum.enable" = "false";
         /// The maximum number of bytes per second that a broker sends, and receives, for automatic reassignments.
@@ -292,6 +298,8 @@ table! {
         string "ringlog.reassign.mode" = "none", one_of(&["none", "drain", "balance"]), dynamic;
         /// The compatibility level of subjects for which no level is set in the registry.
         string "ringlog.registry.compatibility.level" = "BACKWARD", check(Check::OneOfAnyCase(COMPATIBILITY_LEVELS));
+        /// The origins of the web pages that may use the schema registry, such as https://app.example.org, or * for all pages.
+        list "ringlog.registry.cors.origins" = "", distinct;
         /// The group that other schema registry implementations use for the same topic. While that group has a writer, changes are forwarded to it.
         string "ringlog.registry.group.id" = "schema-registry";
         /// The listener whose TLS and authentication settings apply to the schema registry. The default is the admin port's listener, or else the strictest listener.

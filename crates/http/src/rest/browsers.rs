@@ -4,12 +4,23 @@ use hyper::Uri;
 use hyper::http::request::Parts;
 use percent_encoding::percent_decode_str;
 
+use super::cors::Permission;
 use crate::gate::Caller;
 
 /// The reason to refuse a request.
-pub(super) fn objection(head: &Parts, caller: &Caller) -> Option<&'static str> {
-    if !is_of_browser(head) {
+pub(super) fn objection(
+    head: &Parts,
+    caller: &Caller,
+    (service, page): (&str, Permission),
+) -> Option<String> {
+    if !is_of_browser(head) || page == Permission::Listed {
         return None;
+    }
+    if page == Permission::Public {
+        // Only after a preflight request does a browser withhold the credentials that it keeps for its user.
+        return (caller.has_login() && changes_without_preflight(head)).then(|| {
+            format!("With * in ringlog.{service}.cors.origins, a page must send each POST and each poll with a Content-Type of JSON")
+        });
     }
     let advertised = caller.image.settings().proxy_advertised_url();
     let advertised = advertised.and_then(|it| it.parse::<Uri>().ok());
@@ -19,12 +30,12 @@ pub(super) fn objection(head: &Parts, caller: &Caller) -> Option<&'static str> {
         !host.contains('.') || names.is_some_and(|it| it.eq_ignore_ascii_case(host))
     };
     if is_from_other_site(head) {
-        Some(
-            "Pages of other sites may not use this port. Others must send each POST and each poll with a Content-Type of JSON",
-        )
+        Some(format!(
+            "Pages of other sites may not use this port, unless they are in ringlog.{service}.cors.origins. Others must send each POST and each poll with a Content-Type of JSON"
+        ))
     } else if !caller.has_login() && !caller.names_own_host(&head.headers, &is_own) {
         Some(
-            "Without authentication, a browser must name this port by an IP address, by a host without dots, or by one of advertised.listeners",
+            "Without authentication, a browser must name this port by an IP address, by a host without dots, or by one of advertised.listeners".to_owned(),
         )
     } else {
         None
@@ -46,20 +57,27 @@ fn is_of_browser(head: &Parts) -> bool {
             && header(head, "user-agent").is_some_and(|it| it.starts_with("Mozilla/"))
 }
 
+fn is_poll(head: &Parts) -> bool {
+    let path = percent_decode_str(head.uri.path()).decode_utf8_lossy();
+    path.trim_end_matches('/').ends_with("/records")
+}
+
 fn is_from_other_site(head: &Parts) -> bool {
     // To follow a link is harmless, unless it is the poll of a consumer.
-    let path = percent_decode_str(head.uri.path()).decode_utf8_lossy();
-    let is_poll = path.trim_end_matches('/').ends_with("/records");
-    let is_harmless = head.method.is_safe() && !is_poll;
+    let is_harmless = head.method.is_safe() && !is_poll(head);
     if let Some(site) = header(head, "sec-fetch-site") {
         let is_link = header(head, "sec-fetch-mode") == Some("navigate") && is_harmless;
         return !matches!(site, "same-origin" | "none") && !is_link;
     }
-    // Browsers send those headers only with https, or to localhost. Elsewhere, they ask before a request with a body of JSON, and
-    // get no permission. But forms and images go out at once.
+    // Browsers send those headers only with https, or to localhost. Elsewhere, other requests fail at their preflight request.
+    changes_without_preflight(head)
+}
+
+/// Browsers ask for permission before a request with a body of JSON. But forms and images go out at once.
+fn changes_without_preflight(head: &Parts) -> bool {
     let content_type = header(head, "content-type").and_then(|it| it.split(';').next());
     let is_json = content_type.is_some_and(|it| it.trim().ends_with("json"));
-    !is_json && (head.method == "POST" || head.method.is_safe() && is_poll)
+    !is_json && (head.method == "POST" || head.method.is_safe() && is_poll(head))
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod body;
 mod browsers;
+mod cors;
 pub mod pool;
 
 use std::convert::Infallible;
@@ -28,6 +29,7 @@ use crate::limits::{HEAD_BYTES_MAX, HELD_BYTES_MAX};
 pub use crate::server::budget::{Budget, Charge, Purpose};
 use crate::server::{self, ConnectionLimits, HttpServer, OpenConnections, TlsMode};
 pub use body::{Arriving, Payload};
+use cors::Permission;
 
 /// Other values of `Content-Encoding` are ignored: some clients name their character set there.
 const COMPRESSIONS: [&str; 4] = ["br", "deflate", "gzip", "zstd"];
@@ -182,8 +184,14 @@ impl Server {
         let (head, body) = request.into_parts();
         let content_type = handler.content_type();
         let mut headers = HeaderMap::new();
+        let page = Permission::grant(self.name, &head, &mut headers);
+        if page.approves_preflight(&head, &mut headers) {
+            return Ok(self.response(Answer::of(String::new()), headers));
+        }
         let answered = match Caller::of(&head).await {
-            Ok(caller) if let Some(why) = browsers::objection(&head, &caller) => {
+            Ok(caller)
+                if let Some(why) = browsers::objection(&head, &caller, (self.name, page)) =>
+            {
                 Err(Fault::new(fault::FORBIDDEN, why))
             }
             Ok(_)
@@ -202,7 +210,7 @@ impl Server {
                 handler.handle(Exchange { body, head, caller }).await
             }
             Err(Denied::Unknown { passwords, tokens }) => {
-                headers = challenges(passwords, tokens);
+                headers.extend(challenges(passwords, tokens));
                 Err(Fault::new(
                     fault::NO_LOGIN,
                     "Unauthorized: authenticate as a user of the brokers",
@@ -221,11 +229,15 @@ impl Server {
             status: fault.status(),
             ..Answer::of(fault.body())
         });
-        self.answers[usize::from(answer.status / 100).min(5)].fetch_add(1, Relaxed);
         headers.insert(
             CONTENT_TYPE,
             HeaderValue::from_static(answer.content_type.unwrap_or(content_type)),
         );
+        Ok(self.response(answer, headers))
+    }
+
+    fn response(&self, answer: Answer, mut headers: HeaderMap) -> Response<Payload> {
+        self.answers[usize::from(answer.status / 100).min(5)].fetch_add(1, Relaxed);
         headers.insert(
             X_CONTENT_TYPE_OPTIONS,
             const { HeaderValue::from_static("nosniff") },
@@ -234,7 +246,7 @@ impl Server {
         *response.status_mut() =
             StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         *response.headers_mut() = headers;
-        Ok(response)
+        response
     }
 
     pub fn figures(&self) -> Vec<Figure> {

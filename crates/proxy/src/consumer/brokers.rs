@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use ringlog_client::{Answer, Client, ClientError, Cluster, LoginFailure};
-use ringlog_http::route::Route;
+use ringlog_http::route::ProxyRoute;
 
 use crate::limits::{BROKER_ANSWER_MAX, PROMPT_ANSWER_MAX};
 use crate::links;
@@ -14,7 +14,7 @@ use crate::protocol::ErrorCode;
 pub(super) type Outcome<T = ()> = Result<T, ClientError>;
 
 pub(super) struct Brokers {
-    route: Route,
+    route: ProxyRoute,
     cluster: Option<Cluster>,
     silences: RefCell<Silences>,
     /// True while a failed request is repeated only once.
@@ -50,7 +50,7 @@ impl Silences {
 }
 
 impl Brokers {
-    pub(super) fn new(route: Route) -> Brokers {
+    pub(super) fn new(route: ProxyRoute) -> Brokers {
         Brokers {
             route,
             cluster: None,
@@ -61,7 +61,7 @@ impl Brokers {
     }
 
     /// Takes the login of a request, which the port has just accepted.
-    pub(super) fn use_route(&mut self, route: Route) {
+    pub(super) fn use_route(&mut self, route: ProxyRoute) {
         self.is_locked_out = false;
         if route != self.route {
             (self.route, self.cluster) = (route, None);
@@ -88,7 +88,7 @@ impl Brokers {
             ClientError::not_yet(format!("asking node {node}"), "it has not answered in time")
         })?;
         // The consumer cannot do without its own node.
-        if !is_prompt || self.route.nodes.contains(&node) {
+        if !is_prompt || self.route.route.nodes.contains(&node) {
             return send(cluster.owner(node, true)?);
         }
         let answer = cluster.owner(node, true).and_then(|client| {

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::leaders::{Isolation, Place, Topic};
 use ringlog_client::{ClientError, Cluster};
-use ringlog_http::route::Route;
+use ringlog_http::route::ProxyRoute;
 
 use super::brokers::{Brokers, Outcome};
 use crate::Proxy;
@@ -25,6 +25,7 @@ pub(super) struct Settings {
     /// Where a partition without a committed offset begins. `None` makes that an error.
     pub reset: Option<i64>,
     pub commits_itself: bool,
+    pub isolation: Isolation,
     /// How long a request for records waits unless it says so itself.
     pub wait: Duration,
 }
@@ -93,7 +94,7 @@ impl<'a> Instance<'a> {
         proxy: &'a Proxy,
         group: String,
         settings: Settings,
-        route: Route,
+        route: ProxyRoute,
     ) -> Instance<'a> {
         Instance {
             proxy,

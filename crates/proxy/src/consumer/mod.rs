@@ -14,11 +14,11 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use ringlog_client::leaders::{EARLIEST, LATEST};
+use ringlog_client::leaders::{EARLIEST, Isolation, LATEST};
 use ringlog_http::client::percent_encoded;
 use ringlog_http::gate::Denied;
 use ringlog_http::rest::Answer;
-use ringlog_http::route::Route;
+use ringlog_http::route::ProxyRoute;
 use serde_json::{Map, Value, json};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
@@ -56,7 +56,7 @@ struct Command {
     action: Action,
     request: Request,
     /// A token may have been renewed since the last request.
-    route: Route,
+    route: ProxyRoute,
     arrived: Instant,
     reply: oneshot::Sender<Result<Answer>>,
 }
@@ -94,7 +94,10 @@ impl Proxy {
         group: &str,
     ) -> Result<String> {
         let (caller, route) = (&request.caller, self.route(&request.caller)?);
-        let (name, settings) = settings(&request.body)?;
+        let (name, settings) = settings(
+            &request.body,
+            caller.image.settings().proxy_reads_committed(),
+        )?;
         if settings.format.schema_type().is_some() && self.registry.is_none() {
             return Err(Fault::new(INVALID_CONSUMER_CONFIG, NEEDS_REGISTRY));
         }
@@ -293,7 +296,7 @@ impl Proxy {
 }
 
 /// The name of a new consumer, if it has one, and its settings. Their values may be in quotes or not.
-fn settings(body: &[u8]) -> Result<(Option<String>, Settings)> {
+fn settings(body: &[u8], reads_committed: bool) -> Result<(Option<String>, Settings)> {
     let fields: Map<String, Value> = parsed(body)?;
     let text = |name: &str| {
         fields
@@ -332,6 +335,17 @@ fn settings(body: &[u8]) -> Result<(Option<String>, Settings)> {
             .or_else(|| word("enable.auto.commit"))
             .map_or(Ok(true), |it| it.parse())
             .map_err(|_| wrong("auto.commit.enable", "true or false"))?,
+        isolation: match word("isolation.level").as_deref() {
+            Some("read_committed") => Isolation::Committed,
+            None if reads_committed => Isolation::Committed,
+            Some("read_uncommitted") | None => Isolation::Uncommitted,
+            Some(_) => {
+                return Err(wrong(
+                    "isolation.level",
+                    "read_committed or read_uncommitted",
+                ));
+            }
+        },
         wait: number("consumer.request.timeout.ms")?
             .and_then(|it| u64::try_from(it).ok())
             .map_or(POLL_WAIT, Duration::from_millis),

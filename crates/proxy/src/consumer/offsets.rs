@@ -256,7 +256,7 @@ impl Instance<'_> {
         });
         let narrowed = Vec::from_iter(narrowed.filter(|it| !it.partitions.is_empty()));
         let offsets = self
-            .ask(|_, cluster| cluster.offsets(&narrowed, time))
+            .ask(|it, cluster| cluster.readable_offsets(&narrowed, time, it.settings.isolation))
             .map_err(of_client)?;
         let is_complete = offsets.len() == places.len();
         if !is_complete {

@@ -6,6 +6,7 @@ use std::fmt::Write;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use ringlog_client::aborted::Aborted;
 use ringlog_client::fetch::{Fetch, FetchPosition, intact_batches};
 use ringlog_client::leaders::Place;
 use ringlog_client::{Answer, ClientError, check};
@@ -120,7 +121,7 @@ impl<'a> Instance<'a> {
                 return Ok(polled);
             }
             polled.charge.set(0);
-            // Markers of transactions move a position, too.
+            // Markers and aborted records move a position, too.
             std::mem::take(&mut polled.positions)
                 .into_iter()
                 .for_each(|(place, offset)| self.set_position(place, offset));
@@ -220,7 +221,7 @@ impl<'a> Instance<'a> {
                 wait_ms: wait.as_millis() as i32,
                 bytes_max: bytes as i32,
                 partition_bytes_max: bytes as i32,
-                ..Fetch::AT_ONCE
+                isolation: it.settings.isolation,
             };
             let request = fetch.request(positions);
             it.brokers
@@ -315,6 +316,7 @@ impl Polled<'_> {
 
     fn add_all(&mut self, place: &Place, mut next: i64, part: &PartitionData<'_>) -> Result<()> {
         let subjects = ["key", "value"].map(|it| format!("{}-{it}", place.0));
+        let mut aborted = Aborted::new(part.aborted_transactions.as_deref().unwrap_or_default());
         for batch in intact_batches(place.1, part.records.as_ref()).map_err(of_client)? {
             let unreadable = |why: &dyn std::fmt::Display| {
                 Fault::new(
@@ -330,18 +332,17 @@ impl Polled<'_> {
             if self.is_full {
                 break;
             }
-            let Some(inflated) = self.inflate(&batch).map_err(|why| unreadable(&why))? else {
-                self.is_full = true;
-                break;
-            };
-            for record in batch
-                .records(&inflated)
-                .take_while(|_| !batch.header().attributes.is_control())
-            {
-                let record = record.map_err(|why| unreadable(&why))?;
-                let offset = batch.offset_of(&record).get();
-                if offset >= next && !self.add(place, &subjects, offset, &record)? {
-                    return Ok(());
+            if aborted.spares(batch.header()) {
+                let Some(inflated) = self.inflate(&batch).map_err(|why| unreadable(&why))? else {
+                    self.is_full = true;
+                    break;
+                };
+                for record in batch.records(&inflated) {
+                    let record = record.map_err(|why| unreadable(&why))?;
+                    let offset = batch.offset_of(&record).get();
+                    if offset >= next && !self.add(place, &subjects, offset, &record)? {
+                        return Ok(());
+                    }
                 }
             }
             next = next.max(batch.header().next_offset().get());

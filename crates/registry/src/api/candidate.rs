@@ -213,6 +213,7 @@ impl<'a> Call<'a> {
                 .into());
             }
         }
+        self.viewer().demand_references(subject, &references)?;
         Ok(references)
     }
 
@@ -257,13 +258,15 @@ impl<'a> Call<'a> {
         if versions.is_empty() {
             return Ok(objections);
         }
-        Ok(self.request.jobs().require(Job::Compare(Comparison {
+        let compared = Vec::from_iter(versions.iter().map(|it| it.0));
+        let found = self.request.jobs().require(Job::Compare(Comparison {
             new: candidate.schema.clone(),
             versions,
             is_backward: level.is_backward,
             is_forward: level.is_forward,
             objections,
-        }))?)
+        }));
+        self.redacted(subject, &compared, found.map_err(Fault::from))
     }
 
     fn reserved_names(&self, subject: &str, candidate: &Candidate) -> Vec<String> {

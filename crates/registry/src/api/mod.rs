@@ -9,6 +9,8 @@ mod request;
 pub(crate) mod settings;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod visibility_tests;
 
 use serde_json::json;
 
@@ -19,6 +21,7 @@ use crate::names;
 use crate::record::{Entry, Kind};
 use crate::schemas::{SchemaType, short};
 use crate::state::State;
+use crate::visibility::{Viewer, denial_of_hidden};
 pub use request::Request;
 pub use settings::Level;
 
@@ -219,6 +222,10 @@ impl Call<'_> {
         let named = self.request.scope();
         let subject = self.state.unaliased(&named);
         if subject != named && !(self.rights)(operation, &subject) {
+            // Only a caller who may see the alias learns that it is one.
+            if !self.may_see(&named) {
+                self.demand(operation, &named)?;
+            }
             let what = format!("the subject for which {} is an alias", short(&named));
             return Err(denial_of_hidden(operation, &subject, &what));
         }
@@ -244,17 +251,45 @@ impl Call<'_> {
     }
 
     fn may_see(&self, subject: &str) -> bool {
-        (self.rights)(Operation::Describe, subject)
+        self.viewer().may_see(subject)
     }
 }
 
-/// A refusal that does not tell the name of a subject which the caller may not see. Only the audit log has it.
-fn denial_of_hidden(operation: Operation, subject: &str, what: &str) -> Fault {
-    Fault {
-        denied: Some((operation, subject.to_owned())),
-        ..Fault::new(
-            fault::FORBIDDEN,
-            format_args!("You lack the permission {operation:?} on {what}"),
-        )
+impl<'a> Call<'a> {
+    fn viewer(&self) -> Viewer<'a> {
+        Viewer {
+            state: self.state,
+            rights: self.rights,
+            has_acls: self.request.has_acls,
+        }
+    }
+
+    /// Replaces the messages of a comparison with these versions if they could describe a schema that the caller may not see.
+    fn redacted(
+        &self,
+        subject: &str,
+        compared: &[i32],
+        objections: Result<Vec<String>>,
+    ) -> Result<Vec<String>> {
+        const HIDDEN: &str = "to see the reasons, you need the permission Describe on all subjects that the earlier versions reference";
+        let has_hidden = |number: &i32| {
+            let version = self.state.version(subject, *number);
+            let references = version
+                .into_iter()
+                .flat_map(|it| &it.content.references[..]);
+            self.viewer()
+                .hidden_reference(subject, references)
+                .is_some()
+        };
+        if objections.as_ref().is_ok_and(Vec::is_empty) || !compared.iter().any(has_hidden) {
+            return objections;
+        }
+        match objections {
+            Ok(_) => Ok(vec![HIDDEN.to_owned()]),
+            Err(fault) => Err(Fault::new(
+                fault.code,
+                format_args!("The schema cannot be compared: {HIDDEN}"),
+            )),
+        }
     }
 }

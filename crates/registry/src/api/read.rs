@@ -99,7 +99,7 @@ impl<'a> Call<'a> {
         );
         let is_plain = self.request.context.is_none() && !hint.starts_with(":.");
         let context = if is_plain {
-            state.context_of_id(&subject, id)
+            self.viewer().context_of_id(&subject, id)?
         } else {
             names::split(&subject).0
         };
@@ -161,9 +161,8 @@ impl<'a> Call<'a> {
     fn use_of_guid(&self) -> Result<Use<'a>> {
         let uses = Guid::parse(&self.request.name)
             .into_iter()
-            .flat_map(|it| self.state.ids_of_guid(&self.hinted(), it));
-        let found =
-            self.first_visible(uses.flat_map(|(context, id)| self.state.uses(context, id)))?;
+            .flat_map(|it| self.viewer().uses_of_guid(&self.hinted(), it));
+        let found = self.first_visible(uses)?;
         found.ok_or_else(|| fault::no_schema(short(&self.request.name)))
     }
 
@@ -250,7 +249,8 @@ impl<'a> Call<'a> {
 
     pub(super) fn contexts(&self) -> Result<Outcome> {
         let prefix = self.request.parameter("contextPrefix").unwrap_or_default();
-        self.list(self.state.contexts().filter(|it| it.starts_with(prefix)))
+        let named = self.state.contexts().filter(|it| it.starts_with(prefix));
+        self.list(named.filter(|it| self.viewer().may_see_context(it)))
     }
 
     pub(super) fn versions(&self) -> Result<Outcome> {
@@ -288,10 +288,8 @@ impl<'a> Call<'a> {
             &subject,
             self.find(&subject, self.request.wanted()?, true)?.number,
         );
-        self.list(
-            BTreeSet::from_iter(referrers.filter(|it| !it.1.is_deleted).map(|it| it.1.id))
-                .into_iter(),
-        )
+        let visible = referrers.filter(|it| !it.1.is_deleted && self.may_see(it.0));
+        self.list(BTreeSet::from_iter(visible.map(|it| it.1.id)).into_iter())
     }
 
     pub(super) fn by_metadata(&self) -> Result<Outcome> {
@@ -416,22 +414,13 @@ impl<'a> Call<'a> {
         else {
             return Ok(Cow::Borrowed(&content.text));
         };
+        self.viewer()
+            .demand_references(subject, &content.references)?;
         // A descriptor does not contain its imports, so it can do without a reference whose target is gone.
         let sources = match Sources::gather(self.state, subject, content) {
             Err(Error::Invalid(_)) if format == "serialized" => Sources::without_imports(content),
             gathered => gathered?,
         };
-        if let Some(hidden) = sources
-            .subjects()
-            .iter()
-            .find(|it| format == "resolved" && !self.may_see(it))
-        {
-            return Err(denial_of_hidden(
-                Describe,
-                hidden,
-                "a subject that the schema refers to",
-            ));
-        }
         let job = Job::Convert(sources.input()?, format.to_owned());
         let converted: Option<String> = self.request.jobs().get(job).unwrap_or(Ok(None))?;
         Ok(converted.map_or(Cow::Borrowed(&content.text), Cow::Owned))

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
 
+use super::settings::VALIDATION;
 use super::{Handler, Nature, ROUTES};
 use crate::base::lock;
 use crate::base::text::MARK;
@@ -13,6 +14,7 @@ use crate::fault::{self, Fault, Result};
 use crate::job::JobResults;
 use crate::names::{self, DEFAULT_CONTEXT};
 use crate::schemas::short;
+use crate::validation::strategy::STRATEGY;
 
 pub struct Request {
     pub(crate) method: &'static str,
@@ -29,6 +31,8 @@ pub struct Request {
     query: Vec<(String, String)>,
     /// True for the routes under `/compatibility`.
     pub(crate) is_check: bool,
+    /// True if the broker has an authorizer.
+    pub(crate) has_acls: bool,
     jobs: Mutex<JobResults>,
 }
 
@@ -90,6 +94,7 @@ impl Request {
             version: step("#")?,
             query,
             is_check: pattern.starts_with("compatibility/"),
+            has_acls: false,
             jobs: Mutex::default(),
         })
     }
@@ -120,9 +125,11 @@ impl Request {
 
     pub(crate) fn sets_validation(&self) -> bool {
         let has_it = |it: serde_json::Value| {
-            it[super::settings::VALIDATION]
-                .as_str()
-                .is_some_and(|it| !it.eq_ignore_ascii_case("NONE"))
+            let mut fields = it.as_object().into_iter().flatten();
+            fields.any(|(name, value)| match value.as_str() {
+                Some(mode) if name == VALIDATION => !mode.eq_ignore_ascii_case("NONE"),
+                text => text.is_some() && name.ends_with(STRATEGY),
+            })
         };
         self.method == "PUT" && self.body().is_ok_and(has_it)
     }

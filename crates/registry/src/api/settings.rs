@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::{Call, Outcome};
+use super::{Call, Outcome, denial_of_hidden};
 use crate::access::Operation::{AlterConfigs, Delete, Describe};
 use crate::contract::{check_metadata, check_rules};
 use crate::fault::{self, Fault, Result, not_permitted};
@@ -13,6 +13,7 @@ use crate::names;
 use crate::record::{Entry, Key, Kind};
 use crate::schemas::short;
 use crate::state::{Fields, State};
+use crate::validation::strategy::{STRATEGY, Strategy};
 
 const LEVEL: &str = "compatibilityLevel";
 
@@ -20,7 +21,7 @@ const LEVEL: &str = "compatibilityLevel";
 pub(super) const VALIDATION: &str = "validation";
 
 /// The fields that a subject does not inherit.
-const NOT_INHERITED: [&str; 2] = ["alias", VALIDATION];
+const NOT_INHERITED: [&str; 3] = ["alias", VALIDATION, STRATEGY];
 
 /// Which schemas must read which.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -230,6 +231,7 @@ impl Call<'_> {
             .cloned()
             .unwrap_or_default();
         let (mut answer, mut unknown) = (Fields::new(), None);
+        let had_strategy = fields.contains_key(STRATEGY);
         for (name, value) in self.request.body::<Fields>()? {
             let is_given = !value.is_null();
             let Some((stored_name, value)) = checked(&scope, self.own_topics, &name, value)? else {
@@ -240,10 +242,19 @@ impl Call<'_> {
                 // The audit log has the answer, and must show that a check has ended.
                 if fields.remove(stored_name).is_some() && name == VALIDATION {
                     answer.insert(name, "NONE".into());
+                } else if stored_name == STRATEGY && had_strategy {
+                    answer.insert(STRATEGY.to_owned(), Strategy::Topic.name().into());
                 }
             } else {
                 fields.insert(stored_name.to_owned(), value.clone());
-                answer.insert(name, value);
+                answer.insert(
+                    if stored_name == STRATEGY {
+                        STRATEGY.to_owned()
+                    } else {
+                        name
+                    },
+                    value,
+                );
             }
         }
         if let Some(name) = unknown.filter(|_| answer.is_empty()) {
@@ -262,9 +273,10 @@ impl Call<'_> {
         self.demand_writable(&scope)?;
         if let Some(alias) = answer.get("alias").and_then(Value::as_str) {
             let context = names::split(&scope).0;
-            if names::split(&names::within(context, alias)).0 != context
-                && !self.state.versions(&scope).is_empty()
-            {
+            let target = names::within(context, alias);
+            // Validation follows the alias, and its verdicts would tell the caller about the target's schemas.
+            self.demand(Describe, &target)?;
+            if names::split(&target).0 != context && !self.state.versions(&scope).is_empty() {
                 return Err(not_permitted(
                     "A subject with versions cannot be an alias into another context, where its ids mean other schemas",
                 ));
@@ -313,6 +325,13 @@ impl Call<'_> {
             // The import may need the ids and the numbers of deleted versions.
             let removed = BTreeSet::from_iter(self.state.subjects_in(&scope).map(|it| it.0));
             for (subject, versions) in self.state.subjects_in(&scope) {
+                if !self.may_see(subject) && !(self.rights)(Delete, subject) {
+                    return Err(denial_of_hidden(
+                        Delete,
+                        subject,
+                        "a deleted subject that the import would remove",
+                    ));
+                }
                 self.demand(Delete, subject)?;
                 versions.iter().try_for_each(|it| {
                     self.demand_unreferenced(subject, it.number, &|other, _| {
@@ -340,12 +359,14 @@ impl Call<'_> {
         let (key, Some(own)) = (Key::new(scope, kind), self.state.own_settings(scope, kind)) else {
             return Vec::new();
         };
-        match own.get_key_value(VALIDATION) {
-            Some(_) if own.len() == 1 => Vec::new(),
-            Some((name, value)) => {
-                vec![key.with(&Fields::from_iter([(name.clone(), value.clone())]))]
-            }
-            None => self.state.tombstones(&key),
+        let mut kept = own.clone();
+        kept.retain(|name, _| {
+            name == VALIDATION || name == STRATEGY && own.contains_key(VALIDATION)
+        });
+        match kept.len() {
+            0 => self.state.tombstones(&key),
+            all if all == own.len() => Vec::new(),
+            _ => vec![key.with(&kept)],
         }
     }
 
@@ -370,6 +391,19 @@ impl Call<'_> {
 
 pub(crate) fn can_be_validated(topic: &str, own_topics: &[String]) -> bool {
     !own_topics.iter().any(|it| it == topic) && !topic_name::is_internal(topic)
+}
+
+/// Checks that the subject belongs to a topic whose records can be validated.
+fn demand_topic_subject(scope: &str, own_topics: &[String], field: &str) -> Result<()> {
+    let why = match names::topic_of(scope) {
+        Some((topic, _)) if can_be_validated(topic, own_topics) => return Ok(()),
+        Some(_) => "internal topics, and those of the registry and of the audit log, have none",
+        None => "only the subjects TOPIC-key and TOPIC-value of the default context have one",
+    };
+    Err(Fault::new(
+        fault::INVALID_LEVEL,
+        format_args!("Invalid {field}: {why}"),
+    ))
 }
 
 fn missing(scope: &str, kind: Kind) -> Fault {
@@ -424,23 +458,25 @@ fn checked(
         match &*text {
             _ if value.is_null() => (VALIDATION, value),
             "NONE" => (VALIDATION, Value::Null),
-            "ID" | "STRICT" => match names::topic_of(scope) {
-                Some((topic, _)) if can_be_validated(topic, own_topics) => {
-                    (VALIDATION, text.into())
-                }
-                Some(_) => {
-                    return Err(wrong(
-                        "Invalid validation: internal topics, and those of the registry and of the audit log, have none",
-                    ));
-                }
-                None => {
-                    return Err(wrong(
-                        "Invalid validation: only the subjects TOPIC-key and TOPIC-value of the default context have one",
-                    ));
-                }
-            },
+            "ID" | "STRICT" => {
+                demand_topic_subject(scope, own_topics, name)?;
+                (VALIDATION, text.into())
+            }
             _ => return Err(wrong("Invalid validation: use NONE, ID or STRICT")),
         }
+    } else if let Some(fits) = Strategy::field_fits(name, scope) {
+        let known = "use TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy";
+        if !fits {
+            let why = "set the strategy for keys on the subject TOPIC-key, and the strategy for values on TOPIC-value";
+            return Err(wrong(&format!("Invalid {name}: {why}")));
+        }
+        if value.is_null() || value == "" {
+            return Ok(Some((STRATEGY, Value::Null)));
+        }
+        demand_topic_subject(scope, own_topics, name)?;
+        let strategy = value.as_str().and_then(Strategy::parse);
+        let strategy = strategy.ok_or_else(|| wrong(&format!("Invalid {name}: {known}")))?;
+        (STRATEGY, strategy.name().into())
     } else if let Some(name) = among(["defaultMetadata", "overrideMetadata"]) {
         check_metadata(&value).map(|()| (name, value))?
     } else if let Some(name) = among(["defaultRuleSet", "overrideRuleSet"]) {

@@ -15,8 +15,8 @@ use ringlog_http::rest::{Answer, Answering, Exchange, Handler, Payload, Port, Se
 use serde_json::Value;
 use tokio::sync::watch;
 
-use crate::access::{Access, CLUSTER, Operation, ResourceType};
-use crate::api::{Attempt, Call, Level, Nature, Request};
+use crate::access::{Access, Operation};
+use crate::api::{Attempt, Call, Level, Nature, Request, Rights};
 use crate::audit::{self, Event};
 use crate::content::Content;
 use crate::fault::{self, Fault, Result};
@@ -25,20 +25,17 @@ use crate::log::foreign::FORWARDED;
 use crate::log::{Log, Mirror};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::AuditKind;
-use crate::names;
 use crate::node::services::{Door, Figure, Service, Validator};
 use crate::protocol::ApiKey;
 use crate::schemas::wire::SchemaName;
 use crate::schemas::{self, Schema};
 use crate::sources::{Parsed, Sources};
-use crate::state::State;
+use crate::state::{State, Version};
 use crate::validation::Validation;
+use crate::validation::strategy::STRATEGY;
+use crate::visibility::{Viewer, allows};
 
 const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
-
-/// The ACLs of a subject are those of the topic with this prefix and its name. No real topic has a slash, and Kafka's controllers
-/// would refuse a new type of resource.
-const SUBJECTS: &str = "/subjects/";
 
 pub struct Registry {
     log: Arc<Log>,
@@ -57,22 +54,11 @@ pub struct Registry {
 /// What a caller may do with subjects. A subject such as `orders-value` also has the ACLs of its topic.
 pub fn rights_of(caller: &Caller) -> impl Fn(Operation, &str) -> bool + use<> {
     let access: Access = caller.access(ApiKey::DescribeAcls);
-    move |operation, subject| match names::topic_of(subject) {
-        _ if !access.is_controlled() => true,
-        Some((topic, _)) => access.shows_as_any(
-            operation,
-            ResourceType::Topic,
-            &[&format!("{SUBJECTS}{subject}"), topic],
-        ),
-        None if names::split(subject).1.is_empty() => {
-            access.shows(operation, ResourceType::Cluster, CLUSTER)
-        }
-        None => access.shows(
-            operation,
-            ResourceType::Topic,
-            &format!("{SUBJECTS}{subject}"),
-        ),
-    }
+    move |operation, subject| allows(&access, operation, subject)
+}
+
+fn has_acls(caller: &Caller) -> bool {
+    caller.image.settings().authorizer.is_some()
 }
 
 impl Registry {
@@ -125,27 +111,13 @@ impl Registry {
     async fn call(
         self: &Arc<Self>,
         caller: &Caller,
-        request: Request,
+        mut request: Request,
         authorization: Option<String>,
     ) -> Result<Answer> {
+        request.has_acls = has_acls(caller);
         let request = Arc::new(request);
         let answered = self.answer(caller, &request, authorization).await;
-        if let Err(Fault {
-            denied: Some((operation, scope)),
-            ..
-        }) = &answered
-        {
-            let mut event = event(AuditKind::Denial, "AUTHORIZATION_FAILED", &request, scope);
-            event.fields.insert(
-                1,
-                (
-                    "operation",
-                    crate::access::names::operation(*operation as i8).into(),
-                ),
-            );
-            caller.record(&event);
-        }
-        answered
+        answered.inspect_err(|fault| record_denial(caller, request.nature, fault))
     }
 
     /// The same for another service of this process. The answer is JSON.
@@ -271,8 +243,55 @@ impl Registry {
             .glance()
             .state
             .named(subject, name)
-            .map(|(subject, it)| (subject.clone(), it.id, it.content.clone()));
-        let Some((subject, id, content)) = found else {
+            .map(|(subject, it)| (subject.clone(), it.clone()));
+        self.compiled(name, found)
+    }
+
+    /// Like [`Registry::named`], but the caller must be allowed to see the schema and all that it references.
+    #[doc(hidden)]
+    pub fn named_for(
+        &self,
+        caller: &Caller,
+        subject: &str,
+        name: SchemaName,
+    ) -> Result<schemas::Result<(i32, Arc<Schema>)>> {
+        let found = self.study(|state, _| {
+            let viewer = Viewer {
+                state,
+                rights: &rights_of(caller),
+                has_acls: has_acls(caller),
+            };
+            let found = viewer.named(subject, name)?;
+            if let Some((subject, version)) = &found {
+                viewer.demand_references(subject, &version.content.references)?;
+            }
+            Ok(found)
+        });
+        let found = found.inspect_err(|fault| record_denial(caller, Nature::Read, fault))?;
+        self.compiled(name, found)
+    }
+
+    /// True if a caller with these rights may see all that a schema references. A decoded record shows the fields of all of them.
+    #[doc(hidden)]
+    pub fn shows_references(&self, rights: &Rights<'_>, subject: &str, content: &Content) -> bool {
+        self.study(|state, _| {
+            let viewer = Viewer {
+                state,
+                rights,
+                has_acls: true,
+            };
+            viewer
+                .hidden_reference(subject, &content.references[..])
+                .is_none()
+        })
+    }
+
+    fn compiled(
+        &self,
+        name: SchemaName,
+        found: Option<(Arc<str>, Version)>,
+    ) -> Result<schemas::Result<(i32, Arc<Schema>)>> {
+        let Some((subject, Version { id, content, .. })) = found else {
             return Ok(Err(schemas::Error::Invalid(format!(
                 "Schema {name} not found"
             ))));
@@ -387,8 +406,17 @@ impl Service for Registry {
     }
 }
 
-fn event(kind: AuditKind, result: &'static str, request: &Request, scope: &str) -> Event {
-    let name = if let Nature::Change(name) = request.nature {
+fn record_denial(caller: &Caller, nature: Nature, fault: &Fault) {
+    if let Some((operation, scope)) = &fault.denied {
+        let mut event = event(AuditKind::Denial, "AUTHORIZATION_FAILED", nature, scope);
+        let operation = crate::access::names::operation(*operation as i8);
+        event.fields.insert(1, ("operation", operation.into()));
+        caller.record(&event);
+    }
+}
+
+fn event(kind: AuditKind, result: &'static str, nature: Nature, scope: &str) -> Event {
+    let name = if let Nature::Change(name) = nature {
         name
     } else {
         "DescribeSchema"
@@ -417,13 +445,14 @@ impl Registry {
             .and_then(|it| serde_json::from_str(it).ok())
             .unwrap_or(Value::Null);
         // Schemas are long, and rules can have secrets.
-        const SHOWN: [&str; 7] = [
+        const SHOWN: [&str; 8] = [
             "id",
             "version",
             "compatibility",
             "compatibilityLevel",
             "mode",
             "validation",
+            STRATEGY,
             "alias",
         ];
         match &mut details {
@@ -447,7 +476,7 @@ impl Registry {
             }
             _ => request.scope(),
         };
-        let mut event = event(AuditKind::Change, word, request, &scope);
+        let mut event = event(AuditKind::Change, word, request.nature, &scope);
         event.fields.push(("details", details));
         caller.record(&event);
     }

@@ -1,20 +1,25 @@
 //! The check of one batch. It can pause between two records, so that a slow batch does not hold up those of others.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::content::Content;
-use crate::limits::{BATCH_CHECK_MAX, RECORD_ERRORS_MAX, STEPS_PER_LOOK_AT_CLOCK};
+use super::rule::{Live, Rule};
+use super::strategy::Strategy;
+use crate::access::{Access, Operation};
+use crate::base::lock;
+use crate::limits::{
+    BATCH_CHECK_MAX, RECORD_ERRORS_MAX, STEPS_PER_LOOK_AT_CLOCK, UNPARSED_WARNING_PAUSE,
+};
 use crate::log::Log;
 use crate::names;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
     BatchError, BatchView, InflateError, Record, RecordError, inflate_as_java,
 };
-use crate::schemas::wire::{Framed, KEY_HEADER, SchemaName, VALUE_HEADER};
-use crate::schemas::{self, Budget, Schema};
+use crate::schemas::wire::{Framed, SchemaName};
+use crate::schemas::{self, Budget, Schema, short};
 use crate::sources::{Parsed, Sources};
-use crate::state::State;
+use crate::visibility::{Viewer, allows};
 
 /// How far the check of a batch has come. A pause keeps neither decompressed bytes nor parsed schemas.
 #[derive(Default)]
@@ -32,6 +37,10 @@ pub(super) struct Check<'a> {
     pub log: &'a Log,
     pub parsed: &'a Parsed,
     pub findings: &'a mut Findings,
+    /// The producer's permissions decide how much an error may tell, but never whether a record is accepted.
+    pub producer: &'a Access,
+    /// The time of the last warning about a schema that cannot be parsed.
+    pub last_warning: &'a Mutex<Option<Instant>>,
     pub inflated_bytes_max: usize,
     pub turn_end: Instant,
 }
@@ -39,14 +48,14 @@ pub(super) struct Check<'a> {
 /// The turn has ended before the batch.
 pub(super) struct Paused;
 
-/// The rule for the keys or the values of a topic.
-struct Rule {
-    part: &'static str,
-    header: &'static [u8],
-    subject: String,
-    is_strict: bool,
-    /// The schema that the last record has named, parsed if the rule is strict.
-    last: Option<(SchemaName, Option<Arc<Schema>>)>,
+/// The schema that the previous record has named.
+struct Known {
+    name: SchemaName,
+    version: Live,
+    /// `None` if the rule does not need it, or if it cannot be parsed.
+    schema: Option<Arc<Schema>>,
+    /// The names of the last record whose subject a record-name strategy has found.
+    record_names: Option<Vec<String>>,
 }
 
 impl Check<'_> {
@@ -55,7 +64,11 @@ impl Check<'_> {
         topic: &str,
         bytes: &[u8],
     ) -> Result<Option<BatchError>, Paused> {
-        let (begun, mut rules) = (Instant::now(), rules_of(&self.log.glance().state, topic));
+        let (begun, rules) = (
+            Instant::now(),
+            Rule::all_of(&self.log.glance().state, topic),
+        );
+        let mut rules = Vec::from_iter(rules.into_iter().map(|rule| (rule, None)));
         // The log refuses a damaged batch with Kafka's error.
         let batch = BatchView::first(bytes).ok();
         let batch = batch.filter(|it| !rules.is_empty() && it.verify_checksum().is_ok());
@@ -77,7 +90,8 @@ impl Check<'_> {
                     steps %= STEPS_PER_LOOK_AT_CLOCK;
                     let is_readable = record.is_ok();
                     let checked = record.map_err(invalid).and_then(|record| {
-                        rules.iter_mut().try_for_each(|rule| self.record(rule, &record, &mut steps))
+                        let mut rules = rules.iter_mut();
+                        rules.try_for_each(|(rule, last)| self.record(rule, last, &record, &mut steps))
                     });
                     if let Some(why) = self.findings.outage.take() {
                         return Ok(Some(refusal(ErrorCode::RequestTimedOut, why)));
@@ -130,7 +144,8 @@ impl Check<'_> {
 
     fn record(
         &mut self,
-        rule: &mut Rule,
+        rule: &Rule,
+        last: &mut Option<Known>,
         record: &Record<'_>,
         steps: &mut usize,
     ) -> schemas::Result<()> {
@@ -148,74 +163,165 @@ impl Check<'_> {
             .iter()
             .filter(|it| it.key == rule.header)
             .last();
-        let (part, subject) = (rule.part, &rule.subject);
-        let unnamed = || {
-            invalid(format_args!(
-                "the {part} names no schema: write it with a serializer for the subject {subject}"
-            ))
+        let framed = Framed::of(data, header.and_then(|it| it.value));
+        let framed = framed.ok_or_else(|| self.unnamed(rule))?;
+        let known = match last {
+            Some(known) if known.name == framed.schema => known,
+            _ => {
+                // It may have to be parsed.
+                *steps += STEPS_PER_LOOK_AT_CLOCK;
+                last.insert(self.schema(rule, framed.schema)?)
+            }
         };
-        let framed = Framed::of(data, header.and_then(|it| it.value)).ok_or_else(unnamed)?;
-        if rule.last.as_ref().is_none_or(|it| it.0 != framed.schema) {
-            // It may have to be parsed.
-            *steps += STEPS_PER_LOOK_AT_CLOCK;
-            rule.last = Some((framed.schema, self.schema(rule, framed.schema)?));
+        if rule.strategy != Strategy::Topic {
+            self.record_subject(rule, known, &framed)?;
         }
-        let Some((name, Some(schema))) = &rule.last else {
+        let Some(schema) = known.schema.as_ref().filter(|_| rule.is_strict) else {
             return Ok(());
         };
         // With a budget of its own, the verdict on a record does not depend on its batch.
         let mut budget = Budget::for_values(data.len());
-        let checked = schema.check(&framed, &mut budget);
+        let checked = schema.validate(&framed, &mut budget);
         *steps += budget.used() + data.len() / 16;
-        checked.map_err(|why| why.within(format_args!("the {part} does not fit schema {name}")))
-    }
-
-    fn schema(&mut self, rule: &Rule, name: SchemaName) -> schemas::Result<Option<Arc<Schema>>> {
-        let (log, subject) = (self.log, &rule.subject);
-        let Some(content) = registered(&log.glance().state, subject, name) else {
-            self.findings.is_doubtful = true;
-            return Err(invalid(format_args!(
-                "the {} names schema {name}, which is not registered under the subject {subject}",
-                rule.part
-            )));
-        };
-        let parse = || {
-            let gather = || Sources::gather(&log.glance().state, subject, &content);
-            let parsed = self.parsed.try_get(&content, gather);
-            parsed.map_err(|it| invalid(self.findings.outage.insert(it.message)))?
-        };
-        let parsed = rule.is_strict.then(parse).transpose();
-        parsed.map_err(|why| why.within(format_args!("schema {name} cannot be used")))
-    }
-}
-
-fn rules_of(state: &State, topic: &str) -> Vec<Rule> {
-    let rule = |(part, header)| {
-        let subject = format!("{topic}-{part}");
-        Some(Rule {
-            part,
-            header,
-            is_strict: state.validation(&subject)? == "STRICT",
-            subject: state.unaliased(&subject),
-            last: None,
+        checked.map_err(|why| {
+            let place = format_args!("the {} does not fit schema {}", rule.part, known.name);
+            self.told(&known.version, why).within(place)
         })
-    };
-    [("key", KEY_HEADER), ("value", VALUE_HEADER)]
-        .into_iter()
-        .filter_map(rule)
-        .collect()
-}
+    }
 
-fn registered(state: &State, subject: &str, name: SchemaName) -> Option<Arc<Content>> {
-    let live = |id| {
-        state
-            .uses_in(subject, id)
-            .find(|it| !it.is_deleted)
-            .map(|it| it.content.clone())
-    };
-    match name {
-        SchemaName::Id(id) => live(id),
-        SchemaName::Guid(guid) => state.ids_of(names::split(subject).0, guid).find_map(live),
+    fn schema(&mut self, rule: &Rule, name: SchemaName) -> schemas::Result<Known> {
+        let version = rule.find(&self.log.glance().state, name);
+        let version = version.ok_or_else(|| self.unregistered(rule, name, None))?;
+        let schema = match rule.is_strict || rule.strategy != Strategy::Topic {
+            true => self.parse(&version)?,
+            false => None,
+        };
+        Ok(Known {
+            name,
+            version,
+            schema,
+            record_names: None,
+        })
+    }
+
+    /// `None` if the schema is invalid to Ringlog's parsers. Another registry has accepted it, so its records may well be valid.
+    fn parse(&mut self, version: &Live) -> schemas::Result<Option<Arc<Schema>>> {
+        let Live {
+            subject,
+            id,
+            content,
+        } = version;
+        let gather = || Sources::gather(&self.log.glance().state, subject, content);
+        let parsed = self.parsed.try_get(content, gather);
+        match parsed.map_err(|it| invalid(self.findings.outage.insert(it.message)))? {
+            Ok(schema) => Ok(Some(schema)),
+            Err(limit @ schemas::Error::TooLarge(_)) => Err(self.told(version, limit)),
+            Err(why) => {
+                let mut last = lock(self.last_warning);
+                if last.is_none_or(|it| it.elapsed() >= UNPARSED_WARNING_PAUSE) {
+                    *last = Some(Instant::now());
+                    tracing::warn!(
+                        target: "ringlog::registry", subject, id, why = ?why.to_string(),
+                        "cannot parse a schema, so validation checks only the schema ID of its records"
+                    );
+                }
+                Ok(None)
+            }
+        }
+    }
+
+    /// Checks that the schema is registered under the subject that the record's name implies.
+    fn record_subject(
+        &mut self,
+        rule: &Rule,
+        known: &mut Known,
+        framed: &Framed<'_>,
+    ) -> schemas::Result<()> {
+        let names = known.schema.as_ref().map(|it| it.record_names(framed));
+        let names = names.transpose()?.unwrap_or_default();
+        if known.record_names.as_ref() == Some(&names) {
+            return Ok(());
+        }
+        let is_registered = {
+            let state = &self.log.glance().state;
+            match known.schema {
+                Some(_) => names
+                    .iter()
+                    .any(|it| rule.has_record_subject(state, known.name, it)),
+                None => rule.may_have_record_subject(state, known.name),
+            }
+        };
+        if is_registered {
+            known.record_names = Some(names);
+            return Ok(());
+        }
+        let name = names.first().filter(|_| self.may_read(&known.version));
+        Err(self.unregistered(rule, known.name, name.map(String::as_str)))
+    }
+
+    fn unnamed(&self, rule: &Rule) -> schemas::Error {
+        let serializer = match rule.strategy {
+            Strategy::Topic => format!("for the subject {}", self.topic_subject(rule)),
+            strategy => format!("that uses {}", strategy.name()),
+        };
+        invalid(format_args!(
+            "the {} names no schema: write it with a serializer {serializer}",
+            rule.part
+        ))
+    }
+
+    fn unregistered(
+        &mut self,
+        rule: &Rule,
+        name: SchemaName,
+        record_name: Option<&str>,
+    ) -> schemas::Error {
+        self.findings.is_doubtful = true;
+        let strategy = rule.strategy.name();
+        let subject = match (rule.strategy, record_name) {
+            (Strategy::Topic, _) => self.topic_subject(rule),
+            (_, Some(it)) => format!("{}, as {strategy} requires", rule.record_subject(short(it))),
+            (_, None) => format!("that {strategy} derives from its record name"),
+        };
+        invalid(format_args!(
+            "the {} names schema {name}, which is not registered under the subject {subject}",
+            rule.part
+        ))
+    }
+
+    /// The target of an alias is named only to a producer who may see it.
+    fn topic_subject(&self, rule: &Rule) -> String {
+        let target = self.log.glance().state.unaliased(&rule.subject);
+        match allows(self.producer, Operation::Describe, &target) {
+            true => target,
+            false => rule.subject.clone(),
+        }
+    }
+
+    /// The reason as the producer may hear it. Reasons name fields, patterns and bounds of the schema and of its references.
+    fn told(&self, version: &Live, why: schemas::Error) -> schemas::Error {
+        if self.may_read(version) {
+            return why;
+        }
+        invalid(
+            "to see the reason, you need the permission Describe on the schema's subject and on the subjects that it references",
+        )
+    }
+
+    /// True if the registry would give the producer this schema and all that it references.
+    fn may_read(&self, version: &Live) -> bool {
+        let state = &self.log.glance().state;
+        let viewer = Viewer {
+            state,
+            rights: &|operation, subject| allows(self.producer, operation, subject),
+            has_acls: self.producer.is_controlled(),
+        };
+        let mut uses = state.uses(names::split(&version.subject).0, version.id);
+        let references = &version.content.references[..];
+        uses.any(|it| viewer.may_see(it.0))
+            && viewer
+                .hidden_reference(&version.subject, references)
+                .is_none()
     }
 }
 

@@ -1,6 +1,8 @@
 //! Checks the records of the topics whose subjects ask for that. Shards send their batches here, and wait for the verdicts.
 
 mod check;
+mod rule;
+pub(crate) mod strategy;
 
 use std::collections::HashSet;
 use std::io;
@@ -12,13 +14,14 @@ use ringlog_http::rest::Server;
 use ringlog_http::rest::pool::Pool;
 use tokio::time::timeout;
 
+use crate::access::Access;
 use crate::api::settings::can_be_validated;
 use crate::base::lock;
 use crate::limits::{CATCH_UP_MAX, LOAD_WAIT_MAX, VALIDATION_TURN};
 use crate::log::Log;
 use crate::names;
 use crate::node::services::{Figure, Submission, Validated, Validator, Verdicts};
-use crate::protocol::ErrorCode;
+use crate::protocol::{ApiKey, ErrorCode};
 use crate::sources::Parsed;
 use crate::state::State;
 use check::{Check, Findings, refusal};
@@ -31,6 +34,7 @@ pub(crate) struct Validation {
     topics: Mutex<Validated>,
     changes: AtomicU64,
     refused: AtomicU64,
+    last_warning: Mutex<Option<Instant>>,
 }
 
 impl Validation {
@@ -52,6 +56,7 @@ impl Validation {
             topics,
             changes: AtomicU64::new(1),
             refused: AtomicU64::new(0),
+            last_warning: Mutex::default(),
         })
     }
 
@@ -121,6 +126,8 @@ impl Validation {
                 log: &self.log,
                 parsed: &self.parsed,
                 findings: &mut case.findings,
+                producer: &case.producer,
+                last_warning: &self.last_warning,
                 inflated_bytes_max: case.submission.inflated_bytes_max,
                 turn_end,
             };
@@ -158,6 +165,7 @@ impl Validation {
 /// The batches of one request, and the verdicts on the first ones.
 struct Case {
     submission: Submission,
+    producer: Access,
     verdicts: Verdicts,
     /// Those in the next batch.
     findings: Findings,
@@ -177,8 +185,18 @@ impl Validator for Validation {
     }
 
     fn submit(self: Arc<Self>, submission: Submission, reply: Box<dyn FnOnce(Verdicts) + Send>) {
+        self.submit_as(Access::new(None, ApiKey::Produce), submission, reply);
+    }
+
+    fn submit_as(
+        self: Arc<Self>,
+        producer: Access,
+        submission: Submission,
+        reply: Box<dyn FnOnce(Verdicts) + Send>,
+    ) {
         let case = Case {
             submission,
+            producer,
             verdicts: Verdicts::new(),
             findings: Findings::default(),
             is_current: None,

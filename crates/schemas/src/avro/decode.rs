@@ -41,6 +41,10 @@ impl Avro {
         reader.finish()
     }
 
+    pub(crate) fn is_bytes(&self) -> bool {
+        matches!(self.types[self.root].kind, Kind::Bytes)
+    }
+
     /// Each value costs one step. Its container pays that in advance, so a huge count fails at once.
     fn skip(
         &self,

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::compile::decimal;
 use crate::json::{Decimal, Json};
 
 /// Infinite if the schema has none.
@@ -9,6 +10,8 @@ use crate::json::{Decimal, Json};
 pub(super) struct Bound {
     pub value: Number,
     pub is_exclusive: bool,
+    /// See [`Number::is_exact`].
+    pub is_exact: bool,
 }
 
 /// Integers of up to 30 digits compare exactly.
@@ -46,6 +49,17 @@ impl Number {
             number.rest = (whole * number.nearest.signum() as i128 - number.nearest as i128) as i64;
         }
         Some(number)
+    }
+
+    /// True if this value equals every other exact value that has the same [`Number`]. A float distinguishes 15 digits, so it takes
+    /// 0.99999999999999999999 for 1, and it takes 1e-400 for 0.
+    pub(super) fn is_exact(value: &Json) -> bool {
+        let both = Number::of(value).zip(decimal(value));
+        both.is_some_and(|(number, decimal)| {
+            decimal.digits.is_empty()
+                || decimal.digits.len() <= f64::DIGITS as usize && number.nearest.is_normal()
+                || decimal.exponent >= 0 && number.nearest.abs() <= 1e30
+        })
     }
 
     pub(super) fn is_finite(self) -> bool {

@@ -486,7 +486,9 @@ impl<'a> Comparison<'a, '_> {
         }
         let Roles { reader, writer } = self.findings.roles;
         match (&ours.multiple_of, &theirs.multiple_of) {
-            (Some(ours), theirs) if !theirs.as_ref().is_some_and(|it| is_multiple(it, ours)) => {
+            (Some(ours), theirs)
+                if theirs.as_ref().and_then(|it| is_multiple(it, ours)) != Some(true) =>
+            {
                 let code = if theirs.is_some() {
                     "MULTIPLE_OF_CHANGED"
                 } else {

@@ -6,13 +6,14 @@ use indexmap::{IndexMap, IndexSet};
 
 use super::bound::Number;
 use super::choices::Choices;
-use super::documents::{Documents, Located, base_of, join};
+use super::documents::{Documents, Located, Target, base_of, join};
+use super::draft::{Draft, Keywords};
 use super::pattern::Patterns;
 use super::{
-    ANYTHING, ArrayRules, Bound, Combination, Counts, JsonSchema, NOTHING, NumberRules,
-    ObjectRules, Rules, Shape, ShapeId, identity,
+    ANYTHING, ArrayRules, Bound, Combination, Counts, Coverage, JsonSchema, NOTHING, NumberRules,
+    ObjectRules, Rules, Shape, ShapeId, UNCHECKED, identity,
 };
-use crate::json::{Decimal, Json, Object};
+use crate::json::{Decimal, Json};
 use crate::limits::{Budget, COMPARISON_STEPS_MAX};
 use crate::{Error, Import, Origin, Result, invalid, short};
 
@@ -67,19 +68,17 @@ impl JsonSchema {
         };
         let imported = imports.iter().map(parse).collect::<Result<Vec<_>>>()?;
         let (mut documents, base) = (Documents::default(), base_of(&document, "")?);
-        documents.add("", &document)?;
+        let draft = Draft::of(&document, None);
+        documents.add(&[""], &document, draft)?;
         for (import, parsed) in imports.iter().zip(&imported) {
-            documents.add(&join(&base, import.name), parsed)?;
-            documents.add(import.name, parsed)?;
+            documents.add(&[&join(&base, import.name), import.name], parsed, draft)?;
         }
         let mut compiler = Compiler {
             documents,
             is_strict: origin == Origin::New,
-            reads_beside_references: document
-                .get("$schema")
-                .and_then(Json::as_str)
-                .is_some_and(|it| it.contains("/draft/20")),
-            shapes: vec![Shape::Anything, Shape::Nothing],
+            draft,
+            shapes: vec![Shape::Anything, Shape::Nothing, Shape::Anything],
+            coverage: vec![Coverage::Full, Coverage::Full, Coverage::Partial],
             known: HashMap::new(),
             waiting: Vec::new(),
             patterns: Patterns::default(),
@@ -87,21 +86,24 @@ impl JsonSchema {
         };
         let root = compiler.any(&document, "")?;
         // A chain of references may be longer than the stack.
-        while let Some((id, reference, (target, outer))) = compiler.waiting.pop() {
+        while let Some((id, reference, target)) = compiler.waiting.pop() {
+            compiler.draft = target.draft;
             compiler.shapes[id] = Shape::Reference(
                 compiler
-                    .any(target, &outer)
+                    .any(target.part, &target.outer)
                     .map_err(|why| why.within(short(reference)))?,
             );
         }
         let other_weight =
             compiler.patterns.weight() + 2 * imported.iter().map(Json::weight).sum::<usize>();
         let shapes = compiler.shapes;
+        let coverage = compiler.coverage;
         Ok(JsonSchema {
             document,
             choices: Choices::of_all(&shapes),
             other_weight,
             shapes,
+            coverage,
             root,
         })
     }
@@ -110,9 +112,10 @@ impl JsonSchema {
 struct Compiler<'a> {
     documents: Documents<'a>,
     is_strict: bool,
-    /// Before 2019, `$ref` hides the other keywords of its object.
-    reads_beside_references: bool,
+    /// The draft of the object that is being compiled.
+    draft: Option<Draft>,
     shapes: Vec<Shape>,
+    coverage: Vec<Coverage>,
     /// The shapes of objects, by their addresses in memory.
     known: HashMap<*const Json, ShapeId>,
     waiting: Vec<(ShapeId, &'a str, Located<'a>)>,
@@ -137,14 +140,23 @@ impl<'a> Compiler<'a> {
             return Ok(*id);
         }
         self.budget.spend(1 + outer.len() / 16)?;
-        let parts = self.parts(object, &base_of(schema, outer)?)?;
-        let id = self.combine(Combination::All, parts);
+        let (outer_draft, draft) = (self.draft, Draft::of(schema, self.draft));
+        let keywords = Keywords { object, draft };
+        self.draft = draft;
+        let parts = self.parts(keywords, outer, &base_of(schema, outer)?)?;
+        self.draft = outer_draft;
+        let mut id = self.combine(Combination::All, parts);
+        if keywords.has_unchecked() {
+            id = if id == ANYTHING { UNCHECKED } else { id };
+            self.coverage[id] = self.coverage[id].max(Coverage::Partial);
+        }
         self.known.insert(schema, id);
         Ok(id)
     }
 
     fn add(&mut self, shape: Shape) -> ShapeId {
         self.shapes.push(shape);
+        self.coverage.push(Coverage::Full);
         self.shapes.len() - 1
     }
 
@@ -156,14 +168,19 @@ impl<'a> Compiler<'a> {
         }
     }
 
-    fn parts(&mut self, object: &'a Object, base: &str) -> Result<Vec<ShapeId>> {
+    fn parts(&mut self, object: Keywords<'a>, outer: &str, base: &str) -> Result<Vec<ShapeId>> {
         let mut parts = Vec::new();
+        // A hidden `$id` does not change the base. It is still tried last, because some generators rely on it.
+        let bases: &[&str] = match object.references_hide_siblings() {
+            true => &[outer, base],
+            false => &[base],
+        };
         for keyword in ["$ref", "$dynamicRef", "$recursiveRef"] {
             if let Some(reference) = field(object, keyword, "text", Json::as_str)? {
-                parts.push(self.reference(reference, base)?);
+                parts.push(self.reference(reference, bases, keyword != "$ref")?);
             }
         }
-        if !parts.is_empty() && !self.reads_beside_references {
+        if !parts.is_empty() && object.references_hide_siblings() {
             return Ok(parts);
         }
         parts.extend(self.types(object, base)?);
@@ -179,16 +196,16 @@ impl<'a> Compiler<'a> {
             ("anyOf", Combination::Any),
             ("oneOf", Combination::One),
         ] {
-            if object.contains_key(keyword) {
+            if object.has(keyword) {
                 let branches = self.list(object, keyword, base)?;
                 parts.push(self.add(Shape::Combined(how, branches)));
             }
         }
-        if object.contains_key("not") {
+        if object.has("not") {
             let shape = Shape::Not(self.member(object, "not", base)?);
             parts.push(self.add(shape));
         }
-        if object.contains_key("if") {
+        if object.has("if") {
             let shapes = [
                 self.member(object, "if", base)?,
                 self.member(object, "then", base)?,
@@ -199,24 +216,36 @@ impl<'a> Compiler<'a> {
         Ok(parts)
     }
 
-    fn reference(&mut self, reference: &'a str, base: &str) -> Result<ShapeId> {
-        match self.documents.find(base, reference) {
-            Some(target) => {
+    fn reference(
+        &mut self,
+        reference: &'a str,
+        bases: &[&str],
+        is_dynamic: bool,
+    ) -> Result<ShapeId> {
+        match bases
+            .iter()
+            .find_map(|it| self.documents.find(it, reference))
+        {
+            Some(Target::Part(target)) => {
                 // Its address waits in memory.
-                self.budget.spend(target.1.len() / 4)?;
+                self.budget.spend(target.outer.len() / 4)?;
                 let id = self.add(Shape::Anything);
+                if is_dynamic && self.documents.can_be_overridden(target.part) {
+                    self.coverage[id] = Coverage::Absent;
+                }
                 self.waiting.push((id, reference, target));
                 Ok(id)
             }
+            Some(Target::MetaSchema) => Ok(self.add(Shape::Reference(UNCHECKED))),
             None if self.is_strict => Err(invalid(format_args!(
                 "$ref {} is neither in the schema nor among its references, and the registry opens no address",
                 short(reference)
             ))),
-            None => Ok(ANYTHING),
+            None => Ok(UNCHECKED),
         }
     }
 
-    fn types(&mut self, object: &'a Object, base: &str) -> Result<Vec<ShapeId>> {
+    fn types(&mut self, object: Keywords<'a>, base: &str) -> Result<Vec<ShapeId>> {
         let names = |value: &'a Json| {
             value
                 .as_array()
@@ -229,7 +258,7 @@ impl<'a> Compiler<'a> {
             field(object, "type", "a name or an array of names", names)?;
         let implied = KEYWORDS
             .iter()
-            .filter(|it| it.1.iter().any(|it| object.contains_key(*it)))
+            .filter(|it| it.1.iter().any(|it| object.has(it)))
             .map(|it| it.0);
         let (is_required, mut shapes) = (given.is_some(), Vec::new());
         for name in given.unwrap_or_else(|| implied.collect()) {
@@ -243,7 +272,7 @@ impl<'a> Compiler<'a> {
         })
     }
 
-    fn rules(&mut self, name: &str, object: &'a Object, base: &str) -> Result<Rules> {
+    fn rules(&mut self, name: &str, object: Keywords<'a>, base: &str) -> Result<Rules> {
         Ok(match name {
             "null" => Rules::Null,
             "boolean" => Rules::Boolean,
@@ -258,6 +287,7 @@ impl<'a> Compiler<'a> {
                     |it: &Json| decimal(it).filter(|it| !it.is_negative && !it.digits.is_empty());
                 Rules::Number(NumberRules {
                     is_integer: name == "integer",
+                    is_draft_4: object.draft == Some(Draft::V4),
                     min: bound(object, "minimum", "exclusiveMinimum", Number::LOWEST)?,
                     max: bound(object, "maximum", "exclusiveMaximum", Number::HIGHEST)?,
                     multiple_of: field(object, "multipleOf", "a number above 0", positive)?,
@@ -275,7 +305,7 @@ impl<'a> Compiler<'a> {
         })
     }
 
-    fn array(&mut self, object: &'a Object, base: &str) -> Result<ArrayRules> {
+    fn array(&mut self, object: Keywords<'a>, base: &str) -> Result<ArrayRules> {
         let is_tuple = object
             .get("items")
             .is_some_and(|it| it.as_array().is_some());
@@ -285,7 +315,7 @@ impl<'a> Compiler<'a> {
             ("prefixItems", "items")
         };
         let mut matches = counts(object, "minContains", "maxContains")?;
-        matches.min = if object.contains_key("minContains") {
+        matches.min = if object.has("minContains") {
             matches.min
         } else {
             1
@@ -301,11 +331,11 @@ impl<'a> Compiler<'a> {
             length: counts(object, "minItems", "maxItems")?,
             is_unique: object.get("uniqueItems") == Some(&Json::Bool(true)),
             contains: Some((self.member(object, "contains", base)?, matches))
-                .filter(|_| object.contains_key("contains")),
+                .filter(|_| object.has("contains")),
         })
     }
 
-    fn object(&mut self, object: &'a Object, base: &str) -> Result<ObjectRules> {
+    fn object(&mut self, object: Keywords<'a>, base: &str) -> Result<ObjectRules> {
         let members = |keyword| {
             Ok::<_, Error>(
                 field(object, keyword, "an object", Json::as_object)?
@@ -359,13 +389,13 @@ impl<'a> Compiler<'a> {
         Ok(rules)
     }
 
-    fn member(&mut self, object: &'a Object, keyword: &str, base: &str) -> Result<ShapeId> {
+    fn member(&mut self, object: Keywords<'a>, keyword: &str, base: &str) -> Result<ShapeId> {
         object.get(keyword).map_or(Ok(ANYTHING), |it| {
             self.any(it, base).map_err(|why| why.within(keyword))
         })
     }
 
-    fn list(&mut self, object: &'a Object, keyword: &str, base: &str) -> Result<Vec<ShapeId>> {
+    fn list(&mut self, object: Keywords<'a>, keyword: &str, base: &str) -> Result<Vec<ShapeId>> {
         let items = field(object, keyword, "an array", Json::as_array)?.unwrap_or_default();
         items
             .iter()
@@ -376,7 +406,7 @@ impl<'a> Compiler<'a> {
 
 /// The value of a keyword, if the object has it.
 fn field<'a, T>(
-    object: &'a Object,
+    object: Keywords<'a>,
     keyword: &str,
     form: &str,
     read: impl Fn(&'a Json) -> Option<T>,
@@ -408,7 +438,7 @@ pub(super) fn decimal(value: &Json) -> Option<Decimal> {
     }
 }
 
-fn counts(object: &Object, min: &str, max: &str) -> Result<Counts> {
+fn counts(object: Keywords<'_>, min: &str, max: &str) -> Result<Counts> {
     let count = |keyword| {
         field(object, keyword, "a whole number", |it| {
             it.number::<f64>().filter(|it| it.fract() == 0.0)
@@ -421,7 +451,7 @@ fn counts(object: &Object, min: &str, max: &str) -> Result<Counts> {
 }
 
 /// The tighter of both keywords, or else `none`.
-fn bound(object: &Object, inclusive: &str, exclusive: &str, none: Number) -> Result<Bound> {
+fn bound(object: Keywords<'_>, inclusive: &str, exclusive: &str, none: Number) -> Result<Bound> {
     let value = field(object, inclusive, "a number", Number::of)?.unwrap_or(none);
     let other = match object.get(exclusive) {
         // The form of draft 4.
@@ -438,5 +468,9 @@ fn bound(object: &Object, inclusive: &str, exclusive: &str, none: Number) -> Res
     Ok(Bound {
         value: other.unwrap_or(value),
         is_exclusive: other.is_some(),
+        is_exact: [inclusive, exclusive]
+            .into_iter()
+            .filter_map(|it| object.get(it))
+            .all(|it| matches!(it, Json::Bool(_)) || Number::is_exact(it)),
     })
 }

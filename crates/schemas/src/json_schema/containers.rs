@@ -2,7 +2,7 @@
 //! adds a property to it refuses data that was valid.
 
 use super::compare::{Comparison, steps};
-use super::{ANYTHING, ArrayRules, NOTHING, ObjectRules, ShapeId};
+use super::{ANYTHING, ArrayRules, NOTHING, ObjectRules, ShapeId, UNCHECKED};
 use crate::findings::Roles;
 use crate::{Result, short};
 
@@ -62,7 +62,7 @@ impl Comparison<'_, '_> {
             fits = fits && self.accepts_at(&pattern.text, of(ours), of(theirs), depth)?;
         }
         // Other registries let a schema add `propertyNames`.
-        if theirs.names != ANYTHING {
+        if !matches!(theirs.names, ANYTHING | UNCHECKED) {
             fits &= self.accepts_at("(names)", ours.names, theirs.names, depth)?;
         }
         Ok(fits & self.dependencies(ours, theirs, depth)?)
@@ -98,7 +98,7 @@ impl Comparison<'_, '_> {
         }
         let Roles { reader, writer } = self.findings.roles;
         let (code, why) = match named {
-            (true, _) if theirs == ANYTHING => {
+            (true, _) if matches!(theirs, ANYTHING | UNCHECKED) => {
                 let closed = if kind == "PROPERTY" {
                     " Schemas with \"additionalProperties\": false can grow."
                 } else {
@@ -166,12 +166,12 @@ impl Comparison<'_, '_> {
     ) -> Result<bool> {
         let Roles { reader, writer } = self.findings.roles;
         Ok(match (ours, theirs) {
-            (ANYTHING, _) | (_, NOTHING) => true,
+            (ANYTHING | UNCHECKED, _) | (_, NOTHING) => true,
             (NOTHING, _) => self.findings.add(
                 &format!("{kind}_REMOVED"),
                 format_args!("{writer} allows {what}, but {reader} does not"),
             ),
-            (_, ANYTHING) => self.findings.add(
+            (_, ANYTHING | UNCHECKED) => self.findings.add(
                 &format!("{kind}_NARROWED"),
                 format_args!("{reader} restricts {what}, but {writer} does not"),
             ),

@@ -2,41 +2,82 @@
 
 use std::collections::HashMap;
 
+use super::draft::{Draft, Keywords};
 use crate::json::Json;
 use crate::limits::{ALL_NAMES_BYTES_MAX, check_name_length};
 use crate::{Error, Result};
 
-/// A part of a document, and the address to which its own references are relative.
-pub(super) type Located<'a> = (&'a Json, String);
+/// A part of a document, with what it inherits from its parent.
+#[derive(Clone)]
+pub(super) struct Located<'a> {
+    pub part: &'a Json,
+    /// The address to which its `$id` and its references are relative.
+    pub outer: String,
+    pub draft: Option<Draft>,
+}
 
-/// The meta-schemas accept too much to matter for a comparison.
-static ANYTHING: Json = Json::Bool(true);
+pub(super) enum Target<'a> {
+    Part(Located<'a>),
+    /// A schema of json-schema.org, whose text the registry does not have.
+    MetaSchema,
+}
 
 #[derive(Default)]
 pub(super) struct Documents<'a> {
     /// Documents by their names and ids, parts by their ids, and anchors.
     by_address: HashMap<String, Located<'a>>,
+    /// Parts whose `$id` is hidden by a `$ref` beside it. Such an id counts only if nothing else has that address.
+    by_hidden_id: HashMap<String, Located<'a>>,
     address_bytes: usize,
+    /// The number of parts with each `$dynamicAnchor`. A `$recursiveAnchor` has the empty name.
+    dynamic_anchors: HashMap<&'a str, usize>,
 }
 
 impl<'a> Documents<'a> {
     /// The first one with an address keeps it.
-    pub(super) fn add(&mut self, name: &str, document: &'a Json) -> Result<()> {
-        self.by_address
-            .entry(name.to_owned())
-            .or_insert((document, name.to_owned()));
-        self.add_ids(document, name)
+    pub(super) fn add(
+        &mut self,
+        names: &[&str],
+        document: &'a Json,
+        draft: Option<Draft>,
+    ) -> Result<()> {
+        for (at, name) in names.iter().enumerate() {
+            let located = Located {
+                part: document,
+                outer: (*name).to_owned(),
+                draft,
+            };
+            self.by_address.entry((*name).to_owned()).or_insert(located);
+            // Further names must not count the same anchors again.
+            let anchors = (at > 0).then(|| std::mem::take(&mut self.dynamic_anchors));
+            self.add_ids(document, name, draft, true)?;
+            if let Some(anchors) = anchors {
+                self.dynamic_anchors = anchors;
+            }
+        }
+        Ok(())
     }
 
-    fn add_ids(&mut self, part: &'a Json, outer: &str) -> Result<()> {
+    fn add_ids(
+        &mut self,
+        part: &'a Json,
+        outer: &str,
+        outer_draft: Option<Draft>,
+        is_root: bool,
+    ) -> Result<()> {
         let Json::Object(object) = part else {
             return part
                 .as_array()
                 .unwrap_or_default()
                 .iter()
-                .try_for_each(|it| self.add_ids(it, outer));
+                .try_for_each(|it| self.add_ids(it, outer, outer_draft, false));
         };
-        let base = base_of(part, outer)?;
+        let (base, draft) = (base_of(part, outer)?, Draft::of(part, outer_draft));
+        if let Some(name) = dynamic_anchor(part) {
+            *self.dynamic_anchors.entry(name).or_default() += 1;
+        }
+        let keywords = Keywords { object, draft };
+        let is_hidden = !is_root && keywords.has("$ref") && keywords.references_hide_siblings();
         let anchors = ["$anchor", "$dynamicAnchor"]
             .into_iter()
             .filter_map(|it| Some(format!("{base}#{}", object.get(it)?.as_str()?)));
@@ -51,50 +92,73 @@ impl<'a> Documents<'a> {
                     "the addresses in the schema have more than {ALL_NAMES_BYTES_MAX} bytes"
                 )));
             }
-            self.by_address
+            let addresses = match is_hidden {
+                true => &mut self.by_hidden_id,
+                false => &mut self.by_address,
+            };
+            addresses
                 .entry(address.trim_end_matches('#').to_owned())
-                .or_insert((part, outer.to_owned()));
+                .or_insert(Located {
+                    part,
+                    outer: outer.to_owned(),
+                    draft: outer_draft,
+                });
         }
         for (key, value) in object.iter() {
             match (key.as_str(), value) {
                 ("const" | "default" | "enum" | "examples", _) => {}
                 // Their keys are names, and may look like keywords.
-                ("properties" | "definitions" | "$defs", Json::Object(named)) => {
-                    named.values().try_for_each(|it| self.add_ids(it, &base))?
-                }
-                _ => self.add_ids(value, &base)?,
+                ("properties" | "definitions" | "$defs", Json::Object(named)) => named
+                    .values()
+                    .try_for_each(|it| self.add_ids(it, &base, draft, false))?,
+                _ => self.add_ids(value, &base, draft, false)?,
             }
         }
         Ok(())
     }
 
-    pub(super) fn find(&self, base: &str, reference: &str) -> Option<Located<'a>> {
+    pub(super) fn find(&self, base: &str, reference: &str) -> Option<Target<'a>> {
+        let get = |address: &str| {
+            self.by_address
+                .get(address)
+                .or_else(|| self.by_hidden_id.get(address))
+        };
         let address = join(base, reference);
         let (document, fragment) = address.split_once('#').unwrap_or((&address, ""));
         if !fragment.is_empty() && !fragment.starts_with('/') {
-            return self.by_address.get(&address).cloned();
+            return get(&address).cloned().map(Target::Part);
         }
         // A reference has the name that the schema writes, whatever its base is.
         let written = reference.split('#').next().filter(|it| !it.is_empty());
-        let Some(found) = self
-            .by_address
-            .get(document)
-            .or_else(|| self.by_address.get(written?))
-        else {
+        let Some(found) = get(document).or_else(|| get(written?)) else {
             return document
                 .contains("://json-schema.org/")
-                .then(|| (&ANYTHING, String::new()));
+                .then_some(Target::MetaSchema);
         };
-        let (mut part, mut outer) = found.clone();
+        let mut found = found.clone();
         for step in percent_decoded(fragment).split('/').skip(1) {
-            outer = base_of(part, &outer).ok()?;
-            part = match part {
-                Json::Array(items) => items.get(step.parse::<usize>().ok()?)?,
-                _ => part.get(&step.replace("~1", "/").replace("~0", "~"))?,
+            found = Located {
+                outer: base_of(found.part, &found.outer).ok()?,
+                draft: Draft::of(found.part, found.draft),
+                part: match found.part {
+                    Json::Array(items) => items.get(step.parse::<usize>().ok()?)?,
+                    part => part.get(&step.replace("~1", "/").replace("~0", "~"))?,
+                },
             };
         }
-        Some((part, outer))
+        Some(Target::Part(found))
     }
+
+    /// True if a dynamic reference to this part can lead to another part instead.
+    pub(super) fn can_be_overridden(&self, part: &Json) -> bool {
+        dynamic_anchor(part).is_some_and(|name| self.dynamic_anchors.get(name) > Some(&1))
+    }
+}
+
+fn dynamic_anchor(part: &Json) -> Option<&str> {
+    let is_recursive = part.get("$recursiveAnchor") == Some(&Json::Bool(true));
+    let named = part.get("$dynamicAnchor").and_then(Json::as_str);
+    named.or(is_recursive.then_some(""))
 }
 
 fn id_of(part: &Json) -> Option<&str> {

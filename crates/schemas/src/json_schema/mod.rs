@@ -9,11 +9,15 @@ mod compare;
 mod compile;
 mod containers;
 mod documents;
+mod draft;
 mod pattern;
 mod pattern_syntax;
+mod record;
 #[cfg(test)]
 mod tests;
 mod validate;
+#[cfg(test)]
+mod validate_tests;
 
 use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write;
@@ -24,13 +28,16 @@ use indexmap::{IndexMap, IndexSet};
 use self::bound::Bound;
 use self::choices::Choices;
 use self::pattern::Pattern;
+use self::record::text_of;
+use crate::Result;
 use crate::json::{Decimal, Form, Json, compact};
 use crate::limits::beyond_room;
-use crate::{Result, invalid};
 
 pub(crate) struct JsonSchema {
     document: Json,
     shapes: Vec<Shape>,
+    /// For each shape. Comparisons ignore it.
+    coverage: Vec<Coverage>,
     root: ShapeId,
     /// For long lists of alternatives.
     choices: HashMap<ShapeId, Choices>,
@@ -41,9 +48,20 @@ pub(crate) struct JsonSchema {
 /// An index into [`JsonSchema::shapes`].
 type ShapeId = usize;
 
-/// The first two shapes of every schema.
+/// The first three shapes of every schema. `UNCHECKED` is a [`Shape::Anything`] that stands for keywords which are not checked.
 const ANYTHING: ShapeId = 0;
 const NOTHING: ShapeId = 1;
+const UNCHECKED: ShapeId = 2;
+
+/// How well a shape represents the schema object that it was compiled from.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Coverage {
+    Full,
+    /// The object has unchecked keywords too, so a value that fits the shape may still be invalid.
+    Partial,
+    /// The shape is a dynamic reference whose target depends on the path to it, so its result says nothing.
+    Absent,
+}
 
 /// One demand on a value. A schema with several is [`Combination::All`] of them.
 enum Shape {
@@ -91,6 +109,8 @@ struct Counts {
 
 struct NumberRules {
     is_integer: bool,
+    /// Draft 4 does not count `1.0` as an integer, although some of its validators do.
+    is_draft_4: bool,
     min: Bound,
     max: Bound,
     multiple_of: Option<Decimal>,
@@ -169,11 +189,7 @@ pub(crate) fn decode(bytes: &[u8], room: usize) -> Result<String> {
     if bytes.len() > room {
         return Err(beyond_room(room));
     }
-    compact(text_of(bytes)?)
-}
-
-fn text_of(bytes: &[u8]) -> Result<&str> {
-    str::from_utf8(bytes).map_err(|_| invalid("not JSON: it is not UTF-8"))
+    compact(&text_of(bytes)?)
 }
 
 /// A text that is the same for equal values.
@@ -233,11 +249,12 @@ fn write_decimal(number: &Decimal, spells_zeros: bool, out: &mut String) {
 }
 
 /// True if `number` is a whole multiple of `unit`, which is above zero. Floats would say that 0.3 is none of 0.1.
-fn is_multiple(number: &Decimal, unit: &Decimal) -> bool {
+/// `None` if the unit has too many digits to tell.
+fn is_multiple(number: &Decimal, unit: &Decimal) -> Option<bool> {
     // The unit has fewer than 128 factors 2 or 5, so further zeros change nothing.
     const ZEROS_MAX: i64 = 128;
     let Ok(divisor @ 1..=0xffff_ffff_ffff_ffff_ffff_ffff_ffff) = unit.digits.parse::<u128>() else {
-        return number == unit;
+        return (number == unit).then_some(true);
     };
     let zeros = (0..(number.exponent - unit.exponent).min(ZEROS_MAX)).map(|_| 0);
     let digits = number
@@ -245,7 +262,6 @@ fn is_multiple(number: &Decimal, unit: &Decimal) -> bool {
         .bytes()
         .map(|it| u128::from(it - b'0'))
         .chain(zeros);
-    number.digits.is_empty()
-        || number.exponent >= unit.exponent
-            && digits.fold(0, |rest, it| (rest * 10 + it) % divisor) == 0
+    let divides = || digits.fold(0, |rest, it| (rest * 10 + it) % divisor) == 0;
+    Some(number.digits.is_empty() || number.exponent >= unit.exponent && divides())
 }

@@ -10,6 +10,7 @@ use prost_reflect::prost_types::field_descriptor_proto::Type;
 use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
 use super::print::simple_type_name;
+use crate::limits::INDEX_READINGS_MAX;
 
 /// Puts the messages of each scope in the order of their indexes: written ones, groups, entries.
 pub(super) fn arrange(file: &mut FileDescriptorProto) {
@@ -51,4 +52,25 @@ pub(super) fn name_at(file: &FileDescriptorProto, indexes: &[usize]) -> Option<S
         scope = &found.nested_type;
     }
     Some(name)
+}
+
+/// The full names of all messages that these indexes can mean, depending on how many entries the writer has counted before each.
+pub(super) fn possible_names(file: &FileDescriptorProto, indexes: &[usize]) -> Vec<String> {
+    let mut readings = vec![(file.package().to_owned(), &file.message_type)];
+    for index in indexes {
+        let deeper = readings.iter().flat_map(|(outer, scope)| {
+            let written = scope.partition_point(|it| !is_implied_entry(it));
+            let first = index.saturating_sub(scope.len() - written);
+            let places = first..written.min(index.saturating_add(1));
+            let dot = if outer.is_empty() { "" } else { "." };
+            places.rev().map(move |at| {
+                (
+                    format!("{outer}{dot}{}", scope[at].name()),
+                    &scope[at].nested_type,
+                )
+            })
+        });
+        readings = deeper.take(INDEX_READINGS_MAX).collect();
+    }
+    readings.into_iter().map(|it| it.0).collect()
 }

@@ -8,7 +8,7 @@ use super::{Protobuf, from_json, indexes, to_json};
 use crate::json::Json;
 use crate::limits::Budget;
 use crate::wire::{Framed, put_indexes};
-use crate::{Result, Style, invalid, short};
+use crate::{Error, Result, Style, invalid, short};
 
 impl Protobuf {
     pub(crate) fn decode(&self, framed: &Framed<'_>, style: Style, room: usize) -> Result<String> {
@@ -21,6 +21,33 @@ impl Protobuf {
         let mut weight = Weight::default();
         self.read(framed, &mut weight)?;
         budget.spend(1 + weight.bytes / MESSAGE_BYTES)
+    }
+
+    /// Accepts a record that fits any of the messages that its indexes can mean.
+    pub(crate) fn check_any_reading(&self, framed: &Framed<'_>, budget: &mut Budget) -> Result<()> {
+        let misfit = match self.check(framed, budget) {
+            Err(misfit @ Error::Invalid(_)) => misfit,
+            checked => return checked,
+        };
+        let (indexes, bytes) = framed.message()?;
+        let (pool, tried) = (
+            self.linked.parent_pool(),
+            indexes::name_at(&self.written.file, &indexes),
+        );
+        // All readings share one weight, which limits their time.
+        let mut weight = Weight::default();
+        let fits = self
+            .message_names(&indexes)
+            .iter()
+            .filter(|name| Some(*name) != tried.as_ref())
+            .filter_map(|name| pool.get_message_by_name(name))
+            .any(|message| weight.decode(message, bytes, 0).is_ok());
+        budget.spend(weight.bytes / MESSAGE_BYTES)?;
+        if fits { Ok(()) } else { Err(misfit) }
+    }
+
+    pub(crate) fn message_names(&self, indexes: &[usize]) -> Vec<String> {
+        indexes::possible_names(&self.written.file, indexes)
     }
 
     fn read(&self, framed: &Framed<'_>, weight: &mut Weight) -> Result<DynamicMessage> {

@@ -1,8 +1,9 @@
 //! Reads ranges of the partitions of one or more topics, and follows their leaders. One that is away does not hold up the others.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
+use ringlog_client::aborted::Aborted;
 use ringlog_client::fetch::{Fetch, FetchPosition, intact_batches};
 use ringlog_client::leaders::{EARLIEST, Isolation, Topic};
 use ringlog_client::retry::RetryState;
@@ -15,9 +16,9 @@ use crate::io::terminal;
 use crate::limits::STORED_INFLATED_BYTES_MAX;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::FetchResponse;
-use crate::protocol::messages::fetch::{AbortedTransaction, PartitionData};
+use crate::protocol::messages::fetch::PartitionData;
 use crate::protocol::records::search::next_match;
-use crate::protocol::records::{BatchHeader, BatchView, Record};
+use crate::protocol::records::{BatchView, Record};
 
 /// How long a round waits for new records, divided between the nodes.
 const WAIT_MS: i32 = 500;
@@ -334,71 +335,4 @@ fn finish_round(
         cluster.back_off(&mut readers[0].failures, error)?;
     }
     Ok(cluster.refresh(&Vec::from_iter(readers.iter().map(|it| &it.topic)))?)
-}
-
-/// The aborted transactions in the batches of one answer.
-struct Aborted {
-    /// The first offset and the producer of those that have not begun, the earliest at the end.
-    ahead: Vec<(i64, i64)>,
-    open: BTreeSet<i64>,
-}
-
-impl Aborted {
-    fn new(told: &[AbortedTransaction]) -> Aborted {
-        let mut ahead = Vec::from_iter(told.iter().map(|it| (it.first_offset, it.producer_id)));
-        ahead.sort_unstable_by(|a, b| b.cmp(a));
-        Aborted {
-            ahead,
-            open: BTreeSet::new(),
-        }
-    }
-
-    /// Passes the next batch. True if it has records that count.
-    fn spares(&mut self, header: &BatchHeader) -> bool {
-        while let Some((_, producer)) = self.ahead.pop_if(|it| it.0 <= header.last_offset().get()) {
-            self.open.insert(producer);
-        }
-        let producer = header.producer_id.get();
-        if header.attributes.is_control() {
-            self.open.remove(&producer);
-            return false;
-        }
-        !(header.attributes.is_transactional() && self.open.contains(&producer))
-    }
-}
-
-#[test]
-fn a_producer_counts_again_after_its_abort() {
-    use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
-    use crate::protocol::records::BatchBuilder;
-    let told = [(7, 4), (7, 1)].map(|(producer_id, first_offset)| AbortedTransaction {
-        producer_id,
-        first_offset,
-    });
-    let mut aborted = Aborted::new(&told);
-    // The producer, whether the batch is a marker, and whether it counts.
-    let log = [
-        (7, true, false),
-        (7, false, false),
-        (8, false, true),
-        (7, true, false),
-        (7, false, false),
-        (7, true, false),
-        (7, false, true),
-    ];
-    for (offset, (producer, is_marker, counts)) in (0..).zip(log) {
-        let batch = BatchBuilder::new()
-            .base_offset(Offset(offset))
-            .transactional();
-        let mut batch = batch.producer(ProducerId(producer), ProducerEpoch(0), 0);
-        batch.push(TimestampMs(0), None, None, &[]);
-        let batch = if is_marker { batch.control() } else { batch }
-            .build()
-            .unwrap();
-        assert_eq!(
-            aborted.spares(&BatchHeader::parse(&batch).unwrap()),
-            counts,
-            "{offset}"
-        );
-    }
 }

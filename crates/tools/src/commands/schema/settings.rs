@@ -12,22 +12,32 @@ use crate::commands::table::{Cell, Table};
 use crate::commands::{CommandError, ServerArgs};
 use crate::io::terminal;
 
-pub(super) const NAMES: [&str; 3] = ["compatibility", "validation", "mode"];
+pub(super) const NAMES: [&str; 4] = [
+    "compatibility",
+    "validation",
+    "mode",
+    "subject.name.strategy",
+];
 const LEVEL: usize = 0;
 const VALIDATION: usize = 1;
 const MODE: usize = 2;
+const STRATEGY: usize = 3;
 
-const VALUES: [&str; 3] = [
+const DEFAULT_STRATEGY: &str = "TopicNameStrategy";
+
+const VALUES: [&str; 4] = [
     "NONE, BACKWARD, BACKWARD_TRANSITIVE, FORWARD, FORWARD_TRANSITIVE, FULL, FULL_TRANSITIVE",
     "NONE, ID, STRICT",
     "READWRITE, READONLY, READONLY_OVERRIDE, IMPORT",
+    "TopicNameStrategy, RecordNameStrategy, TopicRecordNameStrategy",
 ];
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct Set {
     /// An optional subject, followed by compatibility=LEVEL, mode=MODE or validation=none|id|strict. Without a subject,
     /// the settings apply to the whole registry. With validation, Ringlog brokers reject records that do not match the
-    /// subjects TOPIC-key and TOPIC-value.
+    /// subjects TOPIC-key and TOPIC-value. If producers name subjects after their records, also set
+    /// subject.name.strategy=RecordNameStrategy or TopicRecordNameStrategy.
     #[arg(value_name = "[SUBJECT] NAME=VALUE", required = true)]
     words: Vec<String>,
     /// Set mode=import even if schemas already exist.
@@ -53,9 +63,11 @@ impl Set {
         let mut changes = changes.map_err(CommandError::Usage)?;
         // A subject that is read-only takes no other settings.
         changes.sort_by_key(|(at, value)| match *at == MODE {
-            true if value.starts_with("READONLY") => 2,
+            true if value.starts_with("READONLY") => 3,
             true => 0,
-            false => 1,
+            // Validation must not begin with the wrong strategy.
+            false if *at == STRATEGY => 1,
+            false => 2,
         });
         let before = of(registry, subject)?;
         for (done, (at, value)) in changes.iter().enumerate() {
@@ -71,6 +83,7 @@ impl Set {
         let row = |(at, _): &(usize, String)| {
             let cell = |all: &[Option<String>]| match &all[*at] {
                 None if *at == VALIDATION => Cell::text("NONE"),
+                None if *at == STRATEGY => Cell::text(DEFAULT_STRATEGY),
                 value => value.as_ref().map_or(Cell::None, Cell::text),
             };
             vec![Cell::text(NAMES[*at]), cell(&before), cell(&after)]
@@ -96,7 +109,7 @@ impl Set {
         value: &str,
     ) -> Answer<()> {
         let path = path(if at == MODE { "mode" } else { "config" }, subject);
-        if !value.is_empty() {
+        if !value.is_empty() || at == STRATEGY {
             let force = if self.force && at == MODE {
                 "?force=true"
             } else {
@@ -127,6 +140,15 @@ impl Set {
 
 /// The place of a setting in [`NAMES`], and its value.
 fn change(pair: &str, subject: Option<&str>) -> Result<(usize, String), String> {
+    let strategy = pair
+        .split_once('=')
+        .and_then(|(name, value)| Some((name.strip_suffix(NAMES[STRATEGY])?, value)));
+    if let Some((prefix, value)) = strategy {
+        let checked = checked_strategy(prefix, value, subject);
+        return checked
+            .map(|it| (STRATEGY, it.to_owned()))
+            .map_err(|why| format!("{pair}: {why}"));
+    }
     let known = pair
         .split_once('=')
         .and_then(|(name, value)| Some((NAMES.iter().position(|it| *it == name)?, value)));
@@ -144,9 +166,43 @@ fn change(pair: &str, subject: Option<&str>) -> Result<(usize, String), String> 
     }
 }
 
+/// Also accepts the spellings of Confluent Server and Redpanda, such as the prefix `confluent.value.` and the name of a Java class.
+fn checked_strategy(
+    prefix: &str,
+    value: &str,
+    subject: Option<&str>,
+) -> Result<&'static str, String> {
+    let vendor = |name| prefix.strip_prefix(name);
+    let endings: &[&str] = match vendor("confluent.")
+        .or(vendor("redpanda."))
+        .unwrap_or(prefix)
+    {
+        "" => &["-key", "-value"],
+        "key." => &["-key"],
+        "value." => &["-value"],
+        _ => return Err(format!("write {}=STRATEGY", NAMES[STRATEGY])),
+    };
+    if !subject.is_some_and(|subject| endings.iter().any(|it| subject.ends_with(it))) {
+        return Err(format!(
+            "set it for the subject TOPIC{}",
+            endings.join(" or TOPIC")
+        ));
+    }
+    let name = value.trim_start_matches("io.confluent.kafka.serializers.subject.");
+    let mut known = VALUES[STRATEGY].split(", ").chain([""]);
+    known
+        .find(|it| it.eq_ignore_ascii_case(name))
+        .ok_or_else(|| format!("give one of {}", VALUES[STRATEGY]))
+}
+
 /// No list shows a subject without versions, but its validation still holds.
 pub(super) fn warn_if_closed(registry: &Registry, subject: &str) {
-    let is_validated = config(registry, Some(subject)).is_ok_and(|it| it[VALIDATION].is_some());
+    let is_validated = effective(registry, "config", Some(subject)).is_ok_and(|config| {
+        // A record-name strategy uses the versions of other subjects.
+        let strategy = text(&config, NAMES[STRATEGY]);
+        level_and_validation(&config)[VALIDATION].is_some()
+            && strategy.is_none_or(|it| it == DEFAULT_STRATEGY)
+    });
     if is_validated && matches!(optional(registry.version(subject, None, false)), Ok(None)) {
         terminal::note(format!(
             "{subject} has no version, so its topic rejects all records: register a schema, or set validation=none."
@@ -155,8 +211,9 @@ pub(super) fn warn_if_closed(registry: &Registry, subject: &str) {
 }
 
 /// The values that apply, in the order of [`NAMES`], as far as the registry tells them.
-pub(super) fn of(registry: &Registry, subject: Option<&str>) -> Answer<[Option<String>; 3]> {
-    let [mut level, validation] = config(registry, subject)?;
+pub(super) fn of(registry: &Registry, subject: Option<&str>) -> Answer<[Option<String>; 4]> {
+    let own = effective(registry, "config", subject)?;
+    let [mut level, validation] = level_and_validation(&own);
     let mode_of = |subject| Ok(text(&effective(registry, "mode", subject)?, "mode"));
     let mut mode = mode_of(subject)?;
     // Not every registry knows `defaultToGlobal`.
@@ -166,17 +223,20 @@ pub(super) fn of(registry: &Registry, subject: Option<&str>) -> Answer<[Option<S
     if subject.is_some() && mode.is_none() {
         mode = mode_of(None)?;
     }
-    Ok([level, validation, mode])
+    Ok([level, validation, mode, text(&own, NAMES[STRATEGY])])
 }
 
 /// The level of compatibility, and the validation unless it is off.
 pub(super) fn config(registry: &Registry, subject: Option<&str>) -> Answer<[Option<String>; 2]> {
-    let config = effective(registry, "config", subject)?;
-    let level = text(&config, "compatibilityLevel").or(text(&config, NAMES[LEVEL]));
-    Ok([
+    effective(registry, "config", subject).map(|it| level_and_validation(&it))
+}
+
+fn level_and_validation(config: &Value) -> [Option<String>; 2] {
+    let level = text(config, "compatibilityLevel").or(text(config, NAMES[LEVEL]));
+    [
         level,
-        text(&config, NAMES[VALIDATION]).filter(|it| it != "NONE"),
-    ])
+        text(config, NAMES[VALIDATION]).filter(|it| it != "NONE"),
+    ]
 }
 
 fn effective(registry: &Registry, route: &str, subject: Option<&str>) -> Answer {
