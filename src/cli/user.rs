@@ -1,6 +1,5 @@
 //! `ringlog user`.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,7 +11,7 @@ use serde_json::json;
 use thiserror::Error;
 
 use super::{CliError, ServeArgs, serve};
-use crate::access::{ALL_OPERATIONS, ALLOW, Acl, Operation, Principal, ResourceType, WILDCARD};
+use crate::access::{Acl, WILDCARD};
 use crate::base::text;
 use crate::boot::users::{self};
 use crate::io::{random, terminal};
@@ -208,37 +207,14 @@ fn add_stopped(args: &AddArgs, user: &NewUser) -> Result<bool, CliError> {
 
 impl AddArgs {
     fn acls(&self) -> Result<Vec<Acl>, UserError> {
-        let reads = !self.can_read.is_empty() || !self.can_manage.is_empty();
-        // The prefix shop would also be that of the groups of shopping.
-        let own = ["", "-*", ".*"].map(|end| format!("{}{end}", self.name));
-        let groups = match reads && self.group.is_empty() {
-            true => &own[..],
-            false => &self.group[..],
+        let grants = commands::acl::Grants {
+            can_read: &self.can_read,
+            can_write: &self.can_write,
+            can_manage: &self.can_manage,
+            groups: &self.group,
+            transactional_ids: &self.transactional_id,
         };
-        let (read, write) = (Operation::Read as i8, Operation::Write as i8);
-        let mut acls = BTreeSet::new();
-        for (resource, operation, patterns) in [
-            (ResourceType::Topic, read, &self.can_read[..]),
-            (ResourceType::Topic, write, &self.can_write),
-            (ResourceType::Topic, ALL_OPERATIONS, &self.can_manage),
-            (ResourceType::Group, read, groups),
-            (ResourceType::TransactionalId, write, &self.transactional_id),
-        ] {
-            for pattern in patterns {
-                let (pattern_type, name) =
-                    commands::acl::pattern(pattern).map_err(UserError::Pattern)?;
-                acls.insert(Acl {
-                    resource_type: resource as i8,
-                    resource_name: name,
-                    pattern_type,
-                    principal: Principal::user(&self.name).to_string(),
-                    host: WILDCARD.to_owned(),
-                    operation,
-                    permission_type: ALLOW,
-                });
-            }
-        }
-        Ok(acls.into_iter().collect())
+        grants.acls(&self.name).map_err(UserError::Pattern)
     }
 }
 

@@ -65,7 +65,7 @@ class Browser {
       console.log(this.faults.join("\n"), await this.page.locator("body").innerText());
       throw error;
     } finally {
-      await Promise.all([this.chromium.close(), shop.disconnect()]);
+      await Promise.all([this.chromium.close(), shop?.disconnect()]);
     }
   }
 
@@ -94,6 +94,26 @@ class Browser {
 
   async fill(label, text) {
     await this.#front().getByLabel(label, { exact: true }).fill(text);
+  }
+
+  async choose(label, option) {
+    await this.#front().getByLabel(label, { exact: true }).selectOption({ label: option });
+  }
+
+  /** Waits until the plan in the open dialog has this text. */
+  async planned(text) {
+    await this.see(text, this.page.getByRole("region", { name: "Plan" }));
+  }
+
+  async preview(text) {
+    await this.press("Preview");
+    await this.planned(text);
+  }
+
+  /** Clicks the button that makes a change, and waits until its dialog has closed. */
+  async apply(name) {
+    await this.press(name);
+    await this.page.getByRole("dialog").waitFor({ state: "detached" });
   }
 
   /** Each attempt decides anew, because the page can show a change before the dialog that has made it closes. */

@@ -14,6 +14,7 @@ const STEPS = {
   ...require("./view-steps"),
   ...require("./cluster-steps"),
   ...require("./schema-steps"),
+  ...require("./change-steps"),
   ...require("./node-steps"),
   ...require("./frame-steps"),
 };

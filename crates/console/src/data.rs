@@ -37,10 +37,18 @@ impl Part {
         [&record.key, &record.value][self as usize].as_deref()
     }
 
+    /// The name of the header that can name the schema of this part.
+    pub(super) fn header(self) -> &'static [u8] {
+        [KEY_HEADER, VALUE_HEADER][self as usize]
+    }
+
     fn framed(self, record: &Stored) -> Option<Framed<'_>> {
-        let name = [KEY_HEADER, VALUE_HEADER][self as usize];
-        let header = record.headers.iter().rfind(|it| it.0 == name);
-        let framed = Framed::of(self.bytes(record)?, header.and_then(|it| it.1.as_deref()));
+        let header = record.headers.iter().rfind(|it| it.0 == self.header());
+        Part::frame(self.bytes(record)?, header.and_then(|it| it.1.as_deref()))
+    }
+
+    pub(super) fn frame<'a>(bytes: &'a [u8], header: Option<&'a [u8]>) -> Option<Framed<'a>> {
+        let framed = Framed::of(bytes, header);
         // Small binary numbers begin with zeros, and must not cause a reading of the registry's topic.
         framed.filter(|it| !matches!(it.schema, SchemaName::Id(..=0)))
     }

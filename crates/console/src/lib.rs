@@ -8,14 +8,17 @@
 //! | how the console asks the brokers as its visitor | [`login`], [`workers`] |
 //! | the last hour | [`history`], [`lags`] |
 //! | nodes, moves, users, quotas and transactions | [`cluster`], [`listing`] |
-//! | how records are found and shown | [`scan`], [`data`] |
+//! | how records are found and shown | [`scan`], [`matcher`], [`field_filter`], [`data`] |
+//! | changes that show a plan first | [`changes`] |
 //! | where schemas come from, and their pages | [`schemas`], [`subjects`] |
 //! | clients, shards, the host and benchmarks | [`node`] |
 #![forbid(unsafe_code)]
 
 mod assets;
+mod changes;
 mod cluster;
 mod data;
+mod field_filter;
 mod files;
 mod gaps;
 mod groups;
@@ -25,8 +28,10 @@ mod lags;
 mod letters;
 mod listing;
 mod login;
+mod matcher;
 mod node;
 mod overview;
+mod produce;
 mod records;
 mod scan;
 mod schemas;
@@ -126,7 +131,7 @@ pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>, check: Ho
         .route("/topic/grow", post(topics::grow))
         .route("/topic/delete", post(topics::delete))
         .route("/records", get(records::search))
-        .route("/produce", post(records::produce))
+        .route("/produce", post(produce::produce))
         .route("/schemas", get(subjects::list))
         .route("/schema", get(subjects::one))
         .route("/settings", get(settings::show).post(settings::change))
@@ -138,6 +143,7 @@ pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>, check: Ho
         .route("/letters/show", get(letters::show))
         .route("/letters/redrive", post(letters::redrive))
         .route("/letters/purge", post(letters::purge))
+        .merge(changes::routes())
         .merge(of_node)
         .fallback(|| async { Failure::new(StatusCode::NOT_FOUND, "This address does not exist.") })
         .layer(from_fn(visitor::admit))

@@ -1,4 +1,4 @@
-//! `/api/records` and `/api/produce`.
+//! `/api/records`.
 
 use std::collections::BTreeMap;
 
@@ -6,20 +6,18 @@ use axum::http::StatusCode;
 use ringlog_client::Cluster;
 use ringlog_client::admin::letters::{Extent, Stored};
 use ringlog_client::leaders::Topic;
-use ringlog_client::records::{Line, write_one};
 use ringlog_client::values::Position;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::data::{Format, Part, View};
-use super::http::{Body, Failure, Paging, Query};
+use super::http::{Failure, Paging, Query};
+use super::matcher::Matcher;
 use super::scan::{Direction, Ranges, Scan};
 use super::schemas::Seeker;
 use super::workers::{Brokers, Outcome, Reply};
 use crate::base::CollectMap;
 use crate::limits::CONSOLE_PARTITIONS_MAX;
-use crate::protocol::records::Record;
-use crate::protocol::records::search::Filter;
 
 #[derive(Deserialize)]
 pub(super) struct Search {
@@ -27,6 +25,7 @@ pub(super) struct Search {
     partition: Option<i32>,
     key: Option<String>,
     text: Option<String>,
+    field: Option<String>,
     #[serde(default)]
     format: Format,
     from: Option<String>,
@@ -97,15 +96,11 @@ impl Search {
         partitions.truncate(CONSOLE_PARTITIONS_MAX);
         let logs = Extent::read(cluster, &topic)?.offsets;
         let (direction, whole) = self.ranges(cluster, &topic, &logs)?;
-        let part = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
-        let filter = Filter {
-            key: part(&self.key),
-            value: None,
-            text: part(&self.text),
-        };
-        let matches = |record: &Record<'_>| filter.matches(record);
-        let (mut scan, mut rest) = (Scan::new(&topic, direction, limit, &matches), whole.clone());
+        let conditions = [&self.key, &self.text, &self.field].map(Option::as_deref);
+        let matcher = Matcher::new(seeker, &self.topic, conditions);
+        let (mut scan, mut rest) = (Scan::new(&topic, direction, limit, matcher), whole.clone());
         let records = scan.run(cluster, &mut rest)?;
+        let undecoded = scan.matcher.into_inner().undecoded()?;
         let starts = |ranges: &Ranges| {
             ranges
                 .iter()
@@ -133,6 +128,7 @@ impl Search {
             "at_end": newer == ends(&logs),
             "skipped": if self.tail.is_some() { skipped } else { 0 },
             "scanned": scan.scanned,
+            "undecoded": undecoded,
             "stopped": scan.is_stopped && records.len() < limit && skipped > 0,
             "unread_partitions": asked - logs.len(),
         }))
@@ -186,43 +182,4 @@ fn row(view: &View, record: &Stored) -> Value {
         "value": view.data(record, Part::Value),
         "headers": view.headers(record),
     })
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewRecord {
-    topic: String,
-    partition: Option<i32>,
-    key: Option<String>,
-    /// A record without a value deletes its key from a compacted topic, so the request must ask for that.
-    #[serde(deserialize_with = "Option::deserialize")]
-    value: Option<String>,
-    #[serde(default)]
-    headers: Vec<NewHeader>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct NewHeader {
-    name: String,
-    value: Option<String>,
-}
-
-pub(super) async fn produce(brokers: Brokers, Body(new): Body<NewRecord>) -> Reply {
-    let headers = new
-        .headers
-        .into_iter()
-        .map(|it| (it.name.into(), it.value.map(Vec::from)));
-    let line = Line {
-        key: new.key.map(Vec::from),
-        value: new.value.map(Vec::from),
-        headers: headers.collect(),
-        partition: new.partition,
-        time_ms: None,
-    };
-    let work = move |cluster: &mut Cluster| {
-        let (partition, offset) = write_one(cluster, &new.topic, &line)?;
-        Ok(json!({"partition": partition, "offset": offset}))
-    };
-    brokers.ask(work).await
 }

@@ -2,6 +2,7 @@
 //!
 //! Kafka's protocol only reads forwards. So a search backwards reads windows of growing size, each before the last one.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use std::time::{Duration, Instant};
@@ -11,6 +12,7 @@ use ringlog_client::fetch::{each_batch, fetch_up_to};
 use ringlog_client::leaders::Topic;
 use ringlog_client::{ClientError, Cluster};
 
+use super::matcher::Matcher;
 use crate::base::CollectMap;
 use crate::limits::{CONSOLE_HEADERS_MAX, CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX};
 use crate::protocol::records::search::next_match;
@@ -33,7 +35,7 @@ pub(super) struct Scan<'a> {
     topic: &'a Topic,
     direction: Direction,
     limit: usize,
-    matches: &'a dyn Fn(&Record<'_>) -> bool,
+    pub matcher: RefCell<Matcher<'a>>,
     deadline: Instant,
     bytes: usize,
     /// The number of records that were looked at.
@@ -71,13 +73,13 @@ impl<'a> Scan<'a> {
         topic: &'a Topic,
         direction: Direction,
         limit: usize,
-        matches: &'a dyn Fn(&Record<'_>) -> bool,
+        matcher: Matcher<'a>,
     ) -> Scan<'a> {
         Scan {
             topic,
             direction,
             limit,
-            matches,
+            matcher: RefCell::new(matcher),
             deadline: Instant::now() + Duration::from_millis(CONSOLE_SCAN_MS_MAX),
             bytes: 0,
             scanned: 0,
@@ -167,19 +169,24 @@ impl<'a> Scan<'a> {
             for leader in leaders {
                 let answer = fetch_up_to(cluster, self.topic, leader, &open, share)?;
                 each_batch::<ClientError>(&answer, |index, batch| match windows.get_mut(&index) {
-                    Some(window) if self.is_open(window) && self.bytes < CONSOLE_SCAN_BYTES_MAX => {
+                    // Decoding one response can take long. The first batch is always read, so that each search makes progress.
+                    Some(window)
+                        if self.is_open(window) && (self.bytes == 0 || !self.is_at_limit()) =>
+                    {
                         has_moved = true;
-                        self.take(index, batch, window)
+                        self.take(cluster, index, batch, window)
                     }
                     _ => Ok(()),
                 })?;
             }
             // A broker answers without records if the visitor has exceeded a quota.
-            self.is_stopped = !has_moved
-                || self.bytes >= CONSOLE_SCAN_BYTES_MAX
-                || Instant::now() >= self.deadline;
+            self.is_stopped = !has_moved || self.is_at_limit();
         }
         Ok(())
+    }
+
+    fn is_at_limit(&self) -> bool {
+        self.bytes >= CONSOLE_SCAN_BYTES_MAX || Instant::now() >= self.deadline
     }
 
     fn is_open(&self, window: &Window) -> bool {
@@ -189,6 +196,7 @@ impl<'a> Scan<'a> {
 
     fn take(
         &mut self,
+        cluster: &mut Cluster,
         partition: i32,
         batch: &BatchView<'_>,
         window: &mut Window,
@@ -214,6 +222,12 @@ impl<'a> Scan<'a> {
         let inflated = inflated.map_err(|why| unreadable(&why))?;
         self.bytes += inflated.len();
         let mut records = batch.records(&inflated);
+        let (cluster, matcher) = (RefCell::new(cluster), &self.matcher);
+        let matches = |record: &Record<'_>| {
+            matcher
+                .borrow_mut()
+                .matches(&mut cluster.borrow_mut(), record)
+        };
         loop {
             if window.found.len() == self.limit && self.direction == Direction::Forwards {
                 let next = next_match(batch, &mut records, &wanted, &|_| true, &mut 0);
@@ -222,13 +236,7 @@ impl<'a> Scan<'a> {
                 }
                 return Ok(());
             }
-            let next = next_match(
-                batch,
-                &mut records,
-                &wanted,
-                self.matches,
-                &mut self.scanned,
-            );
+            let next = next_match(batch, &mut records, &wanted, &matches, &mut self.scanned);
             let Some(record) = next.map_err(|why| unreadable(&why))? else {
                 return Ok(());
             };

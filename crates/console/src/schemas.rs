@@ -130,6 +130,14 @@ impl Source {
         }
     }
 
+    /// The registry, if it is the source. Only then can the console change schemas.
+    pub(super) fn registry(&self) -> Option<&Arc<Registry>> {
+        match &self.origin {
+            Origin::Registry(registry, _) => Some(registry),
+            Origin::Topic(_) | Origin::Nothing => None,
+        }
+    }
+
     /// Changes wait meanwhile, so `work` must not parse or compare schemas.
     pub(super) fn study<T>(&self, work: impl FnOnce(Catalog<'_>) -> T) -> T {
         let origin = &self.origin;

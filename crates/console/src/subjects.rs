@@ -6,7 +6,7 @@ use ringlog_registry::api::Level;
 use ringlog_registry::limits::SUBJECT_BYTES_MAX;
 use ringlog_registry::names;
 use ringlog_registry::state::Version;
-use ringlog_schemas::short;
+use ringlog_schemas::{SchemaType, short};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -135,6 +135,7 @@ pub(super) async fn one(
         }
         (answer["text"], answer["cut"]) = (text.into(), is_cut.into());
         (answer["gaps"], answer["registry"]) = (source.gap.as_slice().into(), port.clone());
+        answer["source"] = source.name().into();
         Ok(answer)
     };
     brokers.ask(work).await
@@ -199,17 +200,23 @@ impl Asked {
 }
 
 /// The text with one item on each line, and whether that is only its beginning.
-fn readable(version: &Version) -> (String, bool) {
-    let whole = &*version.content.text;
+pub(super) fn readable(version: &Version) -> (String, bool) {
+    readable_text(
+        version.content.kind().unwrap_or_default(),
+        &version.content.text,
+    )
+}
+
+pub(super) fn readable_text(kind: SchemaType, whole: &str) -> (String, bool) {
     let part = &whole[..whole.floor_char_boundary(CONSOLE_SCHEMA_BYTES_MAX)];
-    let mut text = version.content.kind().unwrap_or_default().in_lines(part);
+    let mut text = kind.in_lines(part);
     let is_cut = part.len() < whole.len() || text.len() > CONSOLE_SHOWN_BYTES_MAX;
     text.truncate(text.floor_char_boundary(CONSOLE_SHOWN_BYTES_MAX));
     (text, is_cut)
 }
 
 /// The changed lines and their neighbors.
-fn difference(old: &str, new: &str, is_cut: bool) -> Value {
+pub(super) fn difference(old: &str, new: &str, is_cut: bool) -> Value {
     let all = diff::lines(old, new);
     let mut near = all.iter().enumerate().filter(|(at, _)| {
         let around = &all[at.saturating_sub(LINES_AROUND)..all.len().min(at + LINES_AROUND + 1)];

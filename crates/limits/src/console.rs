@@ -32,6 +32,14 @@ pub const CONSOLE_GROUPS_PER_STEP: usize = 50;
 /// The partitions whose records one request reads. Their offsets must fit into an address.
 pub const CONSOLE_PARTITIONS_MAX: usize = 500;
 
+/// The partitions of a topic that the console empties. Each takes a request to its leader, within [`CONSOLE_REQUEST_MS_MAX`].
+#[doc(hidden)]
+pub const CONSOLE_EMPTIED_PARTITIONS_MAX: usize = 2_000;
+
+/// The warnings about a change of ACLs. A user may have thousands of ACLs, and nobody reads that many warnings.
+#[doc(hidden)]
+pub const CONSOLE_WARNINGS_MAX: usize = 10;
+
 /// The decompressed bytes after which a search for records stops, with the memory of the headers that it has found. No
 /// single batch may be larger.
 pub const CONSOLE_SCAN_BYTES_MAX: usize = 32 << 20;

@@ -11,7 +11,11 @@ use crate::logins::{LIMIT, with_logins};
 
 /// Runs a function of `tests/clients/python/console_api.py`.
 fn run(options: Options, scenario: &str, token: &str) {
-    let Some(mut command) = deps::python_client("confluent_kafka", "console_api.py") else {
+    run_in("console_api.py", options, scenario, token);
+}
+
+fn run_in(program: &str, options: Options, scenario: &str, token: &str) {
+    let Some(mut command) = deps::python_client("confluent_kafka", program) else {
         return deps::skip("logins::console", "confluent_kafka");
     };
     let home = tempfile::tempdir().expect("a temporary directory");
@@ -30,6 +34,7 @@ fn run(options: Options, scenario: &str, token: &str) {
         .env("CERTIFICATES", certificates());
     client::run(&mut broker, command, LIMIT);
     assert!(broker.log().contains("the console is at http"));
+    assert!(!broker.log().contains("a-password-that-appears-nowhere"));
 }
 
 /// The listener and the admin port use this protocol.
@@ -77,6 +82,29 @@ fn schemas_of_the_own_registry_follow_the_acls_of_subjects() {
 fn schemas_of_another_registry_need_the_right_to_read_its_topic() {
     let options = with_logins().with_acls().set("super.users", "User:admin");
     run(with_tls(options, "SASL_SSL"), "foreign_schemas", "");
+}
+
+#[test]
+fn changes_have_a_plan_need_the_permission_and_are_audited() {
+    let options = with_logins().with_acls().set("super.users", "User:admin");
+    let options = with_tls(options, "SASL_SSL").with_registry();
+    run_in("console_changes.py", options, "changes", "");
+}
+
+#[test]
+fn records_are_produced_with_a_schema_and_found_by_their_decoded_values() {
+    let options = Options::quick_groups().with_registry();
+    run_in("console_changes.py", options, "decoded_records", "");
+}
+
+#[test]
+fn schemas_of_another_registry_are_used_but_not_changed() {
+    run_in(
+        "console_changes.py",
+        Options::quick_groups(),
+        "foreign_registry",
+        "",
+    );
 }
 
 #[test]

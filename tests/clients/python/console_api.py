@@ -458,5 +458,6 @@ def without_listener():
     refuses_cluster(Visitor(), "ringlog.admin.listener.name")
 
 
-globals()[sys.argv[1]]()
-print(json.dumps({"scenario": sys.argv[1]}))
+if __name__ == "__main__":
+    globals()[sys.argv[1]]()
+    print(json.dumps({"scenario": sys.argv[1]}))

@@ -6,6 +6,7 @@ mod audit;
 mod balance;
 mod commands;
 mod console;
+mod console_changes;
 mod controllers;
 mod disks;
 mod elections;

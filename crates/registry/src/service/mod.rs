@@ -143,6 +143,22 @@ impl Registry {
         }
     }
 
+    /// The answer that [`Registry::ask`] would give to a change, without making it. `None` if it would change nothing.
+    #[doc(hidden)]
+    pub async fn dry_run(
+        self: &Arc<Self>,
+        caller: &Caller,
+        mut request: Request,
+    ) -> Result<Option<Value>> {
+        self.catch_up().await?;
+        request.has_acls = has_acls(caller);
+        let request = Arc::new(request);
+        let decided = self.decide(caller, &request, None).await;
+        let (outcome, _) = decided.inspect_err(|it| record_denial(caller, request.nature, it))?;
+        let answer = || serde_json::from_str(&outcome.body).unwrap_or_default();
+        Ok((!outcome.records.is_empty()).then(answer))
+    }
+
     async fn answer(
         self: &Arc<Self>,
         caller: &Caller,

@@ -9,8 +9,8 @@ use super::table::{Cell, Table};
 use super::users::{create_acls, delete_acls, describe_acls};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::access::{
-    ALL_OPERATIONS, ALLOW, Acl, CLUSTER, DENY, LITERAL, Operation, PREFIXED, ResourceType,
-    WILDCARD, names,
+    ALL_OPERATIONS, ALLOW, Acl, CLUSTER, DENY, LITERAL, Operation, PREFIXED, Principal,
+    ResourceType, WILDCARD, names,
 };
 
 #[derive(Clone, Debug, Args)]
@@ -208,21 +208,99 @@ impl Rules {
     }
 }
 
-pub(super) fn table(acls: &[Acl]) -> Table {
+/// What a new user may do. In each name, a trailing `*` matches a prefix.
+pub struct Grants<'a> {
+    pub can_read: &'a [String],
+    pub can_write: &'a [String],
+    pub can_manage: &'a [String],
+    /// If there are none, a user who may read gets the groups with its own name.
+    pub groups: &'a [String],
+    pub transactional_ids: &'a [String],
+}
+
+impl Grants<'_> {
+    pub fn acls(&self, user: &str) -> Result<Vec<Acl>, String> {
+        let reads = !self.can_read.is_empty() || !self.can_manage.is_empty();
+        // The prefix shop would also be that of the groups of shopping.
+        let own = ["", "-*", ".*"].map(|end| format!("{user}{end}"));
+        let groups = match reads && self.groups.is_empty() {
+            true => &own[..],
+            false => self.groups,
+        };
+        let (read, write) = (Operation::Read as i8, Operation::Write as i8);
+        let mut acls = BTreeSet::new();
+        for (resource, operation, patterns) in [
+            (ResourceType::Topic, read, self.can_read),
+            (ResourceType::Topic, write, self.can_write),
+            (ResourceType::Topic, ALL_OPERATIONS, self.can_manage),
+            (ResourceType::Group, read, groups),
+            (ResourceType::TransactionalId, write, self.transactional_ids),
+        ] {
+            for text in patterns {
+                let (pattern_type, name) = pattern(text)?;
+                acls.insert(Acl {
+                    resource_type: resource as i8,
+                    resource_name: name,
+                    pattern_type,
+                    principal: Principal::user(user).to_string(),
+                    host: WILDCARD.to_owned(),
+                    operation,
+                    permission_type: ALLOW,
+                });
+            }
+        }
+        Ok(acls.into_iter().collect())
+    }
+}
+
+/// The ACLs of one principal for one resource. The arguments are those of `ringlog acl add`, where `resource` is the name of an option.
+pub fn for_resource(
+    user: &str,
+    is_allowed: bool,
+    operations: &[String],
+    (resource, name): (&str, &str),
+    host: Option<&str>,
+) -> Result<Vec<Acl>, String> {
+    let mut rules = Rules {
+        user: vec![principal(user)?],
+        host: Vec::from_iter(host.map(str::to_owned)),
+        ..Rules::default()
+    };
+    let operations = operations.iter().map(|it| operation(it));
+    match is_allowed {
+        true => rules.allow = operations.collect::<Result<_, _>>()?,
+        false => rules.deny = operations.collect::<Result<_, _>>()?,
+    }
+    match resource {
+        "topic" => rules.topic.push(pattern(name)?),
+        "subject" => rules.subject.push(subject(name)?),
+        "group" => rules.group.push(pattern(name)?),
+        "transactional-id" => rules.transactional_id.push(pattern(name)?),
+        "delegation-token" => rules.delegation_token.push(pattern(name)?),
+        "token-owner" => rules.token_owner.push(pattern(name)?),
+        "cluster" => rules.cluster = true,
+        _ => return Err(format!("{resource:?} is not a resource type")),
+    }
+    rules.acls()
+}
+
+/// The cells of an ACL in its [`table`].
+pub fn cells(acl: &Acl) -> [&str; 7] {
+    [
+        acl.principal.as_str(),
+        names::permission(acl.permission_type),
+        names::operation(acl.operation),
+        names::resource(acl.resource_type),
+        &acl.resource_name,
+        names::pattern(acl.pattern_type),
+        &acl.host,
+    ]
+}
+
+pub fn table(acls: &[Acl]) -> Table {
     let mut acls: Vec<&Acl> = acls.iter().collect();
     acls.sort_by_key(|acl| (&acl.principal, *acl));
-    let row = |acl: &Acl| {
-        let texts = [
-            acl.principal.as_str(),
-            names::permission(acl.permission_type),
-            names::operation(acl.operation),
-            names::resource(acl.resource_type),
-            &acl.resource_name,
-            names::pattern(acl.pattern_type),
-            &acl.host,
-        ];
-        Vec::from(texts.map(Cell::text))
-    };
+    let row = |acl: &Acl| Vec::from(cells(acl).map(Cell::text));
     Table {
         columns: &[
             "principal",

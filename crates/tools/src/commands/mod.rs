@@ -6,10 +6,12 @@
 //! | reading records in order | [`reader`] |
 //! | a schema registry | [`registry`] |
 //! | tables and JSON | [`table`], [`views`] |
+//! | the plans and changes that the console shares | [`changes`] |
 //! | the commands | one file each |
 
 pub mod acl;
 mod backup;
+pub mod changes;
 pub(crate) mod configure;
 pub mod consume;
 mod context;

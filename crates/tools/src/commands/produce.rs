@@ -1,6 +1,6 @@
 //! `ringlog produce`.
 
-mod encode;
+pub(super) mod encode;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;

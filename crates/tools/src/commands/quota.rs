@@ -117,7 +117,7 @@ impl Whom {
     }
 }
 
-fn parse_quota(text: &str) -> Result<Change, String> {
+pub fn parse_quota(text: &str) -> Result<Change, String> {
     let (name, value) = text
         .split_once('=')
         .ok_or("write NAME=VALUE, as in produce=10MB")?;
@@ -144,7 +144,7 @@ fn is_size(key: &str) -> bool {
 
 pub(super) fn run(args: &QuotaArgs) -> Result<ExitCode, CommandError> {
     let (server, mut cluster) = (&args.server, args.server.connect()?);
-    let mut all = describe(&mut cluster)?;
+    let all = describe(&mut cluster)?;
     let (entity, changes, yes) = match &args.command {
         None | Some(QuotaCommand::List) => return server.show(&listed(&all)),
         Some(QuotaCommand::Set { whom, quotas, yes }) => {
@@ -162,32 +162,72 @@ pub(super) fn run(args: &QuotaArgs) -> Result<ExitCode, CommandError> {
             (whom.entity(), keys.map(|it| (it, None)).collect(), *yes)
         }
     };
-    alter(&mut cluster, &entity, &changes, true)?;
-    let before = all.remove(&entity).unwrap_or_default();
-    let rows = changes
-        .iter()
-        .map(|(key, after)| row(&entity, key, &[before.get(*key).copied(), *after]));
-    let plan = Table {
-        columns: &["user", "client", "ip", "quota", "before", "after"],
-        rows: rows.collect(),
-    };
-    if !server.is_confirmed(yes, &plan)? {
+    let plan = QuotaPlan::new(&mut cluster, entity, changes)?;
+    if !server.is_confirmed(yes, &plan.table())? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    alter(&mut cluster, &entity, &changes, false)?;
-    // Kafka answers before its brokers know of the change.
-    let deadline = Instant::now() + APPLY_LIMIT;
-    let mut backoff = Backoff::default();
-    loop {
-        let now = describe(&mut cluster)?.remove(&entity).unwrap_or_default();
-        if changes
+    plan.apply(&mut cluster)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The entity with this user, client ID and IP address, written as in the list of quotas.
+pub fn entity_of(names: [Option<&str>; 3]) -> Entity {
+    names.map(|name| name.map(|name| (name != DEFAULT).then(|| name.to_owned())))
+}
+
+/// Changes of one entity's quotas, which the controller has validated.
+pub struct QuotaPlan {
+    entity: Entity,
+    changes: BTreeMap<&'static str, Option<f64>>,
+    before: BTreeMap<String, f64>,
+}
+
+impl QuotaPlan {
+    pub fn new(
+        cluster: &mut Cluster,
+        entity: Entity,
+        changes: BTreeMap<&'static str, Option<f64>>,
+    ) -> Result<QuotaPlan, ClientError> {
+        alter(cluster, &entity, &changes, true)?;
+        Ok(QuotaPlan {
+            before: describe(cluster)?.remove(&entity).unwrap_or_default(),
+            entity,
+            changes,
+        })
+    }
+
+    pub fn table(&self) -> Table {
+        let rows = self
+            .changes
             .iter()
-            .all(|(key, value)| now.get(*key) == value.as_ref())
-            || Instant::now() > deadline
-        {
-            return Ok(ExitCode::SUCCESS);
+            .map(|(key, after)| row(&self.entity, key, &[self.before.get(*key).copied(), *after]));
+        Table {
+            columns: &["user", "client", "ip", "quota", "before", "after"],
+            rows: rows.collect(),
         }
-        backoff.sleep();
+    }
+
+    pub fn changes_nothing(&self) -> bool {
+        self.is_met_by(&self.before)
+    }
+
+    fn is_met_by(&self, quotas: &BTreeMap<String, f64>) -> bool {
+        let mut changes = self.changes.iter();
+        changes.all(|(key, value)| quotas.get(*key) == value.as_ref())
+    }
+
+    pub fn apply(&self, cluster: &mut Cluster) -> Result<(), ClientError> {
+        alter(cluster, &self.entity, &self.changes, false)?;
+        // Kafka answers before its brokers know of the change.
+        let deadline = Instant::now() + APPLY_LIMIT;
+        let mut backoff = Backoff::default();
+        loop {
+            let now = describe(cluster)?.remove(&self.entity).unwrap_or_default();
+            if self.is_met_by(&now) || Instant::now() > deadline {
+                return Ok(());
+            }
+            backoff.sleep();
+        }
     }
 }
 

@@ -45,13 +45,16 @@ impl User {
 
 const COLUMNS: &[&str] = &["user", "logins", "rules"];
 
+pub fn add(server: &ServerArgs, user: &NewUser) -> Result<bool, CommandError> {
+    Ok(add_to(&mut server.connect()?, user)?)
+}
+
 /// Adds a user and the rules. Returns true if the password was set. The rules come first: a failure then leaves no user
 /// whose password nobody has seen.
-pub fn add(server: &ServerArgs, user: &NewUser) -> Result<bool, CommandError> {
-    let mut cluster = server.connect()?;
-    let sets_password = user.replaces || !credentials(&mut cluster)?.contains_key(&user.name);
+pub fn add_to(cluster: &mut Cluster, user: &NewUser) -> Result<bool, ClientError> {
+    let sets_password = user.replaces || !credentials(cluster)?.contains_key(&user.name);
     if !user.acls.is_empty() {
-        create_acls(&mut cluster, &user.acls)?;
+        create_acls(cluster, &user.acls)?;
     }
     for hash in [Hash::Sha256, Hash::Sha512]
         .iter()
@@ -68,7 +71,7 @@ pub fn add(server: &ServerArgs, user: &NewUser) -> Result<bool, CommandError> {
                 salted_password: &salted_password,
             }],
         };
-        alter(&mut cluster, &request)?;
+        alter(cluster, &request)?;
     }
     Ok(sets_password)
 }
@@ -95,15 +98,29 @@ pub fn remove(server: &ServerArgs, name: &str, yes: bool) -> Result<ExitCode, Co
     if !plan[name].acls.is_empty() {
         delete_acls(&mut cluster, &plan[name].acls)?;
     }
-    for hash in &plan[name].hashes {
+    delete_password(&mut cluster, name, &plan[name].hashes)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The hashes for which a user has a password.
+pub fn password_hashes(cluster: &mut Cluster, name: &str) -> Result<Vec<Hash>, ClientError> {
+    let user = credentials(cluster)?.remove(name);
+    Ok(user.unwrap_or_default().hashes)
+}
+
+pub fn delete_password(
+    cluster: &mut Cluster,
+    name: &str,
+    hashes: &[Hash],
+) -> Result<(), ClientError> {
+    hashes.iter().try_for_each(|hash| {
         let mechanism = hash.code();
         let request = AlterUserScramCredentialsRequest {
             deletions: vec![ScramCredentialDeletion { name, mechanism }],
             upsertions: Vec::new(),
         };
-        alter(&mut cluster, &request)?;
-    }
-    Ok(ExitCode::SUCCESS)
+        alter(cluster, &request)
+    })
 }
 
 /// A rule in few words, such as `Read Topic orders*`.
@@ -174,7 +191,7 @@ fn users(cluster: &mut Cluster) -> Result<BTreeMap<String, User>, ClientError> {
 }
 
 /// All rules, or `None` if the cluster has no authorizer.
-pub(super) fn describe_acls(cluster: &mut Cluster) -> Result<Option<Vec<Acl>>, ClientError> {
+pub fn describe_acls(cluster: &mut Cluster) -> Result<Option<Vec<Acl>>, ClientError> {
     let request = DescribeAclsRequest {
         resource_type_filter: ANY,
         resource_name_filter: None,
@@ -239,7 +256,7 @@ fn alter(
     })
 }
 
-pub(super) fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
+pub fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
     let creations = acls.iter().map(|acl| AclCreation {
         resource_type: acl.resource_type,
         resource_name: &acl.resource_name,
@@ -264,7 +281,7 @@ pub(super) fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), Cli
 }
 
 /// Removes exactly these rules, and none that was added since they were read.
-pub(super) fn delete_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
+pub fn delete_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientError> {
     let filters = acls.iter().map(|acl| DeleteAclsFilter {
         resource_type_filter: acl.resource_type,
         resource_name_filter: Some(&acl.resource_name),

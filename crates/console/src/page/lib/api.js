@@ -27,11 +27,20 @@ export function get(path, signal) {
 
 /** Makes a change. It is never retried, because a write without an answer may have happened. */
 export async function send(path, body) {
-  const headers = { "Content-Type": "application/json", "X-Ringlog-Console": "1" };
   const ifLost = "The broker did not respond. Check whether the change was applied before you try again.";
-  const answer = await request(path, { method: "POST", headers, body: JSON.stringify(body) }, ifLost);
+  const answer = await post(path, body, ifLost);
   writes.dispatchEvent(new Event("done"));
   return answer;
+}
+
+/** Asks for the plan of a change. It changes nothing, so no view has to read its data again. */
+export function preview(path, body) {
+  return post(path, body, "The broker is not responding.");
+}
+
+function post(path, body, ifLost) {
+  const headers = { "Content-Type": "application/json", "X-Ringlog-Console": "1" };
+  return request(path, { method: "POST", headers, body: JSON.stringify(body) }, ifLost);
 }
 
 async function request(path, options, ifLost) {

@@ -46,8 +46,15 @@ function withAnswer(answers, answer) {
 }
 
 function joined(answers, latest) {
-  const { older, stopped, scanned } = answers[0];
-  return { ...latest, older, stopped, scanned, records: answers.flatMap(({ records }) => records) };
+  const { older, stopped, scanned, undecoded } = answers[0];
+  return {
+    ...latest,
+    older,
+    stopped,
+    scanned,
+    undecoded: Math.max(undecoded, latest.undecoded),
+    records: answers.flatMap(({ records }) => records),
+  };
 }
 
 /** The command that reads these records in a terminal. It takes one filter, and does not search headers. */

@@ -9,6 +9,7 @@ import { Badge, Card, currentTab, dimmed, Heading, Meter, Name, Tabs } from "../
 import { List } from "../parts/list.js";
 import { Empty, Loaded, Notice } from "../parts/states.js";
 import { Table } from "../parts/table.js";
+import { CANCEL_COLUMN, ClusterActions, ClusterDialog } from "./cluster-dialogs.js";
 
 const TABS = { nodes: "Nodes", moves: "Reassignments" };
 const TONES = { up: "good", cordoned: "warn" };
@@ -16,7 +17,10 @@ const TONES = { up: "good", cordoned: "warn" };
 export function Cluster({ query }) {
   const tab = currentTab(TABS, query);
   return html`
-    <${Heading} title="Cluster" about="All brokers and controllers, including nodes that are down." />
+    <${Heading} title="Cluster" about="All brokers and controllers, including nodes that are down."
+      ><${ClusterActions} tab=${tab}
+    /><//>
+    <${ClusterDialog} query=${query} />
     <${Tabs} path=${["cluster"]} tabs=${TABS} current=${tab} />
     ${tab === "moves" ? html`<${Moves} query=${query} />` : html`<${Nodes} />`}
   `;
@@ -108,14 +112,14 @@ const MOVE_COLUMNS = [
 
 function Moves({ query }) {
   const none = () =>
-    html`<${Empty} title="No reassignments in progress" command="ringlog cluster balance">
-      To see a plan that balances the replicas across the brokers, run:
+    html`<${Empty} title="No reassignments in progress">
+      Select Reassign to balance the brokers, drain a broker, or move a topic.
     <//>`;
   return html`<${List}
     path="cluster/moves"
     noun="reassignments"
     everyMs=${3000}
     rowKey=${({ topic, partition }) => `${topic}/${partition}`}
-    ...${{ query, none, columns: MOVE_COLUMNS }}
+    ...${{ query, none, columns: [...MOVE_COLUMNS, CANCEL_COLUMN] }}
   />`;
 }

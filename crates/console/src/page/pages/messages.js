@@ -24,7 +24,8 @@ export function Messages({ topic, query }) {
 
 function Reader({ topic, query }) {
   const { partition, from, time, before, after } = query;
-  const selection = { topic: topic.name, partition, key: useSettled(query.key), text: useSettled(query.q) };
+  const [key, text, field] = [useSettled(query.key), useSettled(query.q), useSettled(query.field)];
+  const selection = { topic: topic.name, partition, key, text, field };
   const position = before ? { before } : after ? { after } : time ? { time } : { from };
   const isAtEnd = !(from || time || before || after);
   const isLive = isAtEnd && !query.paused;
@@ -37,6 +38,7 @@ function Reader({ topic, query }) {
           ${isLive ? html`<span class="pulse" />Pause` : html`<${Icon} name="play" />Follow`}
         </button>
         <${Filter} label="Find text" /><${Filter} label="Find key" name="key" />
+        <${Filter} label="Find field" name="field" placeholder="field.name=value" />
         <${PartitionChoice} partitions=${topic.partitions} chosen=${partition} />
         <${Jump} key="${from} ${time}" text=${time ? dateTime(Number(time)) : from} />
       </div>
@@ -45,9 +47,12 @@ function Reader({ topic, query }) {
           <${Remarks} ...${data} />
           <${List} ...${data} name=${topic.name} query=${query} isLive=${isLive} />
           <div class="bar below">
-            <${Copy} what="the command" text=${consumeCommand(session.kafka, { ...selection, from, time })}>
-              Copy as command
-            <//>
+            ${
+              hasCommand(selection, data.records) &&
+              html`<${Copy} what="the command" text=${consumeCommand(session.kafka, { ...selection, from, time })}>
+                Copy as command
+              <//>`
+            }
             <span class="push minor">${from || time ? "Oldest" : "Newest"} first</span>
             <button disabled=${data.older == null} onClick=${() => setQuery({ ...NO_CURSOR, before: data.older })}>
               Older
@@ -107,11 +112,24 @@ function Jump({ text }) {
   </form>`;
 }
 
-function Remarks({ stopped, scanned, unread_partitions }) {
+/** `ringlog consume --where` compares only the stored bytes, so it would not find the same records in decoded values. */
+function hasCommand({ key, text, field }, records) {
+  const isDecoded = (record) => record.key?.schema != null || record.value?.schema != null;
+  return !field && !((key || text) && records.some(isDecoded));
+}
+
+function Remarks({ stopped, scanned, undecoded, unread_partitions }) {
   return html`
     ${
       stopped &&
       html`<${Notice}>The search stopped after ${plural(scanned, "record")}. Select Older or Newer to continue.<//>`
+    }
+    ${
+      undecoded > 0 &&
+      html`<${Notice} tone="warn">
+        The search could not decode ${plural(undecoded, "record")}, so it may have missed matches. Their schemas may be
+        unknown or hidden from you.
+      <//>`
     }
     ${
       unread_partitions > 0 &&
@@ -125,7 +143,7 @@ function Remarks({ stopped, scanned, unread_partitions }) {
 
 function List({ name, records, query, isLive }) {
   if (records.length === 0) {
-    const title = query.q || query.key ? "No record matches the filter" : "No records here";
+    const title = query.q || query.key || query.field ? "No record matches the filter" : "No records here";
     return html`<${Empty} title=${title}>${isLive && "New records appear as they arrive."}<//>`;
   }
   const placeOf = ({ partition, offset }) => `${partition}:${offset}`;

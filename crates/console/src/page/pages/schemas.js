@@ -4,17 +4,13 @@ import { useData } from "../lib/data.js";
 import { count, NONE, visible } from "../lib/format.js";
 import { html } from "../lib/view.js";
 import { Badge, Card, dimmed, Heading, Name } from "../parts/boxes.js";
+import { Opens } from "../parts/dialog.js";
 import { Gaps } from "../parts/list.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Filter, Pager, Table, useListQuery } from "../parts/table.js";
+import { RegisterSchema, SCHEMA_TYPES } from "./schema-dialogs.js";
 
-const TYPES = new Map([
-  ["AVRO", "Avro"],
-  ["PROTOBUF", "Protobuf"],
-  ["JSON", "JSON Schema"],
-]);
-
-export const typeName = (type) => TYPES.get(type) ?? visible(type);
+export const typeName = (type) => SCHEMA_TYPES.get(type) ?? visible(type);
 
 /** Another registry has its default level in its own settings, which the console cannot see. */
 export const level = ({ compatibility }) => compatibility ?? html`<span class="muted">the registry's default</span>`;
@@ -42,10 +38,13 @@ export function Schemas({ query }) {
   const list = useData("schemas", useListQuery(query), 5000);
   const about =
     list.data?.source === "topic"
-      ? `The subjects in the topic ${list.data.topic}, where a schema registry stores them.`
+      ? `The subjects in the topic ${list.data.topic}, where a schema registry stores them. To change them, use the ringlog schema command.`
       : "The subjects of the schema registry.";
   return html`
-    <${Heading} title="Schemas" about="${about} To change them, use the ringlog schema command." />
+    <${Heading} title="Schemas" about=${about}>
+      ${list.data?.source === "registry" && html`<${Opens} dialog="register" icon="plus" class="primary">New subject<//>`}
+    <//>
+    ${query.dialog === "register" && html`<${RegisterSchema} />`}
     <${Card}>
       <div class="bar"><${Filter} label="Filter subjects" /></div>
       <${Gaps} gaps=${list.data?.gaps} />

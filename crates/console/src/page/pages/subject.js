@@ -7,13 +7,15 @@ import { link, setQuery } from "../lib/route.js";
 import { html, useState } from "../lib/view.js";
 import { Card, Facts, Figures, Heading, Name } from "../parts/boxes.js";
 import { Copy } from "../parts/copy.js";
+import { Opens } from "../parts/dialog.js";
+import { Diff } from "../parts/diff.js";
 import { Gaps } from "../parts/list.js";
 import { Empty, Loaded, Notice } from "../parts/states.js";
 import { Pager, Table, useListQuery } from "../parts/table.js";
+import { DeleteSchema, RegisterSchema, SubjectSettings } from "./schema-dialogs.js";
 import { Deleted, level, typeName } from "./schemas.js";
 
 const STEP_CHARACTERS = 32_768;
-const SIGNS = { added: "+", removed: "−", same: " " };
 
 export function Subject({ name, query }) {
   const { offset, limit } = useListQuery(query);
@@ -29,6 +31,14 @@ export function Subject({ name, query }) {
   return html`
     <${Heading} title=${name} parent=${["Schemas", ["schemas"]]}>
       ${subject.data?.summary.latest.deleted && html`<${Deleted} deleted />`}
+      ${
+        subject.data?.source === "registry" &&
+        html`
+          <${Opens} dialog="settings">Settings<//>
+          <${Opens} dialog="delete">Delete<//>
+          <${Opens} dialog="register" icon="plus" class="primary">New version<//>
+        `
+      }
     <//>
     <${Loaded} from=${subject}>
       ${(data) => html`
@@ -42,6 +52,9 @@ export function Subject({ name, query }) {
             <${Relatives} title="Referenced by" rows=${data.referrers} more=${data.more_referrers} />
           </div>
         </div>
+        ${query.dialog === "register" && html`<${RegisterSchema} subject=${name} base=${data} />`}
+        ${query.dialog === "settings" && html`<${SubjectSettings} subject=${name} ...${data} />`}
+        ${query.dialog === "delete" && html`<${DeleteSchema} subject=${name} ...${data} />`}
       `}
     <//>
   `;
@@ -135,23 +148,9 @@ function Changes({ diff, shown, rows }) {
       diff.lines.length === 0
         ? html`<${Empty} title="The schemas have identical text" />`
         : html`<div class="padded">
-            <div class="code diff">
-              ${diff.lines.map((line, at) => html`<${Line} line=${line} before=${diff.lines[at - 1]} />`)}
-            </div>
+            <${Diff} lines=${diff.lines} />
           </div>`
     }
-  `;
-}
-
-function Line({ line: { at, kind, old, new: number, text }, before }) {
-  const skipped = at - (before?.at ?? -1) - 1;
-  return html`
-    ${skipped > 0 && html`<div class="skipped muted">${plural(skipped, "unchanged line")}</div>`}
-    <div class=${kind}>
-      <span class="muted" aria-hidden="true">${old}</span><span class="muted" aria-hidden="true">${number}</span>
-      <span aria-hidden="true">${SIGNS[kind]}</span>
-      <span>${kind !== "same" && html`<span class="unseen">${kind}: </span>`}${visible(text)}</span>
-    </div>
   `;
 }
 

@@ -1,4 +1,4 @@
-// The dialogs that create, grow and delete a topic, and that write a record to it.
+// The dialogs that create, grow and delete a topic.
 
 import { send } from "../lib/api.js";
 import { useForm } from "../lib/data.js";
@@ -6,7 +6,7 @@ import { count, plural } from "../lib/format.js";
 import { go } from "../lib/route.js";
 import { html } from "../lib/view.js";
 import { Facts, Name, totalOf } from "../parts/boxes.js";
-import { Dialog, Field } from "../parts/dialog.js";
+import { Dialog, Field, optionalNumber } from "../parts/dialog.js";
 import { Notice } from "../parts/states.js";
 import { sizesOf } from "../parts/tiers.js";
 
@@ -16,9 +16,6 @@ const CLEANUPS = [
   ["compact", "Compact by key"],
   ["compact,delete", "Both"],
 ];
-
-/** An empty field is left out of the request, so that the broker's default applies. */
-const optionalNumber = (text) => (text === "" ? undefined : Number(text));
 
 export function CreateTopic() {
   const [form, bind] = useForm({ name: "", partitions: "", replicas: "", retention: "", cleanup: "" });
@@ -108,50 +105,4 @@ export function DeleteTopic({ topic }) {
     <${Facts} items=${plan} />
     <${Field} label="Type the name of the topic to confirm" ...${bind("name")} />
   <//>`;
-}
-
-export function Produce({ topic: { name, partitions } }) {
-  const [form, bind, set] = useForm({ key: "", value: "", headers: "", partition: "", isTombstone: false });
-  async function produce() {
-    const { partition, offset } = await send("produce", {
-      topic: name,
-      partition: optionalNumber(form.partition),
-      key: form.key || null,
-      value: form.isTombstone ? null : form.value,
-      headers: form.headers
-        .split("\n")
-        .filter((line) => line.trim())
-        .map(parseHeader),
-    });
-    return `Wrote the record to ${name}/${partition} at offset ${offset}.`;
-  }
-  return html`<${Dialog} title="Produce to ${name}" action="Produce" submit=${produce}>
-    <div class="fields">
-      <${Field} label="Key" class="mono" placeholder="None" ...${bind("key")} />
-      <${Field}
-        label="Partition"
-        type="number"
-        min="0"
-        max=${partitions - 1}
-        placeholder="Automatic"
-        ...${bind("partition")}
-      />
-    </div>
-    <${Field} label="Value" class="mono" rows="7" disabled=${form.isTombstone} ...${bind("value")} />
-    <label class="check">
-      <input
-        type="checkbox"
-        checked=${form.isTombstone}
-        onChange=${(event) => set("isTombstone", event.target.checked)}
-      />
-      No value (a tombstone)
-    </label>
-    <${Field} label="Headers" class="mono" rows="2" hint="One header per line, as name=value." ...${bind("headers")} />
-  <//>`;
-}
-
-function parseHeader(line) {
-  const at = line.indexOf("=");
-  if (at < 1) throw new Error(`The header "${line}" does not have the form name=value.`);
-  return { name: line.slice(0, at), value: line.slice(at + 1) };
 }

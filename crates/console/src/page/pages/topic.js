@@ -11,10 +11,12 @@ import { Gaps } from "../parts/list.js";
 import { Empty, Loaded } from "../parts/states.js";
 import { Pager, Table, useListQuery } from "../parts/table.js";
 import { remoteColumns, sizesOf } from "../parts/tiers.js";
+import { ClusterDialog } from "./cluster-dialogs.js";
 import { lagOf } from "./groups.js";
 import { Messages } from "./messages.js";
+import { EmptyTopic, Produce } from "./record-dialogs.js";
 import { Settings } from "./settings.js";
-import { DeleteTopic, GrowTopic, Produce } from "./topic-dialogs.js";
+import { DeleteTopic, GrowTopic } from "./topic-dialogs.js";
 import { keptFor, Troubles } from "./topics.js";
 
 const TABS = { messages: "Messages", partitions: "Partitions", groups: "Groups", settings: "Settings" };
@@ -29,7 +31,9 @@ export function Topic({ name, query }) {
         topic.data &&
         html`
           <${Troubles} ...${topic.data} />
+          ${tab === "partitions" && html`<${Opens} dialog="elect">Elect leaders<//><${Opens} dialog="reassign">Reassign<//>`}
           <${Opens} dialog="grow">Add partitions<//>
+          <${Opens} dialog="empty">Empty<//>
           <${Opens} dialog="delete">Delete<//>
           <${Opens} dialog="produce" icon="plus" class="primary">Produce<//>
         `
@@ -46,6 +50,8 @@ export function Topic({ name, query }) {
         ${tab === "settings" && html`<${Settings} owner=${{ topic: name }} query=${query} />`}
         ${query.dialog === "produce" && html`<${Produce} topic=${topic} />`}
         ${query.dialog === "grow" && html`<${GrowTopic} topic=${topic} />`}
+        ${query.dialog === "empty" && html`<${EmptyTopic} topic=${topic} />`}
+        <${ClusterDialog} query=${query} topic=${name} />
         ${query.dialog === "delete" && html`<${DeleteTopic} topic=${topic} />`}
       `}
     <//>

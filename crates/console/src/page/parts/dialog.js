@@ -1,7 +1,7 @@
 // Dialogs that change something. The address says which one is open; nothing changes before its form is submitted.
 
 import { session } from "../lib/api.js";
-import { sentence } from "../lib/format.js";
+import { sentence, visible } from "../lib/format.js";
 import { setQuery } from "../lib/route.js";
 import { html, useEffect, useId, useRef, useState } from "../lib/view.js";
 import { Icon } from "./icons.js";
@@ -28,16 +28,31 @@ export function Opens({ dialog, query, icon, children, ...attributes }) {
   </button>`;
 }
 
+/** A column with buttons that open dialogs. `actions(row)` returns the `dialog`, `item`, `text` and `label` of each. */
+export function actionColumn(actions) {
+  const button = ({ dialog, item, text, label }) =>
+    html`<${Opens} dialog=${dialog} query=${{ item }} class="quiet" aria-label=${visible(label)}>${text}<//>`;
+  return { title: "Actions", isUnseen: true, kind: "number", cell: (row) => actions(row).map(button) };
+}
+
 const closeDialog = () => setQuery({ dialog: null, item: null });
 
-/** `submit` makes the change, and returns the sentence that confirms it. If it throws, the dialog says why. */
-export function Dialog({ title, action, submit, isReady = true, isDestructive, children }) {
+/**
+ * `submit` makes the change, and returns the sentence that confirms it. If it throws, the dialog says why. `preview`
+ * gets a button before that of `submit`, so the Enter key only previews. `problem` says why the form is invalid.
+ */
+export function Dialog({ title, action, submit, preview, problem, isReady = true, isDestructive, children }) {
   const id = useId();
   const [{ isBusy, error }, setState] = useState({});
   async function run(event) {
     event.preventDefault();
     const form = event.target;
     if (isBusy) return;
+    if (problem) return setState({ error: new Error(problem) });
+    if (event.submitter?.name === "preview") {
+      setState({});
+      return preview();
+    }
     setState({ isBusy: true });
     try {
       toast(await submit());
@@ -56,6 +71,7 @@ export function Dialog({ title, action, submit, isReady = true, isDestructive, c
       </div>
       <div class="bar below">
         <button type="button" onClick=${closeDialog}>${isBusy ? "Close" : "Cancel"}</button>
+        ${preview && html`<button name="preview" disabled=${!!session.readOnly}>Preview</button>`}
         <button
           class=${isDestructive ? "destructive" : "primary"}
           disabled=${!isReady || !!session.readOnly}
@@ -80,3 +96,13 @@ export function Field({ label, hint, options, ...attributes }) {
     ${hint && html`<small id="${id}-hint">${hint}</small>`}
   </div>`;
 }
+
+/** A checkbox, whose children are its label. `onChange` gets the new state. */
+export function Check({ checked, onChange, children }) {
+  return html`<label class="check">
+    <input type="checkbox" checked=${checked} onChange=${(event) => onChange(event.target.checked)} />${children}
+  </label>`;
+}
+
+/** An empty field is left out of the request, so that the broker's default applies. */
+export const optionalNumber = (text) => (text === "" ? undefined : Number(text));

@@ -98,14 +98,14 @@ export function Pager({ total }) {
 }
 
 /** A search field whose text is a parameter of the address. */
-export function Filter({ label, name = "q" }) {
+export function Filter({ label, name = "q", placeholder = label }) {
   const change = (event) => setQuery({ [name]: event.target.value, page: null });
   return html`<div class="filter">
     <${Icon} name="search" />
     <input
       type="search"
       aria-label=${label}
-      placeholder=${label}
+      placeholder=${placeholder}
       spellcheck=${false}
       value=${route().query[name] ?? ""}
       onInput=${change}

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 use ringlog_client::Cluster;
+use ringlog_client::leaders::{Place, Topic};
 
 use super::leadership::{elect, has_other_leader};
 use super::unclean;
@@ -46,8 +47,23 @@ pub(super) fn run(
     if asked.unclean {
         return unclean::run(server, cluster, &topics, asked.yes);
     }
+    let (places, plan) = preferred_elections(cluster, &topics);
+    server.show(&plan)?;
+    if places.is_empty() {
+        terminal::note("No partition needs an election that could succeed.");
+        return Ok(ExitCode::SUCCESS);
+    }
+    if !server.confirms(asked.yes) {
+        return Ok(ExitCode::from(NOT_CONFIRMED));
+    }
+    elect(cluster, &places, false)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The partitions whose preferred leader could take over, and the plan for them.
+pub fn preferred_elections(cluster: &Cluster, topics: &[Topic]) -> (Vec<Place>, Table) {
     let (mut places, mut rows) = (Vec::new(), Vec::new());
-    for topic in &topics {
+    for topic in topics {
         for it in topic.partitions.iter().filter(|it| has_other_leader(it)) {
             if let Some(next) = it.replicas.first().filter(|id| cluster.is_up(**id)) {
                 rows.push(vec![
@@ -60,17 +76,6 @@ pub(super) fn run(
             }
         }
     }
-    server.show(&Table {
-        columns: &["topic", "partition", "leader", "new_leader"],
-        rows,
-    })?;
-    if places.is_empty() {
-        terminal::note("No partition needs an election that could succeed.");
-        return Ok(ExitCode::SUCCESS);
-    }
-    if !server.confirms(asked.yes) {
-        return Ok(ExitCode::from(NOT_CONFIRMED));
-    }
-    elect(cluster, &places, false)?;
-    Ok(ExitCode::SUCCESS)
+    let columns = &["topic", "partition", "leader", "new_leader"];
+    (places, Table { columns, rows })
 }

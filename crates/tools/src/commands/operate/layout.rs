@@ -19,7 +19,7 @@ const ROUNDS_MAX: usize = 10_000;
 
 /// What the user asks for.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Goal<'a> {
+pub enum Goal<'a> {
     /// With `partitions`, those get exactly these brokers.
     Place {
         topic: &'a str,
@@ -35,11 +35,11 @@ pub(super) enum Goal<'a> {
 }
 
 /// The new replicas of the partitions that change.
-pub(super) type Targets = BTreeMap<Place, Vec<i32>>;
+pub type Targets = BTreeMap<Place, Vec<i32>>;
 
 /// A cluster at one moment.
 #[derive(Debug, Default)]
-pub(super) struct Layout {
+pub struct Layout {
     pub brokers: Vec<Broker>,
     pub topics: Vec<Topic>,
     pub sizes: BTreeMap<Place, u64>,
@@ -49,7 +49,7 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub(super) fn read(cluster: &mut Cluster) -> Result<Layout, CommandError> {
+    pub fn read(cluster: &mut Cluster) -> Result<Layout, CommandError> {
         let (sizes, disks) = cluster.sizes()?;
         let topics = cluster.topics()?;
         let brokers = cluster.brokers(&topics)?.into_iter().map(|(id, it)| {
@@ -91,7 +91,7 @@ impl Layout {
         Ok(Layout { topics, ..layout })
     }
 
-    pub(super) fn topic(&self, name: &str) -> Result<&Topic, CommandError> {
+    pub fn topic(&self, name: &str) -> Result<&Topic, CommandError> {
         let at = self
             .topics
             .binary_search_by(|it| it.name.as_str().cmp(name));
@@ -113,7 +113,7 @@ impl Layout {
     }
 
     /// Fails unless the goal can be reached as a whole.
-    pub(super) fn targets(&self, goal: Goal<'_>) -> Result<Targets, CommandError> {
+    pub fn targets(&self, goal: Goal<'_>) -> Result<Targets, CommandError> {
         let mut wishes = Wishes {
             drains: false,
             balances: false,

@@ -20,11 +20,7 @@ pub(super) fn has_other_leader(partition: &Partition) -> bool {
 }
 
 /// Holds all elections, even if one fails.
-pub(super) fn elect(
-    cluster: &mut Cluster,
-    places: &[Place],
-    is_unclean: bool,
-) -> Result<(), ClientError> {
+pub fn elect(cluster: &mut Cluster, places: &[Place], is_unclean: bool) -> Result<(), ClientError> {
     let mut places = Vec::from_iter(places.iter().map(|it| (it.0.as_str(), it.1)));
     places.sort_unstable();
     let mut result = Ok(());

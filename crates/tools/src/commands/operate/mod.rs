@@ -34,6 +34,17 @@ pub use overview::{Versions, nodes};
 
 pub use progress::all as reassignments;
 
+pub(super) mod changes {
+    pub use super::elect::preferred_elections;
+    pub use super::layout::{Goal, Layout, Targets};
+    pub use super::leadership::elect;
+    pub use super::moves::{
+        blocking_move, broker_to_cordon, cordon, move_summary, move_table, move_warnings, reassign,
+    };
+    pub use super::throttles::{Throttles, set as throttle};
+    pub use super::unclean::UncleanPlan;
+}
+
 #[derive(Clone, Debug, Args)]
 pub struct OperateArgs {
     #[command(flatten)]

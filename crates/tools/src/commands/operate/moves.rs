@@ -150,44 +150,22 @@ pub(super) fn carry_out(
     goal: Goal<'_>,
     pace: &Pace,
 ) -> Result<ExitCode, CommandError> {
-    // The replicas of a partition that moves are the old and the new ones together.
-    let is_meant = |place: &&Place| match goal {
-        Goal::Place { topic, .. } | Goal::Replicas { topic, .. } => place.0 == topic,
-        Goal::Balance | Goal::Drain(_) => true,
-    };
-    if let Some((name, index)) = under_way(cluster)?.keys().find(is_meant) {
+    if let Some((name, index)) = blocking_move(cluster, goal)? {
         let why = format!(
             "{name}-{index} is moving: give `ringlog cluster moves` either --wait or --cancel first"
         );
         return Err(CommandError::Usage(why));
     }
     let targets = layout.targets(goal)?;
-    let rows = targets.iter().map(|(place, new)| {
-        row(
-            place,
-            layout.partition(place).replicas.clone(),
-            new.clone(),
-            layout.sizes.get(place).copied(),
-        )
-    });
-    let plan = Table {
-        columns: COLUMNS,
-        rows: rows.collect(),
-    };
-    let cordoned = match goal {
-        Goal::Drain(id) => layout
-            .broker(id)
-            .ok()
-            .filter(|it| it.is_running && !it.is_cordoned)
-            .map(|_| id),
-        _ => None,
-    };
-    server.show(&plan)?;
+    let cordoned = broker_to_cordon(layout, goal);
+    server.show(&move_table(layout, &targets))?;
     if targets.is_empty() && cordoned.is_none() {
         terminal::note("Nothing needs to move.");
         return Ok(ExitCode::SUCCESS);
     }
-    warn(layout, &targets);
+    terminal::note(move_summary(layout, &targets));
+    let warnings = move_warnings(layout, &targets);
+    warnings.into_iter().for_each(terminal::note);
     if let Some(id) = cordoned {
         terminal::note(format!(
             "Broker {id} gets no new replicas until `ringlog config set --node {id} cordoned.log.dirs=`."
@@ -202,11 +180,7 @@ pub(super) fn carry_out(
     }
     cluster.persist();
     if let Some(id) = cordoned
-        && let Err(why) = store(
-            cluster,
-            Resource::Node(id),
-            &[("cordoned.log.dirs".to_owned(), "*".to_owned())],
-        )
+        && let Err(why) = cordon(cluster, id)
     {
         terminal::note(format!(
             "Broker {id} is not cordoned, so new topics may use it: {why}"
@@ -219,51 +193,102 @@ pub(super) fn carry_out(
         )?;
         return Ok(ExitCode::SUCCESS);
     }
+    if pace.throttle.is_some() {
+        terminal::note(
+            "If this command is interrupted, `ringlog cluster moves --unthrottle` removes its throttles.",
+        );
+    }
     let undo = pace
         .throttle
         .map(|rate| throttles::set(cluster, layout, &targets, rate))
         .transpose()?;
     let moved = follow(cluster, layout, &targets, pace.parallel as usize);
-    let undone = undo.map_or(Ok(()), |it| it.undo(cluster));
+    let undone = undo.map_or(Ok(()), |it| it.undo_or_warn(cluster));
     moved.and(undone)?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// Says how much is copied, and where writes suffer.
-fn warn(layout: &Layout, targets: &Targets) {
-    let (mut bytes, mut pausing, mut weaker) = (0_u64, 0, 0);
+/// A partition that is moving, and so prevents a plan for this goal. Its replicas are the old and the new ones together.
+pub fn blocking_move(cluster: &mut Cluster, goal: Goal<'_>) -> Result<Option<Place>, ClientError> {
+    let is_meant = |place: &Place| match goal {
+        Goal::Place { topic, .. } | Goal::Replicas { topic, .. } => place.0 == topic,
+        Goal::Balance | Goal::Drain(_) => true,
+    };
+    Ok(under_way(cluster)?.into_keys().find(is_meant))
+}
+
+/// The broker that is to be drained, if it could still get new replicas.
+pub fn broker_to_cordon(layout: &Layout, goal: Goal<'_>) -> Option<i32> {
+    let Goal::Drain(id) = goal else { return None };
+    let broker = layout.broker(id).ok()?;
+    (broker.is_running && !broker.is_cordoned).then_some(id)
+}
+
+pub fn cordon(cluster: &mut Cluster, broker: i32) -> Result<(), ClientError> {
+    let setting = ("cordoned.log.dirs".to_owned(), "*".to_owned());
+    store(cluster, Resource::Node(broker), &[setting])
+}
+
+pub fn move_table(layout: &Layout, targets: &Targets) -> Table {
+    let rows = targets.iter().map(|(place, new)| {
+        row(
+            place,
+            layout.partition(place).replicas.clone(),
+            new.clone(),
+            layout.sizes.get(place).copied(),
+        )
+    });
+    Table {
+        columns: COLUMNS,
+        rows: rows.collect(),
+    }
+}
+
+/// Says how much is copied.
+pub fn move_summary(layout: &Layout, targets: &Targets) -> String {
+    let (mut bytes, mut unknown) = (0_u64, 0);
+    for (place, new) in targets {
+        let added = added(&layout.partition(place).replicas, new);
+        match layout.sizes.get(place) {
+            Some(size) => bytes = bytes.saturating_add(size.saturating_mul(added as u64)),
+            None => unknown += usize::from(added > 0),
+        }
+    }
+    let (moved, size) = (some(targets.len(), "partition"), values::size(bytes));
+    let unknown_sizes = format!("The size of {} is unknown.", some(unknown, "partition"));
+    match (unknown, bytes) {
+        (0, _) => format!("This moves {moved}, and copies {size}."),
+        (_, 0) => format!("This moves {moved}. {unknown_sizes}"),
+        _ => format!("This moves {moved}, and copies at least {size}. {unknown_sizes}"),
+    }
+}
+
+/// Says where writes suffer.
+pub fn move_warnings(layout: &Layout, targets: &Targets) -> Vec<String> {
+    let (mut pausing, mut weaker) = (0, 0);
     for (place, new) in targets {
         let (old, min) = (
             layout.partition(place),
             layout.min_in_sync.get(&place.0).copied().unwrap_or(1),
         );
         let added = added(&old.replicas, new);
-        bytes = bytes.saturating_add(
-            layout
-                .sizes
-                .get(place)
-                .map_or(0, |it| it.saturating_mul(added as u64)),
-        );
         pausing += usize::from(pauses_writes(min, old.isr.len(), old.replicas.len(), added));
         weaker += usize::from(new.len() < old.replicas.len() && new.len() <= min);
     }
-    terminal::note(format!(
-        "This moves {}, and copies {}.",
-        some(targets.len(), "partition"),
-        values::size(bytes)
-    ));
+    let mut warnings = Vec::new();
     if pausing > 0 {
-        terminal::note(format!(
+        warnings.push(format!(
             "acks=all is rejected in {} until a new replica is in sync. Lower min.insync.replicas first to avoid that.",
             some(pausing, "partition")
         ));
     }
     if weaker > 0 {
-        terminal::note(format!(
+        warnings.push(format!(
             "acks=all will need every replica in {}, so a restart of one stops those writes.",
             some(weaker, "partition")
         ));
     }
+    warnings
 }
 
 /// Begins the next move whenever one has ended.
@@ -397,7 +422,7 @@ fn check_result(
 }
 
 /// Begins moves, or cancels those without replicas.
-pub(super) fn reassign(
+pub fn reassign(
     cluster: &mut Cluster,
     moves: &[(&Place, Option<&Vec<i32>>)],
 ) -> Result<(), ClientError> {
@@ -450,4 +475,35 @@ pub(super) fn reassign(
         })?;
     }
     Ok(())
+}
+
+#[test]
+fn an_unknown_size_does_not_count_as_zero() {
+    let partition = |index| ringlog_client::leaders::Partition {
+        index,
+        leader: 1,
+        replicas: vec![1],
+        isr: vec![1],
+    };
+    let place = |index| ("t".to_owned(), index);
+    let mut layout = Layout::default();
+    layout.topics.push(ringlog_client::leaders::Topic {
+        name: "t".to_owned(),
+        id: crate::base::TopicId::ZERO,
+        is_internal: false,
+        partitions: vec![partition(0), partition(1)],
+    });
+    layout.sizes.insert(place(0), 100);
+    for (moved, expected) in [
+        (&[0][..], "1 partition, and copies 200 B."),
+        (&[1], "1 partition. The size of 1 partition is unknown."),
+        (
+            &[0, 1],
+            "at least 200 B. The size of 1 partition is unknown.",
+        ),
+    ] {
+        let targets = Targets::from_iter(moved.iter().map(|it| (place(*it), vec![2, 3])));
+        let summary = move_summary(&layout, &targets);
+        assert!(summary.ends_with(expected), "{summary}");
+    }
 }

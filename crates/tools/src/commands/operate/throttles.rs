@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use ringlog_client::Cluster;
 use ringlog_client::admin::health::are_down;
 use ringlog_client::admin::settings::{Resource, Setting, describe, store};
+use ringlog_client::leaders::Topic;
 
 use super::layout::{Layout, Targets};
 use crate::commands::table::{Cell, Table};
@@ -25,11 +26,11 @@ const LISTS: [&str; 2] = [
 
 /// Settings with their owners. An empty value stands for none.
 #[derive(Default)]
-pub(super) struct Undo<'a>(Vec<(Resource<'a>, Vec<(String, String)>)>);
+pub struct Undo<'a>(Vec<(Resource<'a>, Vec<(String, String)>)>);
 
 impl Undo<'_> {
     /// Tries all, even if one fails.
-    pub(super) fn undo(mut self, cluster: &mut Cluster) -> Result<(), CommandError> {
+    pub fn undo(mut self, cluster: &mut Cluster) -> Result<(), CommandError> {
         // A dead broker is waited for, and must not hold up the rest.
         (self.0).sort_by_key(|it| matches!(it.0, Resource::Node(id) if !cluster.is_up(id)));
         let stored = self.0.iter().map(|(owner, settings)| {
@@ -43,15 +44,18 @@ impl Undo<'_> {
         let failure = failure
             .filter(|it| !it.is(ErrorCode::UnknownTopicOrPartition))
             .last();
-        failure.map_or(Ok(()), |error| {
-            terminal::note("A throttle stays. `ringlog cluster moves --unthrottle` removes it.");
-            Err(error.into())
+        failure.map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    pub(super) fn undo_or_warn(self, cluster: &mut Cluster) -> Result<(), CommandError> {
+        self.undo(cluster).inspect_err(|_| {
+            terminal::note("A throttle stays. `ringlog cluster moves --unthrottle` removes it.")
         })
     }
 }
 
 /// Throttles these moves. Returns the settings as they were.
-pub(super) fn set<'a>(
+pub fn set<'a>(
     cluster: &mut Cluster,
     layout: &Layout,
     targets: &'a Targets,
@@ -82,9 +86,6 @@ pub(super) fn set<'a>(
         .into_iter()
         .map(|(name, sides)| (Resource::Topic(name), LISTS, sides.map(|it| it.join(","))));
     let mut undo = Undo::default();
-    terminal::note(
-        "If this command is interrupted, `ringlog cluster moves --unthrottle` removes its throttles.",
-    );
     for (owner, names, values) in rates.chain(lists) {
         if let Err(error) = replace(cluster, owner, names, values, &mut undo) {
             return undo.undo(cluster).and(Err(error));
@@ -127,51 +128,68 @@ pub(super) fn remove_all(
     yes: bool,
 ) -> Result<ExitCode, CommandError> {
     let topics = cluster.topics()?;
-    let mut owners = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
-    let mut described = describe(cluster, &owners, Some(&LISTS))?;
-    let brokers = cluster.brokers(&topics)?.into_iter();
-    let (up, down): (Vec<_>, Vec<_>) =
-        brokers.partition(|(id, it)| !it.is_fenced && cluster.is_up(*id));
-    for (id, _) in up {
-        owners.push(Resource::Node(id));
-        described.extend(describe(cluster, &[Resource::Node(id)], Some(&RATES))?);
-    }
-    let (mut undo, mut rows) = (Undo::default(), Vec::new());
-    for (owner, own) in owners
-        .into_iter()
-        .zip(described.into_iter().map(own_settings))
-        .filter(|it| !it.1.is_empty())
-    {
-        let (topic, node) = match owner {
-            Resource::Topic(name) => (Cell::text(name), Cell::None),
-            Resource::Node(id) => (Cell::None, Cell::Id(id.into())),
-            Resource::Group(_) | Resource::AllNodes => continue,
-        };
-        rows.extend(own.iter().map(|(name, value)| {
-            vec![
-                topic.clone(),
-                node.clone(),
-                Cell::text(name),
-                Cell::text(value),
-            ]
-        }));
-        undo.0.push((
-            owner,
-            own.into_keys().map(|name| (name, String::new())).collect(),
-        ));
-    }
-    let plan = Table {
-        columns: &["topic", "node", "removed_setting", "value"],
-        rows,
-    };
+    let Throttles { plan, undo, down } = Throttles::find(cluster, &topics)?;
     if !server.is_confirmed(yes || plan.rows.is_empty(), &plan)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    undo.undo(cluster)?;
-    match are_down("broker", &Vec::from_iter(down.iter().map(|it| it.0))) {
+    undo.undo_or_warn(cluster)?;
+    match are_down("broker", &down) {
         None => Ok(ExitCode::SUCCESS),
         Some(why) => Err(CommandError::Usage(format!(
             "{why}, so a rate may be left there: run this again later"
         ))),
+    }
+}
+
+/// All throttles that are set.
+pub struct Throttles<'a> {
+    pub plan: Table,
+    /// Removes them.
+    pub undo: Undo<'a>,
+    /// The brokers that could not be asked.
+    pub down: Vec<i32>,
+}
+
+impl<'a> Throttles<'a> {
+    pub fn find(cluster: &mut Cluster, topics: &'a [Topic]) -> Result<Self, CommandError> {
+        let mut owners = Vec::from_iter(topics.iter().map(|it| Resource::Topic(&it.name)));
+        let mut described = describe(cluster, &owners, Some(&LISTS))?;
+        let brokers = cluster.brokers(topics)?.into_iter();
+        let (up, down): (Vec<_>, Vec<_>) =
+            brokers.partition(|(id, it)| !it.is_fenced && cluster.is_up(*id));
+        for (id, _) in up {
+            owners.push(Resource::Node(id));
+            described.extend(describe(cluster, &[Resource::Node(id)], Some(&RATES))?);
+        }
+        let (mut undo, mut rows) = (Undo::default(), Vec::new());
+        for (owner, own) in owners
+            .into_iter()
+            .zip(described.into_iter().map(own_settings))
+            .filter(|it| !it.1.is_empty())
+        {
+            let (topic, node) = match owner {
+                Resource::Topic(name) => (Cell::text(name), Cell::None),
+                Resource::Node(id) => (Cell::None, Cell::Id(id.into())),
+                Resource::Group(_) | Resource::AllNodes => continue,
+            };
+            rows.extend(own.iter().map(|(name, value)| {
+                vec![
+                    topic.clone(),
+                    node.clone(),
+                    Cell::text(name),
+                    Cell::text(value),
+                ]
+            }));
+            undo.0.push((
+                owner,
+                own.into_keys().map(|name| (name, String::new())).collect(),
+            ));
+        }
+        let plan = Table {
+            columns: &["topic", "node", "removed_setting", "value"],
+            rows,
+        };
+        let down = down.iter().map(|it| it.0).collect();
+        Ok(Throttles { plan, undo, down })
     }
 }

@@ -39,37 +39,59 @@ pub(super) fn run(
     topics: &[Topic],
     yes: bool,
 ) -> Result<ExitCode, CommandError> {
-    let plan = plan(cluster, topics)?;
-    server.show(&Table {
-        columns: &[
-            "topic",
-            "partition",
-            "leader",
-            "new_leader",
-            "end_offset",
-            "candidates",
-            "lost",
-        ],
-        rows: plan.iter().map(|it| it.row(server.json)).collect(),
-    })?;
-    if plan.is_empty() {
+    let plan = UncleanPlan::new(cluster, topics)?;
+    server.show(&plan.table(server.json))?;
+    if plan.0.is_empty() {
         terminal::note("No partition needs an election that could succeed.");
         return Ok(ExitCode::SUCCESS);
     }
-    terminal::note(
-        "The new leaders may lack acknowledged records, which are then lost. If the missing brokers or disks can return, wait for them.",
-    );
-    if plan.iter().any(|it| it.place.0 == REMOTE_LOG_METADATA) {
-        terminal::note(
-            "This includes the index of tiered storage. Stop the producers of the listed topics first, and run `ringlog cluster reindex` \
-             afterwards, so that the records in the bucket keep their offsets.",
-        );
-    }
+    plan.warnings().into_iter().for_each(terminal::note);
     if !server.confirms(yes) {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    carry_out(cluster, &plan)?;
+    plan.apply(cluster)?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// The unclean elections that could succeed in some topics.
+pub struct UncleanPlan(Vec<UncleanElection>);
+
+impl UncleanPlan {
+    pub fn new(cluster: &mut Cluster, topics: &[Topic]) -> Result<UncleanPlan, ClientError> {
+        plan(cluster, topics).map(UncleanPlan)
+    }
+
+    pub fn table(&self, is_json: bool) -> Table {
+        Table {
+            columns: &[
+                "topic",
+                "partition",
+                "leader",
+                "new_leader",
+                "end_offset",
+                "candidates",
+                "lost",
+            ],
+            rows: self.0.iter().map(|it| it.row(is_json)).collect(),
+        }
+    }
+
+    pub fn warnings(&self) -> Vec<&'static str> {
+        let mut warnings = vec![
+            "The new leaders may lack acknowledged records, which are then lost. If the missing brokers or disks can return, wait for them.",
+        ];
+        if self.0.iter().any(|it| it.place.0 == REMOTE_LOG_METADATA) {
+            warnings.push(
+                "This includes the index of tiered storage. Stop the producers of the listed topics first, and run `ringlog cluster reindex` \
+                 afterwards, so that the records in the bucket keep their offsets.",
+            );
+        }
+        warnings
+    }
+
+    pub fn apply(&self, cluster: &mut Cluster) -> Result<(), CommandError> {
+        carry_out(cluster, &self.0)
+    }
 }
 
 fn plan(cluster: &mut Cluster, topics: &[Topic]) -> Result<Vec<UncleanElection>, ClientError> {

@@ -1,5 +1,7 @@
 //! `ringlog produce --subject`: JSON as the bytes of a schema.
 
+use std::sync::Arc;
+
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser as Name;
 use serde::Deserialize;
@@ -30,7 +32,7 @@ pub(super) struct SubjectArgs {
 }
 
 /// Encodes the keys or the values.
-pub(super) struct Encoder {
+pub struct Encoder {
     /// The name of the field in a line of JSON.
     pub side: &'static str,
     /// If a copied record kept this header, readers would prefer it to the new id.
@@ -38,7 +40,7 @@ pub(super) struct Encoder {
     /// The subject and its version, for errors.
     name: String,
     id: i32,
-    schema: Schema,
+    schema: Arc<Schema>,
     message: Option<String>,
 }
 
@@ -67,7 +69,7 @@ impl SubjectArgs {
             _ => {}
         }
         let registry = self.registry.open(server)?;
-        let encoder = |side, header, subject: &String, version, message: Option<&String>| {
+        let encoder = |is_key, subject: &String, version, message: Option<&String>| {
             let stored = registry.version(subject, version, false)?;
             let name = format!("{subject} version {}", stored.version.unwrap_or(-1));
             let failed = |why: String| CommandError::Usage(format!("{name}: {why}"));
@@ -77,33 +79,48 @@ impl SubjectArgs {
             if message.is_some() && schema.kind() != SchemaType::Protobuf {
                 return Err(failed("it is no Protobuf, so omit --message".to_owned()));
             }
-            Ok(Encoder {
-                side,
-                header,
+            let id = stored.id.ok_or_else(|| unexpected("it has no id"))?;
+            Ok(Encoder::new(
+                is_key,
                 name,
-                id: stored.id.ok_or_else(|| unexpected("it has no id"))?,
-                schema,
-                message: message.cloned(),
-            })
+                (id, Arc::new(schema)),
+                message.cloned(),
+            ))
         };
         let key = self
             .key_subject
             .as_ref()
-            .map(|it| encoder("key", KEY_HEADER, it, None, None));
-        let value = self.subject.as_ref().map(|it| {
-            encoder(
-                "value",
-                VALUE_HEADER,
-                it,
-                self.schema_version,
-                self.message.as_ref(),
-            )
-        });
+            .map(|it| encoder(true, it, None, None));
+        let value = self
+            .subject
+            .as_ref()
+            .map(|it| encoder(false, it, self.schema_version, self.message.as_ref()));
         Ok([key.transpose()?, value.transpose()?])
     }
 }
 
 impl Encoder {
+    /// `name` has the subject and the version of the schema with this id.
+    pub fn new(
+        is_key: bool,
+        name: String,
+        (id, schema): (i32, Arc<Schema>),
+        message: Option<String>,
+    ) -> Encoder {
+        let (side, header) = match is_key {
+            true => ("key", KEY_HEADER),
+            false => ("value", VALUE_HEADER),
+        };
+        Encoder {
+            side,
+            header,
+            name,
+            id,
+            schema,
+            message,
+        }
+    }
+
     /// A part of a plain line. `ringlog consume` prints nothing for a missing key or value.
     pub(super) fn text(&self, text: &[u8]) -> Result<Option<Vec<u8>>, String> {
         if text.trim_ascii().is_empty() {
@@ -127,7 +144,7 @@ impl Encoder {
         encoded.map(Some)
     }
 
-    fn encode(&self, text: &str) -> Result<Vec<u8>, String> {
+    pub fn encode(&self, text: &str) -> Result<Vec<u8>, String> {
         let Encoder { side, name, .. } = self;
         let json = Json::parse(text).map_err(|why| {
             // The parser sees only this line, so its own count of lines would mislead.

@@ -1,0 +1,189 @@
+//! `/api/topic/empty`: deletes the records that a topic has at the time of the plan.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use ringlog_client::admin::letters::Extent;
+use ringlog_client::admin::settings::{Resource, describe_visible};
+use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::topics::delete_before;
+use ringlog_client::values::some;
+use ringlog_client::{ClientError, Cluster};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::plan::{Plan, Request, confirmed_steps, nothing_to_do, outdated, require};
+use crate::access::{Operation, ResourceType};
+use crate::http::{Body, Failure};
+use crate::limits::{CONSOLE_EMPTIED_PARTITIONS_MAX, CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP};
+use crate::metadata::topic_name;
+use crate::protocol::ApiKey;
+use crate::tools::commands::views::{Cell, Table};
+use crate::workers::{Brokers, Outcome, Reply};
+
+/// The groups that a warning names.
+const NAMED_GROUPS_MAX: usize = 5;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Emptying {
+    name: String,
+}
+
+/// The offsets of the plan, so that records which arrive after it are kept.
+#[derive(Deserialize, Serialize)]
+struct Steps {
+    topic_id: String,
+    ends: BTreeMap<i32, i64>,
+}
+
+pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying>>) -> Reply {
+    let (name, confirm) = (request.change.name, request.confirm);
+    require(
+        &brokers,
+        ApiKey::DeleteRecords,
+        Operation::Delete,
+        (ResourceType::Topic, &name),
+    )?;
+    let registry_topic = brokers.visitor.caller.image.settings().registry().topic;
+    if topic_name::is_internal(&name) || name == registry_topic {
+        return Err(Failure::wrong(format!(
+            "The console does not empty {name}, because the cluster or its schema registry stores its state there."
+        )));
+    }
+    let work = move |cluster: &mut Cluster| {
+        let topic = cluster.topic(&name)?;
+        let Some(confirm) = &confirm else {
+            return plan(cluster, &topic);
+        };
+        let steps: Steps = confirmed_steps(confirm)?;
+        // The offset -1 would mean the current end.
+        let is_valid = |(index, end): (&i32, &i64)| topic.partition(*index).is_some() && *end >= 0;
+        if steps.topic_id != topic.id.to_string() || !steps.ends.iter().all(is_valid) {
+            return Err(outdated());
+        }
+        for (done, (partition, end)) in steps.ends.into_iter().enumerate() {
+            delete_before(cluster, &topic, partition, end).map_err(|error| {
+                let mut failure = Failure::from(error);
+                if done > 0 {
+                    failure.why += &format!(
+                        " The records of {} were already deleted.",
+                        some(done, "partition")
+                    );
+                }
+                failure
+            })?;
+        }
+        Ok(json!({}))
+    };
+    brokers.ask(work).await
+}
+
+fn plan(cluster: &mut Cluster, topic: &Topic) -> Outcome {
+    let name = &topic.name;
+    if topic.partitions.len() > CONSOLE_EMPTIED_PARTITIONS_MAX {
+        return Err(Failure::wrong(format!(
+            "The console empties only topics with up to {CONSOLE_EMPTIED_PARTITIONS_MAX} partitions. Use `ringlog topic trim` instead."
+        )));
+    }
+    check_cleanup_policy(cluster, name)?;
+    let mut extent = Extent::read(cluster, topic)?;
+    extent.offsets.retain(|_, offsets| !offsets.is_empty());
+    let offline = (!extent.offline.is_empty()).then(|| {
+        format!(
+            "The records of {} cannot be deleted.",
+            some(extent.offline.len(), "offline partition")
+        )
+    });
+    if extent.offsets.is_empty() {
+        return nothing_to_do(offline.unwrap_or(format!("{name} has no records.")), None);
+    }
+    let row = |(index, it): (&i32, &Range<i64>)| {
+        Vec::from([i64::from(*index), it.start, it.end, it.end - it.start].map(Cell::Count))
+    };
+    let table = Table {
+        columns: &["partition", "start", "new_start", "deleted_records"],
+        rows: extent.offsets.iter().map(row).collect(),
+    };
+    // The count comes from offsets, so it includes transaction markers and compacted records.
+    let summary = format!(
+        "This deletes up to {} from {}, and cannot be undone. Records that arrive after this preview are kept.",
+        some(usize::try_from(extent.count()).unwrap_or(0), "record"),
+        some(extent.offsets.len(), "partition")
+    );
+    let mut plan = Plan::new(summary, Some(table));
+    plan.warnings.extend(offline);
+    plan.warnings.extend(
+        unread_warning(cluster, name, &extent).unwrap_or_else(|why| {
+            Some(format!(
+                "It is unknown whether all groups have read these records: {}.",
+                why.without_option_hint()
+            ))
+        }),
+    );
+    plan.show_with_steps(&Steps {
+        topic_id: topic.id.to_string(),
+        ends: extent
+            .offsets
+            .iter()
+            .map(|(index, it)| (*index, it.end))
+            .collect(),
+    })
+}
+
+/// The brokers would reject the deletion only after the user has confirmed it.
+fn check_cleanup_policy(cluster: &mut Cluster, name: &str) -> Outcome<()> {
+    let settings = describe_visible(cluster, &[Resource::Topic(name)], Some(&["cleanup.policy"]))?;
+    let mut policies = settings
+        .iter()
+        .flatten()
+        .flatten()
+        .filter_map(|it| it.value.as_deref());
+    match policies.any(|it| it == "compact") {
+        true => Err(Failure::wrong(format!(
+            "The records of {name} cannot be deleted, because its cleanup.policy is compact. Set it to compact,delete first."
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// Names the groups whose committed offsets are before the new start.
+fn unread_warning(
+    cluster: &mut Cluster,
+    topic: &str,
+    extent: &Extent,
+) -> Result<Option<String>, ClientError> {
+    let groups = cluster.list_groups()?;
+    let is_behind = |((name, index), offset): (&Place, &i64)| {
+        name == topic && extent.offsets.get(index).is_some_and(|it| *offset < it.end)
+    };
+    let mut behind = Vec::new();
+    for step in groups
+        .chunks(CONSOLE_GROUPS_PER_STEP)
+        .take(CONSOLE_GROUPS_MAX / CONSOLE_GROUPS_PER_STEP)
+    {
+        let committed = cluster.visible_committed(step)?.into_iter();
+        behind.extend(
+            committed
+                .filter(|it| it.1.iter().any(is_behind))
+                .map(|it| it.0),
+        );
+    }
+    if behind.is_empty() {
+        let unchecked = || {
+            format!("Only the first {CONSOLE_GROUPS_MAX} groups were checked for unread records.")
+        };
+        return Ok((groups.len() > CONSOLE_GROUPS_MAX).then(unchecked));
+    }
+    let count = some(behind.len(), "group");
+    let more = if behind.len() > NAMED_GROUPS_MAX {
+        ", …"
+    } else {
+        ""
+    };
+    behind.truncate(NAMED_GROUPS_MAX);
+    Ok(Some(format!(
+        "Some of these records have not been read by {count}: {}{more}.",
+        behind.join(", ")
+    )))
+}
