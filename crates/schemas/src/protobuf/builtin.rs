@@ -1,10 +1,13 @@
 //! The files that a schema may import without a reference. They are in memory: no import opens a file.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use prost_reflect::prost::Message;
+use prost_reflect::prost_types::FileDescriptorProto;
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
+use super::imports;
 use super::link::Linker;
 use super::standard::{self, DESCRIPTORS};
 use crate::{Origin, Result, invalid, short};
@@ -148,11 +151,6 @@ const OPTION_FILES: [(&str, &str); 7] = [
     ),
 ];
 
-/// True if this import needs no reference.
-pub(super) fn exists(name: &str) -> bool {
-    is_standard(name) || source(name).is_some()
-}
-
 fn source(name: &str) -> Option<String> {
     if let Some((_, content)) = OPTION_FILES.iter().find(|it| it.0 == name) {
         return Some(format!("import '{DESCRIPTORS}'; {content}"));
@@ -179,7 +177,7 @@ pub(super) fn type_by_url(pool: &DescriptorPool, url: &str) -> Option<MessageDes
 }
 
 /// The built-in files with types for records.
-pub(super) fn all() -> &'static DescriptorPool {
+fn all() -> &'static DescriptorPool {
     static ALL: LazyLock<DescriptorPool> = LazyLock::new(|| {
         let mut linker = Linker::new(Origin::New);
         linker.pool = DescriptorPool::global();
@@ -192,6 +190,15 @@ pub(super) fn all() -> &'static DescriptorPool {
 }
 
 impl Linker {
+    /// True if the pool has an imported file, or the file is built in.
+    pub(super) fn can_provide(&self, name: &str) -> bool {
+        self.pool.get_file_by_name(name).is_some() || is_standard(name) || source(name).is_some()
+    }
+
+    pub(super) fn missing_imports(&self, file: &FileDescriptorProto) -> BTreeSet<String> {
+        imports::missing(file, &self.pool, all)
+    }
+
     /// Makes sure that the pool has an imported file.
     pub(super) fn provide(&mut self, name: &str) -> Result<()> {
         if self.pool.get_file_by_name(name).is_some() {

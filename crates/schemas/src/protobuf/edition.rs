@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_reflect::{DynamicMessage, Value};
 
+use super::names::nested_name;
 use crate::{Result, invalid, short};
 
 /// The supported editions: their names in source, and their numbers in descriptors.
@@ -100,12 +101,6 @@ impl Edition {
             }
         });
     }
-}
-
-/// The name of a type within the messages in `scope`, which is empty at the top level.
-pub(super) fn nested_name(scope: &str, name: &str) -> String {
-    let dot = if scope.is_empty() { "" } else { "." };
-    format!("{scope}{dot}{name}")
 }
 
 /// Visits the descriptors of all messages and enums. The decoder has bounded the depth.

@@ -12,14 +12,13 @@ use std::collections::BTreeSet;
 
 use prost_reflect::FieldDescriptor;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
-use prost_reflect::prost_types::uninterpreted_option::NamePart;
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto,
     UninterpretedOption,
 };
 
+use super::names::simple_type_name;
 use super::options::{self, written};
-use super::print::simple_type_name;
 use crate::{Result, invalid, short};
 
 /// The features in effect for an element. It inherits those that it does not set from the enclosing element.
@@ -55,7 +54,7 @@ impl Features {
     };
 
     fn with(mut self, options: &[UninterpretedOption]) -> Features {
-        for (name, value) in settings(options) {
+        for (name, value) in options::features(options) {
             match (&*name, &*value) {
                 ("field_presence", "IMPLICIT") => self.presence = Presence::Implicit,
                 ("field_presence", "LEGACY_REQUIRED") => self.presence = Presence::Required,
@@ -74,37 +73,6 @@ impl Features {
 pub(super) fn has_presence(field: &FieldDescriptor) -> bool {
     let is_implicit = field.field_descriptor_proto().proto3_optional == Some(false);
     field.supports_presence() && (!is_implicit || field.kind().as_message().is_some())
-}
-
-/// The features that a list of options sets, each as `features.NAME = VALUE`. Those of a single language are left out. The linker
-/// checks these names and values.
-pub(super) fn as_options(options: &[UninterpretedOption]) -> Vec<UninterpretedOption> {
-    let part = |name_part| NamePart {
-        name_part,
-        is_extension: false,
-    };
-    let option = |(name, value)| UninterpretedOption {
-        name: vec![part("features".to_owned()), part(name)],
-        identifier_value: Some(value),
-        ..UninterpretedOption::default()
-    };
-    settings(options).into_iter().map(option).collect()
-}
-
-fn settings(options: &[UninterpretedOption]) -> Vec<(String, String)> {
-    let mut all = Vec::new();
-    for option in options {
-        match &option.name[..] {
-            [first, ..] if first.is_extension || first.name_part != "features" => {}
-            [_] => all.extend(options::members(option.aggregate_value())),
-            [_, name] if !name.is_extension => {
-                all.push((name.name_part.clone(), option.identifier_value().to_owned()));
-            }
-            _ => {}
-        }
-    }
-    all.retain(|(name, _)| !name.starts_with('['));
-    all
 }
 
 pub(super) fn lower(file: &mut FileDescriptorProto, defaults: Features) -> Result<()> {

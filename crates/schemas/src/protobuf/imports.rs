@@ -7,11 +7,14 @@ use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto,
 };
 
-use super::builtin;
-use super::edition::nested_name;
+use super::names::nested_name;
 
 /// The files in `pool`, or else the built-in files, that define the types which `file` uses but cannot see.
-pub(super) fn missing(file: &FileDescriptorProto, pool: &DescriptorPool) -> BTreeSet<String> {
+pub(super) fn missing(
+    file: &FileDescriptorProto,
+    pool: &DescriptorPool,
+    built_in: fn() -> &'static DescriptorPool,
+) -> BTreeSet<String> {
     let mut names = TypeNames::default();
     names.add_types(file.package(), &file.message_type, &file.enum_type);
     names.add_fields(file.package(), &file.extension);
@@ -30,7 +33,7 @@ pub(super) fn missing(file: &FileDescriptorProto, pool: &DescriptorPool) -> BTre
             .filter(|it| !meanings(scope, it).any(is_visible))
         {
             let find = |pool| meanings(scope, name).find_map(|it| file_of(pool, &it));
-            missing.extend(find(pool).or_else(|| find(builtin::all())));
+            missing.extend(find(pool).or_else(|| find(built_in())));
         }
     }
     missing

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
 use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
-use super::print::simple_type_name;
+use super::names::simple_type_name;
 use crate::limits::INDEX_READINGS_MAX;
 
 /// Puts the messages of each scope in the order of their indexes: written ones, groups, entries.

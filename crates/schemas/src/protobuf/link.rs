@@ -13,7 +13,7 @@ use super::features::{self, Features};
 use super::own_forms::check_own_forms;
 use super::parse::{self, ParsedFile};
 use super::standard::{self, DESCRIPTORS};
-use super::{Protobuf, builtin, descriptor, imports, options};
+use super::{Protobuf, descriptor, options};
 use crate::limits::{Budget, PROTOBUF_STEPS_MAX, check_count, check_name_length};
 use crate::{Origin, Result, invalid};
 
@@ -147,7 +147,7 @@ impl Linker {
         self.check_file(&written.file)?;
         let mut full = self.with_all_imports(&written, origin)?;
         if origin == Origin::Stored {
-            for import in imports::missing(&full, &self.pool) {
+            for import in self.missing_imports(&full) {
                 self.provide(&import)?;
                 full.dependency.push(import.clone());
                 written.file.dependency.push(import);
@@ -193,9 +193,7 @@ impl Linker {
         let mut steps = 0;
         while let Some(import) = open.pop() {
             steps += 1;
-            let is_available =
-                self.pool.get_file_by_name(&import).is_some() || builtin::exists(&import);
-            if (is_available || !is_optional(&import)) && all.insert(import.clone()) {
+            if (self.can_provide(&import) || !is_optional(&import)) && all.insert(import.clone()) {
                 self.provide(&import)?;
                 open.extend(self.exports.get(&import).into_iter().flatten().cloned());
             }

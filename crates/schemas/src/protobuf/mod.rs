@@ -13,6 +13,7 @@ mod from_json;
 mod imports;
 mod indexes;
 mod link;
+mod names;
 mod normalize;
 mod options;
 mod own_forms;

@@ -7,8 +7,9 @@ use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto,
 };
 
+use super::names::simple_type_name;
 use super::options::{self, written};
-use super::print::{in_camel_case, is_entry_of, simple_type_name};
+use super::print::{in_camel_case, is_entry_of};
 
 /// `linked` is the same file with full names.
 pub(super) fn file(

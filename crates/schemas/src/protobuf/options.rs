@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use prost_reflect::prost_types::uninterpreted_option::NamePart;
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FileDescriptorProto, UninterpretedOption,
 };
 
-use super::features;
 use crate::limits::{Budget, check_count, deeper};
 use crate::{Result, invalid, short};
 
@@ -89,6 +89,12 @@ pub(super) fn is_map_entry(message: &DescriptorProto) -> bool {
             .any(|it| name(it) == "map_entry" && it.identifier_value() != "false")
 }
 
+pub(super) fn is_message_set(message: &DescriptorProto) -> bool {
+    written!(message)
+        .iter()
+        .any(|it| name(it) == "message_set_wire_format" && it.identifier_value() == "true")
+}
+
 /// Keeps only the options that change the meaning of a file. Returns true if there were others. Their depth is checked here,
 /// because the linker has no limit for it.
 pub(super) fn remove_custom(
@@ -112,13 +118,45 @@ pub(super) fn remove_custom(
                 "editions have no option packed: use features.repeated_field_encoding",
             ));
         }
-        let features = (has_edition && checked.is_ok()).then(|| features::as_options(options));
+        let features = (has_edition && checked.is_ok()).then(|| feature_options(options));
         let before = options.len();
         options.retain(|it| NEEDED.contains(&&*name(it)));
         has_removed |= options.len() < before;
         options.extend(features.into_iter().flatten());
     });
     checked.map(|()| has_removed)
+}
+
+/// The features that a list of options sets, each as `features.NAME = VALUE`. Those of a single language are left out. The linker
+/// checks these names and values.
+fn feature_options(options: &[UninterpretedOption]) -> Vec<UninterpretedOption> {
+    let part = |name_part| NamePart {
+        name_part,
+        is_extension: false,
+    };
+    let option = |(name, value)| UninterpretedOption {
+        name: vec![part("features".to_owned()), part(name)],
+        identifier_value: Some(value),
+        ..UninterpretedOption::default()
+    };
+    features(options).into_iter().map(option).collect()
+}
+
+/// The names and values of those features.
+pub(super) fn features(options: &[UninterpretedOption]) -> Vec<(String, String)> {
+    let mut all = Vec::new();
+    for option in options {
+        match &option.name[..] {
+            [first, ..] if first.is_extension || first.name_part != "features" => {}
+            [_] => all.extend(members(option.aggregate_value())),
+            [_, name] if !name.is_extension => {
+                all.push((name.name_part.clone(), option.identifier_value().to_owned()));
+            }
+            _ => {}
+        }
+    }
+    all.retain(|(name, _)| !name.starts_with('['));
+    all
 }
 
 fn check(options: &[UninterpretedOption], budget: &mut Budget) -> Result<()> {
@@ -225,7 +263,7 @@ pub(super) fn value(option: &UninterpretedOption, order: Order) -> Result<String
 }
 
 /// The names and values in the braces of an option, up to the first error.
-pub(super) fn members(aggregate: &str) -> Vec<(String, String)> {
+fn members(aggregate: &str) -> Vec<(String, String)> {
     let mut tokens = Tokens {
         rest: aggregate,
         order: Order::Written,

@@ -6,6 +6,8 @@
 //! | a field without a label | `optional` | in editions, and in stored proto2 |
 //! | `extensions 5 [...]` | `extensions 5 to 5 [...]` | always |
 //! | `(option) = [1, 2]`, which Confluent's Java libraries print | one assignment for each value | always |
+//! | a floating-point default that is too large for an integer | the same with `.0` | always |
+//! | a range that ends with a message set's highest number | `max` | in stored schemas |
 //! | a label in a oneof | no label, or proto3's `optional` without the oneof | in stored schemas |
 //! | an import such as `../a.proto` | a placeholder, which is replaced after parsing | in stored schemas |
 
@@ -18,11 +20,14 @@ use super::edition::{Edition, Visibility};
 use super::indexes;
 use super::tokens::{Token, tokens};
 use crate::json::position;
-use crate::limits::{SCHEMA_BYTES_MAX, deeper};
+use crate::limits::{NESTING_MAX, SCHEMA_BYTES_MAX};
 use crate::{Error, Origin, Result, invalid};
 
 /// The number of the field `syntax` in a file's descriptor.
 const SYNTAX: i32 = 12;
+
+/// The meaning of `max` in a message with the option `message_set_wire_format`.
+pub(super) const MESSAGE_SET_NUMBER_MAX: i32 = i32::MAX - 1;
 
 /// A file whose names and options are still as they were written.
 #[derive(Clone)]
@@ -117,6 +122,10 @@ impl<'a> Rewriter<'a> {
     fn scan(&mut self) -> Result<()> {
         let (mut statement, mut depth) = (Vec::<Token<'a>>::new(), 0usize);
         for token in tokens(self.source) {
+            // The parser rejects this depth.
+            if self.blocks.len() > NESTING_MAX {
+                break;
+            }
             let follows_equals = statement.last().is_some_and(|it| it.text == "=");
             match token.text {
                 "[" => depth += 1,
@@ -147,7 +156,6 @@ impl<'a> Rewriter<'a> {
         }
         let words = Vec::from_iter(tokens.iter().take(4).map(|it| it.text));
         if end.text == "{" {
-            deeper(self.blocks.len())?;
             let block = self.open_block(tokens, &words, end)?;
             self.blocks.push(block);
             return Ok(());
@@ -163,6 +171,7 @@ impl<'a> Rewriter<'a> {
             (Some(Block::Message(_)), ["map", "<", ..]) => {}
             _ => self.label(tokens[0])?,
         }
+        self.large_numbers(tokens);
         match tokens.iter().position(|it| it.text == "[") {
             Some(at) => self.expand_lists(&tokens[at + 1..], ","),
             None => Ok(()),
@@ -269,6 +278,35 @@ impl<'a> Rewriter<'a> {
             && before.text != "to"
         {
             self.replace(number.span(), format_args!("{0} to {0}", number.text));
+        }
+    }
+
+    /// The printer writes the default `7e22` as an integer, and has stored `max` of a message set as a number.
+    fn large_numbers(&mut self, tokens: &[Token<'a>]) {
+        let words = Vec::from_iter(tokens.iter().map(|it| it.text));
+        let is_float = words
+            .iter()
+            .take(2)
+            .any(|it| ["float", "double"].contains(it));
+        for (at, word) in words.iter().enumerate() {
+            match words[..at] {
+                [.., "default", "="] | [.., "default", "=", "-"]
+                    if is_float
+                        && word.parse::<i64>().is_err()
+                        && word.bytes().all(|it| it.is_ascii_digit())
+                        && words.get(at + 1) != Some(&".") =>
+                {
+                    self.replace(tokens[at].span(), format_args!("{word}.0"));
+                }
+                ["extensions" | "reserved", .., "to"]
+                    if self.is_lenient
+                        && matches!(self.blocks.last(), Some(Block::Message(_)))
+                        && word.parse() == Ok(MESSAGE_SET_NUMBER_MAX) =>
+                {
+                    self.replace(tokens[at].span(), "max");
+                }
+                _ => {}
+            }
         }
     }
 

@@ -8,9 +8,10 @@ use prost_reflect::prost_types::{
     UninterpretedOption,
 };
 
-use super::edition::{Edition, nested_name};
+use super::edition::Edition;
+use super::names::{nested_name, simple_type_name};
 use super::options::{self, Order, in_lines, quoted, written};
-use super::parse::ParsedFile;
+use super::parse::{MESSAGE_SET_NUMBER_MAX, ParsedFile};
 use crate::limits::SCHEMA_BYTES_MAX;
 use crate::{Error, Result};
 
@@ -200,10 +201,15 @@ impl Printer<'_> {
     }
 
     fn members(&mut self, message: &DescriptorProto) -> Result<()> {
+        let max = if options::is_message_set(message) {
+            MESSAGE_SET_NUMBER_MAX
+        } else {
+            NUMBER_MAX
+        };
         let ranges = message
             .reserved_range
             .iter()
-            .map(|it| range(it.start(), it.end().saturating_sub(1), NUMBER_MAX));
+            .map(|it| range(it.start(), it.end().saturating_sub(1), max));
         self.reserved(ranges.collect(), &message.reserved_name)?;
         self.options(written!(message))?;
         let scope = Scope::of(
@@ -239,7 +245,7 @@ impl Printer<'_> {
             let options = bracketed(&printer.assignments(written!(it))?);
             printer.line(&format!(
                 "extensions {}{options};",
-                range(it.start(), it.end().saturating_sub(1), NUMBER_MAX)
+                range(it.start(), it.end().saturating_sub(1), max)
             ))
         })?;
         self.types(&scope, &message.enum_type)?;
@@ -395,10 +401,6 @@ fn type_name(field: &FieldDescriptorProto) -> String {
             .trim_start_matches("TYPE_")
             .to_lowercase()
     })
-}
-
-pub(super) fn simple_type_name(field: &FieldDescriptorProto) -> &str {
-    field.type_name().rsplit('.').next().unwrap_or_default()
 }
 
 /// True if `map<K, V>` is short for this field with this message.

@@ -217,6 +217,24 @@ fn repeated_options_may_be_lists() {
 }
 
 #[test]
+fn large_numbers_are_read_back() {
+    let schema = Protobuf.of(
+        "message M { optional double a = 1 [default = 7e22]; optional float b = 2 [default = -1e19]; }
+         message Set { option message_set_wire_format = true; extensions 4 to max; }",
+    );
+    let text = schema.text(false).unwrap();
+    assert!(text.contains("extensions 4 to max;"), "{text}");
+    let with_number = stored(&text.replace("max", "2147483646"), &[]);
+    for again in [
+        Protobuf.of(&text),
+        Protobuf.of(&serialized(&schema)),
+        with_number,
+    ] {
+        assert_eq!(again.text(true), schema.text(true));
+    }
+}
+
+#[test]
 fn descriptor_proto_is_a_schema() {
     let file = standard::file(DESCRIPTORS).unwrap();
     let schema = Protobuf.of(&BASE64_STANDARD.encode(file.encode_to_vec()));
