@@ -6,9 +6,11 @@
 //! 3. Neither parses, and they differ only in their layout.
 
 use std::cell::LazyCell;
+use std::sync::Arc;
 
 use super::Call;
 use super::candidate::{Candidate, Submission};
+use crate::content::Content;
 use crate::fault::Result;
 use crate::job::{InputText, Job, PrintedSchema};
 use crate::schemas::wire::Guid;
@@ -64,7 +66,7 @@ impl<'a> Call<'a> {
             return Ok(Some(found));
         }
         // These need a job, and few requests need them.
-        let fingerprint = LazyCell::new(|| self.fingerprint(submission));
+        let fingerprint = LazyCell::new(|| self.fingerprint(&submission.sent));
         let normalized_hash = LazyCell::new(|| self.normalized_hash(candidate?));
         let (mut budget, mut failure) = (Budget::for_comparisons(), None);
         let found = versions.iter().rfind(|version| {
@@ -94,10 +96,9 @@ impl<'a> Call<'a> {
         }
     }
 
-    fn fingerprint(&self, submission: &Submission) -> Option<Guid> {
-        let (kind, sent) = (submission.kind().ok()?, &submission.sent);
-        schemas::Schema::check_size(&sent.text, 0).ok()?;
-        let job = Job::Fingerprint(kind, InputText::Stored(sent.clone()));
+    fn fingerprint(&self, content: &Arc<Content>) -> Option<Guid> {
+        schemas::Schema::check_size(&content.text, 0).ok()?;
+        let job = Job::Fingerprint(content.kind()?, InputText::Stored(content.clone()));
         self.request.jobs().get(job)?.ok().map(Guid)
     }
 
@@ -111,8 +112,8 @@ impl<'a> Call<'a> {
         printed.ok().map(|it: PrintedSchema| Guid(it.hash))
     }
 
-    /// The hashes of a version's plain and normalized text. `None` if they are not known yet, if the budget is spent, or if its
-    /// references are unusable. An error means that a child died.
+    /// The hashes of a version's plain and normalized text. `None` if they are not known yet, if the budget is spent, or if it is
+    /// too large or has an unusable type. An error means that a child died.
     fn reprints(
         &self,
         subject: &str,
@@ -123,11 +124,16 @@ impl<'a> Call<'a> {
         if let Some(hashes) = content.reprints.get() {
             return Ok(Some(**hashes));
         }
-        let input = budget.spend(1).and_then(|()| {
-            let sources = Sources::gather(self.state, subject, content)?;
-            budget.spend(sources.cost())?;
-            sources.input()
-        });
+        if budget.spend(1).is_err() {
+            return Ok(None);
+        }
+        let Ok(sources) = Sources::gather(self.state, subject, content) else {
+            // The version does not keep this hash, because the missing reference may be registered later.
+            let spent = budget.spend(Sources::without_imports(content).cost()).ok();
+            let fingerprint = spent.and_then(|()| self.fingerprint(content));
+            return Ok(fingerprint.map(|it| [it; 2]));
+        };
+        let input = budget.spend(sources.cost()).and_then(|()| sources.input());
         let output = (input.ok()).and_then(|it| self.request.jobs().get(Job::Reprint(it)));
         let hashes: Option<[[u8; 16]; 2]> = output.transpose()?;
         Ok(hashes.map(|it| **content.reprints.get_or_init(|| Box::new(it.map(Guid)))))

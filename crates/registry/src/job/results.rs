@@ -27,7 +27,10 @@ impl JobResults {
         // A placeholder can lead to jobs that the real result would not need. Only loops over stored schemas list several.
         if let Some((_, first)) = self.missing.first()
             && (discriminant(first) != discriminant(&job)
-                || !matches!(job, Job::Reprint(_) | Job::Convert(..))
+                || !matches!(
+                    job,
+                    Job::Reprint(_) | Job::Fingerprint(..) | Job::Convert(..)
+                )
                 || self.missing.len() >= JOBS_PER_ROUND_MAX)
         {
             return None;

@@ -140,6 +140,22 @@ fn an_invalid_schema_is_found_in_another_layout() {
 }
 
 #[test]
+fn a_version_with_a_missing_reference_is_found_in_another_layout() {
+    let with_reference = |text: &str| {
+        let references = json!([{"name": "R", "subject": "r", "version": 1}]);
+        json!({"schemaType": "AVRO", "schema": text, "references": references})
+    };
+    let (mut model, spaced) = (Model::default(), with_reference(r#"[ "null", "R" ]"#));
+    model.inherit("s", 1, 5, &with_reference(r#"["null", "R"]"#));
+    model.assert_found("s", &spaced, 5);
+    assert_eq!(model.register("s", &with_reference(r#"["R"]"#)), Err(42201));
+
+    let target = body("AVRO", r#"{"type":"fixed","name":"R","size":1}"#);
+    model.inherit("r", 1, 6, &target);
+    model.assert_found("s", &spaced, 5);
+}
+
+#[test]
 fn clients_with_descriptors_get_and_find_inherited_schemas() {
     let mut model = Model::default();
     for (id, text) in (1..).zip([OPTIONAL_IN_ONEOF, WITHOUT_IMPORT]) {
