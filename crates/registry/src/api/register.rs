@@ -70,8 +70,11 @@ impl<'a> Call<'a> {
                 && submission.has_contract_of(it)
         };
         let is_unchanged = || {
+            let latest = self.state.latest(&subject);
+            let lenient =
+                latest.and_then(|_| self.candidate(&subject, &submission, Origin::Stored).ok());
             matches!(
-                self.find_same(&subject, &submission, None, &is_compared),
+                self.find_same(&subject, &submission, lenient.as_ref(), &is_compared),
                 Ok(Some(_))
             )
         };

@@ -225,6 +225,18 @@ fn an_inherited_subject_gets_new_versions() {
 }
 
 #[test]
+fn an_invalid_version_is_compatible_with_itself_in_another_layout() {
+    let mut model = Model::default();
+    model.inherit("s", 1, 1, &body("PROTOBUF", OPTIONAL_IN_ONEOF));
+    let check = |from: &str, to: &str| {
+        let schema = body("PROTOBUF", &OPTIONAL_IN_ONEOF.replace(from, to));
+        format!("POST /compatibility/subjects/s/versions/latest {schema}")
+    };
+    assert_eq!(model.json(&check("  ", "\t"))["is_compatible"], true);
+    assert_eq!(model.code(&check("string", "bytes")), 42201);
+}
+
+#[test]
 fn the_sorted_keys_of_karapace_match_any_order() {
     let mut model = Model::default();
     let avro = r#"{"connect.name":"D","logicalType":"date","type":"int"}"#;
