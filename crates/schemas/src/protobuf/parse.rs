@@ -8,6 +8,7 @@
 //! | `(option) = [1, 2]`, which Confluent's Java libraries print | one assignment for each value | always |
 //! | a floating-point default that is too large for an integer | the same with `.0` | always |
 //! | a range that ends with a message set's highest number | `max` | in stored schemas |
+//! | `reserved 2, "name"` | separate statements for numbers and names | in stored schemas |
 //! | a label in a oneof | no label, or proto3's `optional` without the oneof | in stored schemas |
 //! | an import such as `../a.proto` | a placeholder, which is replaced after parsing | in stored schemas |
 
@@ -268,6 +269,15 @@ impl<'a> Rewriter<'a> {
         if self.edition.is_some() && tokens.get(1).is_some_and(is_name) {
             for name in tokens[1..].iter().filter(|it| is_name(it)) {
                 self.replace(name.span(), format_args!("'{}'", name.text));
+            }
+        }
+        for neighbors in tokens.windows(3) {
+            if let [before, comma, after] = neighbors
+                && self.is_lenient
+                && comma.text == ","
+                && before.unquoted().is_some() != after.unquoted().is_some()
+            {
+                self.replace(comma.span(), "; reserved ");
             }
         }
     }

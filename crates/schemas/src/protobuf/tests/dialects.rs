@@ -267,6 +267,10 @@ fn stored_files_mean_the_same_as_their_corrections() {
             proto3("message M { oneof o { string a = 1; bool b = 2; } }"),
         ),
         (
+            proto3("message M { reserved 2, 4 to 5, 'a', 'b', 7; }"),
+            proto3("message M { reserved 2, 4 to 5, 7; reserved 'a', 'b'; }"),
+        ),
+        (
             "message M { string a = 1; map<bool, bool> m = 2; }".to_owned(),
             "message M { optional string a = 1; map<bool, bool> m = 2; }".to_owned(),
         ),
