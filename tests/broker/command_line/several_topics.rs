@@ -339,3 +339,15 @@ fn a_rejected_deletion_is_reported_for_each_topic() {
     );
     fails(broker, line, "TOPIC_DELETION_DISABLED");
 }
+
+#[test]
+fn no_pattern_selects_the_audit_log() {
+    let options = Options::default().set("ringlog.audit.topic", "audit");
+    let broker = &Broker::start_kind(Kind::Ringlog, options);
+    ok(broker, "topic create --if-not-exists audit authors", "");
+    assert_eq!(
+        rows(broker, "topic delete -r au.* --yes", &RESULT),
+        json!([["authors", "deleted"]])
+    );
+    fails(broker, "topic delete -r au.* --yes", "Skipped audit:");
+}

@@ -16,12 +16,15 @@ const PATTERN_CHARS: [char; 9] = ['*', '?', '+', '^', '$', '[', '(', '|', '\\'];
 /// The most names in the note about internal topics.
 const NAMES_SHOWN_MAX: usize = 10;
 
+/// The settings that name a broker's own topics. These topics can have any name.
+const TOPIC_SETTINGS: [&str; 2] = ["ringlog.registry.topic", "ringlog.audit.topic"];
+
 /// Regular expressions that must match a whole topic name, as in rpk and in Kafka's consumer.
 pub(super) struct TopicPatterns {
     /// Each pattern as it was written, and anchored at both ends.
     patterns: Vec<(String, Regex)>,
-    /// The topic of the schema registry, which can have any name.
-    registry_topic: Option<String>,
+    /// The values of [`TOPIC_SETTINGS`].
+    service_topics: Vec<String>,
 }
 
 impl TopicPatterns {
@@ -32,8 +35,10 @@ impl TopicPatterns {
         let patterns = texts.iter().map(|it| Ok((it.clone(), compile(it)?)));
         Ok(TopicPatterns {
             patterns: patterns.collect::<Result<_, CommandError>>()?,
-            registry_topic: (of_any_node(cluster, &["ringlog.registry.topic"])?.pop())
-                .and_then(|it| it.value),
+            service_topics: of_any_node(cluster, &TOPIC_SETTINGS)?
+                .into_iter()
+                .filter_map(|it| it.value)
+                .collect(),
         })
     }
 
@@ -80,7 +85,7 @@ impl TopicPatterns {
     fn is_internal(&self, topic: &Topic) -> bool {
         topic.is_internal
             || topic.name.starts_with('_')
-            || self.registry_topic.as_ref() == Some(&topic.name)
+            || self.service_topics.contains(&topic.name)
     }
 }
 
