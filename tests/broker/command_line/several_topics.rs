@@ -66,6 +66,8 @@ fn creation(broker: &Broker) {
 
     fails(broker, "topic create typo 6", "--partitions");
     fails(broker, "topic create typo retention 3d", "name=value");
+    fails(broker, "topic create typo retention:3d", "name=value");
+    fails(broker, "topic create typo kafka1:9092", "--server");
     for words in [
         "typo retention.ms=7 days",
         "typo retention=1h 30min",

@@ -93,6 +93,8 @@ impl CreateArgs {
                 "write all topic names before the settings, and quote a value that contains a space"
             } else if values::is_topic_setting(word) {
                 "give settings as name=value. To create a topic with this name, write it first"
+            } else if word.contains(':') {
+                "give settings as name=value, and a broker's address with --server"
             } else if word.parse::<u32>().is_ok() {
                 "give the number of partitions with --partitions. To create a topic with this name, write it first"
             } else {
