@@ -69,15 +69,20 @@ fn duration_before_now(text: &str) -> Option<&str> {
     (!is_negative_offset).then(|| &text[text.len() - duration.len()..])
 }
 
-/// Rejects an offset that is far beyond the `end` of a topic, and is also a recent Unix time or a date such as 20261224. It would
-/// mean the end, so `topic trim` would delete all records, and a group would skip them.
+/// Rejects an offset that is far beyond the `end` of a topic, and is also a recent Unix time or a date such as 20261224 or
+/// 20261224180000. It would mean the end, so `topic trim` would delete all records, and a group would skip them.
 pub(crate) fn check_offset(offset: i64, end: i64, now_ms: i64) -> Result<(), String> {
     let recent = KAFKA_FIRST_RELEASE_MS..=now_ms + YEAR_MS;
-    let as_time = timestamp(&format!("@{offset}")).ok();
+    let digits = offset.to_string();
+    let spelling = match digits.len() {
+        12 | 14 => format!("{}T{}", &digits[..8], &digits[8..]),
+        _ => format!("@{digits}"),
+    };
+    let as_time = timestamp(&spelling).ok();
     match as_time.filter(|ms| recent.contains(ms) && end < offset / 2) {
         None => Ok(()),
         Some(ms) => Err(format!(
-            "the offset {offset} is far beyond the last offset, and looks like the time {}: write @{offset} for that time, or latest for the end",
+            "the offset {offset} is far beyond the last offset, and looks like the time {}: write {spelling} for that time, or latest for the end",
             date(ms)
         )),
     }

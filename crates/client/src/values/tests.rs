@@ -270,7 +270,10 @@ fn points_in_time() {
             ("2026-12", "day is missing"),
             ("1969-12-31|1970-01-01T00:00+01:00", "before 1970"),
             ("1798135200", "write @1798135200"),
-            ("@17981352000|@5", "unit of this Unix time"),
+            (
+                "@17981352000|@5|@179813520|@179813520000|@202612241800",
+                "unit of this Unix time",
+            ),
             ("2026-12-24 18:00 19:00|2026-12-24 1800", "twice"),
             (
                 "2026-12-24T18:00.5|2026-12-24 18|2026-12-24T|2026-12-24 18:00 Europe/Paris|2026-12-24T18:00[Europe/Paris]",
@@ -316,9 +319,18 @@ fn a_time_is_not_mistaken_for_an_offset() {
         assert!(why.contains(&format!("write @{offset}")), "{why}");
         assert_eq!(check_offset(offset, offset - 10, EVENING), Ok(()));
     }
+    for (offset, spelling) in [
+        (202_612_241_800, "20261224T1800"),
+        (20_261_224_180_000, "20261224T180000"),
+    ] {
+        let why = check_offset(offset, 500, EVENING).unwrap_err();
+        assert!(why.contains(&format!("write {spelling} ")), "{why}");
+        assert_eq!(Position::parse(spelling), Ok(Position::Time(EVENING)));
+    }
     for offset in [
         0,
         9000,
+        999_999_999_999,
         99_999_999,
         1_000_000_000,
         i32::MAX.into(),

@@ -93,8 +93,8 @@ fn unix_time(text: &str) -> Option<Result<i64, String>> {
     Some(match digits.len() {
         _ if number == 0 => Ok(fraction_ms(fraction)),
         8 if fraction.is_empty() => return None,
-        9 | 10 => Ok(number as i64 * 1000 + fraction_ms(fraction)),
-        12 | 13 => Ok(number as i64),
+        10 => Ok(number as i64 * 1000 + fraction_ms(fraction)),
+        13 => Ok(number as i64),
         16 => Ok((number / 1_000) as i64),
         19 => Ok((number / 1_000_000) as i64),
         _ => Err("the unit of this Unix time is unclear: give 10 digits for seconds, or 13 for milliseconds".to_owned()),
