@@ -59,7 +59,11 @@ pub fn event_rate(text: &str) -> Result<f64, String> {
 
 /// Like [`event_rate`], for an option that takes only whole numbers above 0.
 pub fn whole_event_rate(text: &str) -> Result<NonZeroU32, String> {
-    let rate = event_rate(text)?;
+    let text = normalize(text);
+    if let Ok((number, "")) = Decimal::read(without_per_second(&text)?) {
+        number.unambiguous()?;
+    }
+    let rate = event_rate(&text)?;
     let whole = NonZeroU32::new(rate as u32).filter(|it| f64::from(it.get()) == rate);
     whole.ok_or_else(|| format!("give a whole number from 1 to {}", u32::MAX))
 }

@@ -118,7 +118,10 @@ fn rates() {
     );
     check_errors(
         whole_event_rate,
-        &[("0|0.5|1.5|-1|nan|5000M", "whole number")],
+        &[
+            ("0|0.5|1.5|-1|nan|5000M", "whole number"),
+            ("1.000|10.000/s", "thousands separator"),
+        ],
     );
 }
 
