@@ -3,12 +3,19 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const { setTimeout } = require("node:timers/promises");
 const { Browser } = require("./browser");
 
 async function post(path, body) {
   const options = { method: "POST", headers: { "X-Ringlog-Console": "1" }, body: JSON.stringify(body) };
   const answer = await fetch(`http://${process.env.ADMIN}/api/${path}`, options);
   return { status: answer.status, ...(await answer.json()) };
+}
+
+/** Waits until no reassignment is in progress. */
+async function settled() {
+  const moves = async () => (await fetch(`http://${process.env.ADMIN}/api/cluster/moves`)).json();
+  while ((await moves()).total !== 0) await setTimeout(100);
 }
 
 /** Waits until the first partition of a topic has this text in a column. */
@@ -65,6 +72,10 @@ const STEPS = {
     await browser.inspect("unclean");
     await browser.apply("Elect");
     await seePartition(browser, "stranded", "Leader", "2");
+    // Its unfinished reassignment would block the following steps.
+    await browser.visit("cluster");
+    browser.expected = /404.*stranded/;
+    assert.equal((await post("topic/delete", { name: "stranded" })).status, 200);
   },
 
   async preferredElection(browser) {
@@ -101,6 +112,16 @@ const STEPS = {
     await browser.planned("This cancels 1 reassignment");
     await browser.apply("Restore the old replicas");
     await browser.see("No reassignments in progress");
+
+    const change = { goal: { move: { topic: "large", partitions: [0], to: [2] } } };
+    const { confirm } = await post("cluster/reassign", { change });
+    assert.equal((await post("cluster/reassign", { change, confirm })).status, 200);
+    await browser.row("large/0").waitFor();
+    await browser.press("Cancel all");
+    await browser.planned("large/0");
+    await browser.apply("Restore the old replicas");
+    await browser.see("No reassignments in progress");
+
     await browser.press("Remove throttles");
     await browser.planned("follower.replication.throttled.rate");
     await browser.inspect("unthrottle");
@@ -109,6 +130,19 @@ const STEPS = {
   },
 
   async otherGoals(browser) {
+    assert.equal((await post("topic/create", { name: "uneven", partitions: 4, replicas: 1 })).status, 200);
+    const change = { goal: { move: { topic: "uneven", partitions: [0, 1, 2, 3], to: [1] } } };
+    const { confirm } = await post("cluster/reassign", { change });
+    assert.equal((await post("cluster/reassign", { change, confirm })).status, 200);
+    await browser.visit("cluster?tab=moves");
+    await settled();
+    await browser.press("Reassign");
+    await browser.preview("uneven/");
+    await browser.apply("Start");
+    await browser.visit("topics/uneven?tab=partitions");
+    await browser.see(/^2$/, browser.page.locator('[data-title="Replicas"]'));
+    await settled();
+
     await browser.visit("cluster");
     await browser.press("Reassign");
     await browser.choose("Goal", "Change the replication factor");
@@ -124,7 +158,7 @@ const STEPS = {
     await browser.fill("Broker", "2");
     await browser.preview("Broker 2 will be cordoned");
     await browser.apply("Start");
-    for (const topic of ["pair", "stranded"]) await seePartition(browser, topic, "Replicas", "1");
+    await seePartition(browser, "pair", "Replicas", "1");
     await browser.visit("cluster");
     await browser.see("cordoned", browser.row(/^\s*2/));
   },

@@ -4,7 +4,8 @@ import json
 import os
 import sys
 
-from console_api import AS_ADMIN, Operator, Visitor, logged_in, produce, stored, wait_for
+from confluent_kafka import Consumer, TopicPartition
+from console_api import AS_ADMIN, KAFKA, Operator, Visitor, logged_in, produce, stored, wait_for
 
 PASSWORD = "a-password-that-appears-nowhere"
 USER = {"type": "record", "name": "User", "fields": [{"name": "name", "type": "string"}, {"name": "age", "type": "int"}]}
@@ -135,7 +136,9 @@ def schemas(root):
 
 def emptying(root):
     produce("orders", [{"value": "old", "partition": n % 2} for n in range(5)], **AS_ADMIN)
-    root.post("group/reset", name="audit", topic="orders", to="earliest")
+    consumer = Consumer({**KAFKA, **AS_ADMIN, "group.id": "audit"})
+    consumer.commit(offsets=[TopicPartition("orders", 0, 0)], asynchronous=False)
+    consumer.close()
     shown = plan(root, "topic/empty", name="orders")
     assert sum(it["deleted_records"] for it in shown["rows"]) == 6 and warns(shown, "audit"), shown
     root.post("produce", topic="orders", value="after the plan")

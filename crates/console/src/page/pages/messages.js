@@ -38,7 +38,7 @@ function Reader({ topic, query }) {
           ${isLive ? html`<span class="pulse" />Pause` : html`<${Icon} name="play" />Follow`}
         </button>
         <${Filter} label="Find text" /><${Filter} label="Find key" name="key" />
-        <${Filter} label="Find field" name="field" placeholder="field.name=value" />
+        <${Filter} label="Find field" name="field" placeholder="field=value" />
         <${PartitionChoice} partitions=${topic.partitions} chosen=${partition} />
         <${Jump} key="${from} ${time}" text=${time ? dateTime(Number(time)) : from} />
       </div>
