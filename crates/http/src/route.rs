@@ -119,7 +119,7 @@ impl ProxyRoute {
     }
 }
 
-fn has_only_certificate(caller: &Caller) -> bool {
+pub(crate) fn has_only_certificate(caller: &Caller) -> bool {
     caller.has_login() && caller.account.is_none()
 }
 

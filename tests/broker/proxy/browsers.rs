@@ -3,10 +3,11 @@
 use std::io::Write;
 use std::net::TcpStream;
 
-use super::options;
+use super::{NOTHING, options};
 use crate::common::Broker;
 use crate::common::broker::Kind;
 use crate::common::http::Http;
+use crate::common::tls::certificate;
 
 const APP: &str = "origin: https://app.example";
 const OTHER: &str = "origin: https://other.example";
@@ -102,4 +103,28 @@ fn only_the_configured_origins_get_access() {
     ] {
         assert_eq!(ask(port, line, headers), expected, "{line} {headers:?}");
     }
+}
+
+#[test]
+fn only_a_listed_origin_may_use_a_client_certificate() {
+    let options = options()
+        .with_protocol("SSL")
+        .set("ringlog.proxy.listeners", "https://127.0.0.1:0")
+        .set("ringlog.proxy.principals", "User:O=Ringlog,CN=broker")
+        .set("ringlog.proxy.cors.origins", "*,https://app.example")
+        .set("ssl.keystore.location", certificate("broker.pem"))
+        .set("ssl.truststore.location", certificate("authority.pem"))
+        .set("ssl.client.auth", "requested");
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let page = |origin: &str, keystore: Option<&str>| {
+        let proxy = broker.proxy().encrypted(keystore);
+        proxy
+            .with("sec-fetch-site", "cross-site")
+            .with("origin", origin)
+    };
+    page("https://app.example", Some("client.pem")).get("/topics");
+    page("https://other.example", None).get("/topics");
+    let said =
+        page("https://other.example", Some("client.pem")).refused("GET /topics", NOTHING, 40301);
+    assert!(said.contains("lists its origin"), "{said}");
 }

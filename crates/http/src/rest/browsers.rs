@@ -6,6 +6,7 @@ use percent_encoding::percent_decode_str;
 
 use super::cors::Permission;
 use crate::gate::Caller;
+use crate::route::has_only_certificate;
 
 /// The reason to refuse a request.
 pub(super) fn objection(
@@ -17,6 +18,12 @@ pub(super) fn objection(
         return None;
     }
     if page == Permission::Public {
+        // Chromium sends its user's certificate even with a request that omits credentials, and lets the page read the response.
+        if has_only_certificate(caller) {
+            return Some(format!(
+                "A page may use a client certificate only if ringlog.{service}.cors.origins lists its origin. * is not enough"
+            ));
+        }
         // Only after a preflight request does a browser withhold the credentials that it keeps for its user.
         return (caller.has_login() && changes_without_preflight(head)).then(|| {
             format!("With * in ringlog.{service}.cors.origins, a page must send each POST and each poll with a Content-Type of JSON")
