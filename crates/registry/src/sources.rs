@@ -40,9 +40,7 @@ impl Imports {
             }
             followed += 1;
             let subject = names::within(context, &reference.subject);
-            // Other registries have stored -1, which means the latest version.
-            let latest = || state.latest(&subject).filter(|_| reference.version == -1);
-            let Some(version) = state.version(&subject, reference.version).or_else(latest) else {
+            let Some(version) = state.referenced(&subject, reference.version) else {
                 let (name, subject, version) =
                     (short(&reference.name), short(&subject), reference.version);
                 return Err(Error::Invalid(format!(

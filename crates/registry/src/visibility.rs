@@ -163,7 +163,7 @@ impl<'a> Viewer<'a> {
             if seen.len() > REFERENCES_MAX {
                 continue;
             }
-            let version = self.state.version(&subject, number);
+            let version = self.state.referenced(&subject, number);
             let further = version
                 .into_iter()
                 .flat_map(|it| &it.content.references[..]);

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::fuzz::Model;
+use crate::record::{Entry, Key, Kind};
 
 /// An Avro record with one field, and perhaps a reference to version 1 of a subject that has the field's type.
 fn record(name: &str, field: &str, kind: &str, subject: Option<&str>) -> Value {
@@ -133,6 +134,26 @@ fn an_indirect_reference_reveals_nothing() {
             "{line}: {said}"
         );
     }
+}
+
+#[test]
+fn a_stored_reference_to_the_latest_version_reveals_nothing() {
+    let mut model = model(&[
+        ("secret", record("Inner", "salary", "int", None)),
+        ("open", record("Open", "inner", "Inner", Some("secret"))),
+    ]);
+    let mut own = record("Own", "open", "Open", Some("open"));
+    own["references"][0]["version"] = json!(-1);
+    own["id"] = json!(3);
+    let entry = Entry {
+        value: Some(own.to_string()),
+        ..Entry::tombstone(Key::new("own", Kind::Schema(1)).spelling())
+    };
+    model.append(entry).unwrap();
+    let line = "GET /subjects/own/versions/1?format=resolved";
+    assert_says(&mut model, line, "salary");
+    model.forbidden = vec!["secret"];
+    assert_says(&mut model, line, "40301");
 }
 
 #[test]

@@ -107,6 +107,12 @@ impl State {
         self.versions(subject).iter().rfind(|it| !it.is_deleted)
     }
 
+    /// The version that a reference leads to. Other registries have stored -1, which means the latest version.
+    pub(crate) fn referenced(&self, subject: &str, number: i32) -> Option<&Version> {
+        let latest = || self.latest(subject).filter(|_| number == -1);
+        self.version(subject, number).or_else(latest)
+    }
+
     /// The versions that have an id.
     pub fn uses(
         &self,
