@@ -180,7 +180,7 @@ impl Source {
                 if all.len() < CONSOLE_SCHEMAS_MAX {
                     let found = catalog
                         .find(trusted, *name)
-                        .or_else(|| catalog.find(others, *name));
+                        .or_else(|| catalog.find_in_one_context(others, *name));
                     all.extend(found.map(|found| (*name, found)));
                 }
             }
@@ -223,26 +223,41 @@ impl Catalog<'_> {
 
     /// Looks in the subjects `own`, and then in all of the default context.
     fn find(&self, own: &[String], name: SchemaName) -> Option<Found> {
-        let id_in = |context: &str| match name {
-            SchemaName::Id(id) => Some(id),
-            SchemaName::Guid(guid) => self.state.ids_of(context, guid).next(),
-        };
-        let in_own = own.iter().find_map(|subject| {
-            let version = self
-                .state
-                .uses_in(subject, id_in(names::split(subject).0)?)
-                .next()?;
-            Some((Arc::from(&**subject), version))
-        });
-        let (subject, version) = in_own.or_else(|| {
-            let mut uses = self.state.uses(DEFAULT_CONTEXT, id_in(DEFAULT_CONTEXT)?);
-            uses.find(|it| self.shows(it.0))
-                .map(|it| (it.0.clone(), it.1))
-        })?;
+        let in_own = own.iter().find_map(|subject| self.find_in(subject, name));
+        in_own.or_else(|| {
+            let id = self.id_in(DEFAULT_CONTEXT, name)?;
+            let mut uses = self.state.uses(DEFAULT_CONTEXT, id);
+            let (subject, version) = uses.find(|it| self.shows(it.0))?;
+            Some(Found {
+                subject: subject.clone(),
+                version: version.clone(),
+            })
+        })
+    }
+
+    /// `None` if several contexts have the id in these subjects. The tenant of one must not replace the schema of another.
+    fn find_in_one_context(&self, subjects: &[String], name: SchemaName) -> Option<Found> {
+        let mut all = subjects.iter().filter_map(|it| self.find_in(it, name));
+        let first = all.next()?;
+        let is_ambiguous = matches!(name, SchemaName::Id(_))
+            && all.any(|it| names::split(&it.subject).0 != names::split(&first.subject).0);
+        (!is_ambiguous).then_some(first)
+    }
+
+    fn find_in(&self, subject: &str, name: SchemaName) -> Option<Found> {
+        let id = self.id_in(names::split(subject).0, name)?;
+        let version = self.state.uses_in(subject, id).next()?;
         Some(Found {
-            subject,
+            subject: subject.into(),
             version: version.clone(),
         })
+    }
+
+    fn id_in(&self, context: &str, name: SchemaName) -> Option<i32> {
+        match name {
+            SchemaName::Id(id) => Some(id),
+            SchemaName::Guid(guid) => self.state.ids_of(context, guid).next(),
+        }
     }
 }
 
@@ -420,6 +435,8 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
         ("Payment", 1, 1),
         (":.a:t-value", 1, 1),
         (":.a:t-value", 2, 2),
+        (":.a:t-value", 3, 3),
+        (":.b:t-value", 1, 3),
     ] {
         let key = json!({"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1});
         let schema = json!({"type": "fixed", "name": "F", "size": id}).to_string();
@@ -442,5 +459,7 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
             Vec::from_iter(found.iter().map(|it| &*it.1.subject)),
             [first, ":.a:t-value"]
         );
+        let ambiguous = source.find("t", &[SchemaName::Id(3)].into());
+        assert_eq!(ambiguous.is_empty(), has_acls);
     }
 }
