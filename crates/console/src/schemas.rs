@@ -176,10 +176,19 @@ impl Source {
             }
             let is_trusted = |it: &String| !self.has_acls || names::split(it).0 == DEFAULT_CONTEXT;
             let (trusted, others) = own.split_at(own.partition_point(is_trusted));
+            // An alias may lead into another context, where the same id means another schema.
+            let target = |end: &str| {
+                let subject = format!("{topic}-{end}");
+                Some(catalog.state.unaliased(&subject))
+                    .filter(|it| *it != subject && catalog.shows(it))
+            };
+            let targets = Vec::from_iter(["value", "key"].into_iter().filter_map(target));
             for name in wanted {
                 if all.len() < CONSOLE_SCHEMAS_MAX {
-                    let found = catalog
-                        .find(trusted, *name)
+                    let found = targets
+                        .iter()
+                        .find_map(|it| catalog.find_in(it, *name))
+                        .or_else(|| catalog.find(trusted, *name))
                         .or_else(|| catalog.find_in_one_context(others, *name));
                     all.extend(found.map(|found| (*name, found)));
                 }
@@ -444,6 +453,9 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
         let [key, value] = [key, value].map(|it| it.to_string().into_bytes());
         batch.push(TimestampMs(0), Some(&key), Some(&value), &[]);
     }
+    let key = json!({"keytype": "CONFIG", "subject": "aliased-value", "magic": 0});
+    let [key, value] = [key, json!({"alias": ":.a:t-value"})].map(|it| it.to_string().into_bytes());
+    batch.push(TimestampMs(0), Some(&key), Some(&value), &[]);
     let (replay, bytes) = (Arc::<Replay>::default(), batch.build().unwrap());
     lock(&replay.progress)
         .apply(&BatchView::first(&bytes).unwrap())
@@ -461,5 +473,7 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
         );
         let ambiguous = source.find("t", &[SchemaName::Id(3)].into());
         assert_eq!(ambiguous.is_empty(), has_acls);
+        let aliased = source.find("aliased", &[SchemaName::Id(1)].into());
+        assert_eq!(&*aliased[0].1.subject, ":.a:t-value");
     }
 }
