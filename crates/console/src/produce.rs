@@ -107,7 +107,7 @@ impl SchemaChoice {
         let name = format!("{} version {}", self.subject, found.version.number);
         let schema = source.parsed(&found);
         let schema = schema.ok_or_else(|| {
-            Failure::wrong(format!("The console cannot parse the schema of {name}."))
+            Failure::wrong(format!("The console cannot parse the schema of {name}, or you lack the permission Describe on a subject that it references."))
         })?;
         if self.message.is_some() && schema.kind() != SchemaType::Protobuf {
             return Err(Failure::wrong(format!(

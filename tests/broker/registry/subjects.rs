@@ -170,6 +170,15 @@ fn errors_describe_only_the_schemas_that_the_producer_may_see() {
         shown.contains(r#""subject":"t-value""#)
     };
     assert!(!is_decoded());
+    let record = json!({"topic": "t", "value": "{}", "value_schema": {"subject": "t-value"}});
+    let (status, answer) = console
+        .with("x-ringlog-console", "1")
+        .call("POST /api/produce", record);
+    let text = answer.to_string();
+    assert!(
+        status == 400 && text.contains("permission Describe") && !text.contains("salary"),
+        "{text}"
+    );
     rule(&broker, "/subjects/payroll", DESCRIBE, true);
     assert!(is_decoded());
     assert!(send(&mut producer, own, b"{}").contains("salary"));
