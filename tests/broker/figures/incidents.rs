@@ -65,6 +65,7 @@ fn status_gives_its_full_report_in_every_incident() {
         code == 0 && said.contains("their groups are missing"),
         "{said}"
     );
+    check_plans_without_coordinators(&cluster);
 
     cluster.kill(&[CONTROLLER]);
     let (code, said) = cluster.run(1, "status --timeout 3");
@@ -78,6 +79,15 @@ fn status_gives_its_full_report_in_every_incident() {
 
     cluster.kill(&[1]);
     assert_eq!(failing_status(&cluster, &healthy)["brokers"], json!(null));
+}
+
+/// A group whose coordinator is offline may read any topic.
+fn check_plans_without_coordinators(cluster: &Cluster) {
+    cluster.create("near", [1], "1");
+    cluster.write(1, "near", 1);
+    let plan = run_json(cluster, 1, "topic delete near").1;
+    let names = "deleted_records read_by_groups";
+    assert_eq!(columns(&plan, names), json!([[1, null]]));
 }
 
 /// Restarts the only replica of `orders` with records beyond its high watermark. It then answers OFFSET_NOT_AVAILABLE until the other

@@ -83,6 +83,16 @@ fn a_partition_without_a_commit_has_an_unknown_lag_unless_it_is_empty() {
     }
 }
 
+#[test]
+fn the_plan_to_delete_a_topic_names_consumers_that_have_never_committed() {
+    let broker = broker_with_groups();
+    let mut command = broker.command(["topic", "delete", "orders", "--json"]);
+    let output = command.output().expect("a command");
+    let plan: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let expected = json!([["classic, manual, modern, partly"]]);
+    assert_eq!(columns(&plan, "read_by_groups"), expected);
+}
+
 fn check_commands(broker: &Broker) {
     let run = |line: &str| {
         let output = broker.command(line.split(' ')).output().expect("a command");

@@ -170,14 +170,19 @@ fn with_outcomes<'a>(mut planned: BTreeMap<&'a str, Vec<Cell>>, outcomes: &'a Ou
     }
 }
 
-/// What the deletion of each topic would destroy. Also prints the warnings.
+/// What the deletion of each topic would destroy. Also prints the warnings. The topics must be sorted by name.
 fn plan(cluster: &mut Cluster, topics: &mut [Topic]) -> Result<Table, CommandError> {
     let [starts, ends] = cluster.extents(topics)?;
-    let groups = cluster.groups()?;
-    let committed = cluster.visible_committed(&groups)?;
+    let all_topics = cluster.topics()?;
+    let list = cluster.survey_groups(&all_topics)?;
+    let progress = cluster.progress(&list.groups, topics)?;
+    let has_all_groups = list.gap.is_none() && progress.len() == list.groups.len();
+    if !has_all_groups && !topics.is_empty() {
+        terminal::note("Warning: some groups could not be checked, so the plan may omit readers.");
+    }
     let mut readers = BTreeMap::<&str, BTreeSet<&str>>::new();
-    for (group, offsets) in &committed {
-        for (topic, _) in offsets.keys() {
+    for (group, partitions) in &progress {
+        for (topic, _) in partitions.keys() {
             readers.entry(topic).or_default().insert(group);
         }
     }
@@ -187,7 +192,10 @@ fn plan(cluster: &mut Cluster, topics: &mut [Topic]) -> Result<Table, CommandErr
             Cell::text(&topic.name),
             Cell::Count(topic.partitions.len() as i64),
             count_records(topic, &starts, &ends).map_or(Cell::None, Cell::Count),
-            Cell::Text(Vec::from_iter(groups).join(", ")),
+            match groups.is_empty() && !has_all_groups {
+                true => Cell::Unknown,
+                false => Cell::Text(Vec::from_iter(groups).join(", ")),
+            },
         ]
     };
     let rows = topics.iter().map(row).collect();
