@@ -9,9 +9,10 @@ use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::time::Instant;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::http::Http;
 use crate::common::metrics::{get, value};
 
 /// The exit code of a command, and the JSON that it prints before its notes.
@@ -25,6 +26,13 @@ fn run_json(cluster: &Cluster, id: i32, line: &str) -> (i32, Value) {
         code,
         json.unwrap_or_else(|| panic!("{line} prints no JSON: {said}")),
     )
+}
+
+/// The warnings in the console's plan to empty a topic.
+fn emptying_warnings(admin: SocketAddr, topic: &str) -> Value {
+    let console = Http::at(admin).with("x-ringlog-console", "1");
+    let plan = console.ok("POST /api/topic/empty", json!({"change": {"name": topic}}));
+    plan["warnings"].clone()
 }
 
 /// The fields with these names, which are separated by spaces.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{columns, eventually, fields, has_words, reported_lags, run_json};
+use super::{columns, emptying_warnings, eventually, fields, has_words, reported_lags, run_json};
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
 use crate::common::wire::{batch, produce_request};
 use crate::common::{wait_for, wait_until};
@@ -88,6 +88,8 @@ fn check_plans_without_coordinators(cluster: &Cluster) {
     let plan = run_json(cluster, 1, "topic delete near").1;
     let names = "deleted_records read_by_groups";
     assert_eq!(columns(&plan, names), json!([[1, null]]));
+    let expected = json!(["Some groups could not be checked for unread records."]);
+    assert_eq!(emptying_warnings(cluster.admin(1), "near"), expected);
 }
 
 /// Restarts the only replica of `orders` with records beyond its high watermark. It then answers OFFSET_NOT_AVAILABLE until the other

@@ -5,7 +5,7 @@ use kafka_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use kafka_protocol::messages::{GroupId, SyncGroupRequest};
 use serde_json::{Value, json};
 
-use super::{columns, eventually, fields, has_words, reported_lags};
+use super::{columns, emptying_warnings, eventually, fields, has_words, reported_lags};
 use crate::common::broker::{Broker, Kind, Options};
 use crate::common::groups::{
     await_commit, await_coordinator, classic_join, commit_request, consumer_join,
@@ -91,6 +91,16 @@ fn the_plan_to_delete_a_topic_names_consumers_that_have_never_committed() {
     let plan: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let expected = json!([["classic, manual, modern, partly"]]);
     assert_eq!(columns(&plan, "read_by_groups"), expected);
+}
+
+#[test]
+fn the_plan_to_empty_a_topic_names_consumers_that_have_never_committed() {
+    let broker = broker_with_groups();
+    let expected = json!([
+        "Some of these records have not been read by 2 groups: manual, partly.",
+        "Without committed offsets, it is unknown whether these records have been read by 2 groups: classic, modern."
+    ]);
+    assert_eq!(emptying_warnings(broker.admin(), "orders"), expected);
 }
 
 fn check_commands(broker: &Broker) {

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use ringlog_client::admin::groups::GroupList;
 use ringlog_client::admin::letters::Extent;
 use ringlog_client::admin::settings::{Resource, describe_visible};
-use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::leaders::Topic;
 use ringlog_client::topics::delete_before;
 use ringlog_client::values::some;
 use ringlog_client::{ClientError, Cluster};
@@ -14,9 +15,10 @@ use serde_json::json;
 
 use super::plan::{Plan, Request, confirmed_steps, nothing_to_do, outdated, require};
 use crate::access::{Operation, ResourceType};
+use crate::gaps;
 use crate::http::{Body, Failure};
 use crate::limits::{CONSOLE_EMPTIED_PARTITIONS_MAX, CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP};
-use crate::metadata::topic_name;
+use crate::metadata::{ClusterImage, topic_name};
 use crate::protocol::ApiKey;
 use crate::tools::commands::views::{Cell, Table};
 use crate::workers::{Brokers, Outcome, Reply};
@@ -51,10 +53,11 @@ pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying
             "The console does not empty {name}, because the cluster or its schema registry stores its state there."
         )));
     }
+    let image = brokers.visitor.caller.image.clone();
     let work = move |cluster: &mut Cluster| {
         let topic = cluster.topic(&name)?;
         let Some(confirm) = &confirm else {
-            return plan(cluster, &topic);
+            return plan(cluster, &image, &topic);
         };
         let steps: Steps = confirmed_steps(confirm)?;
         // The offset -1 would mean the current end.
@@ -79,7 +82,7 @@ pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying
     brokers.ask(work).await
 }
 
-fn plan(cluster: &mut Cluster, topic: &Topic) -> Outcome {
+fn plan(cluster: &mut Cluster, image: &ClusterImage, topic: &Topic) -> Outcome {
     let name = &topic.name;
     if topic.partitions.len() > CONSOLE_EMPTIED_PARTITIONS_MAX {
         return Err(Failure::wrong(format!(
@@ -114,11 +117,11 @@ fn plan(cluster: &mut Cluster, topic: &Topic) -> Outcome {
     let mut plan = Plan::new(summary, Some(table));
     plan.warnings.extend(offline);
     plan.warnings.extend(
-        unread_warning(cluster, name, &extent).unwrap_or_else(|why| {
-            Some(format!(
+        unread_warnings(cluster, image, topic, &extent).unwrap_or_else(|why| {
+            vec![format!(
                 "It is unknown whether all groups have read these records: {}.",
                 why.without_option_hint()
-            ))
+            )]
         }),
     );
     plan.show_with_steps(&Steps {
@@ -147,43 +150,50 @@ fn check_cleanup_policy(cluster: &mut Cluster, name: &str) -> Outcome<()> {
     }
 }
 
-/// Names the groups whose committed offsets are before the new start.
-fn unread_warning(
+/// Names the groups whose committed offsets are before the new start, and those that read a partition without a committed offset.
+fn unread_warnings(
     cluster: &mut Cluster,
-    topic: &str,
+    image: &ClusterImage,
+    topic: &Topic,
     extent: &Extent,
-) -> Result<Option<String>, ClientError> {
-    let groups = cluster.list_groups()?;
-    let is_behind = |((name, index), offset): (&Place, &i64)| {
-        name == topic && extent.offsets.get(index).is_some_and(|it| *offset < it.end)
-    };
-    let mut behind = Vec::new();
-    for step in groups
-        .chunks(CONSOLE_GROUPS_PER_STEP)
-        .take(CONSOLE_GROUPS_MAX / CONSOLE_GROUPS_PER_STEP)
-    {
-        let committed = cluster.visible_committed(step)?.into_iter();
-        behind.extend(
-            committed
-                .filter(|it| it.1.iter().any(is_behind))
-                .map(|it| it.0),
-        );
+) -> Result<Vec<String>, ClientError> {
+    let GroupList { mut groups, gap } = cluster.survey_groups(&[])?;
+    let mut has_all_groups =
+        groups.len() <= CONSOLE_GROUPS_MAX && gaps::with_groups(cluster, image, gap).is_empty();
+    groups.truncate(CONSOLE_GROUPS_MAX);
+    let (mut behind, mut uncommitted) = (Vec::new(), Vec::new());
+    for step in groups.chunks(CONSOLE_GROUPS_PER_STEP) {
+        let progress = cluster.progress(step, std::slice::from_ref(topic))?;
+        has_all_groups &= progress.len() == step.len();
+        for (group, partitions) in progress {
+            let (mut is_behind, mut lacks_offset) = (false, false);
+            for ((_, index), it) in partitions {
+                if let Some(deleted) = extent.offsets.get(&index) {
+                    is_behind |= it.offset.is_some_and(|offset| offset < deleted.end);
+                    lacks_offset |= it.offset.is_none();
+                }
+            }
+            if is_behind {
+                behind.push(group);
+            } else if lacks_offset {
+                uncommitted.push(group);
+            }
+        }
     }
-    if behind.is_empty() {
-        let unchecked = || {
-            format!("Only the first {CONSOLE_GROUPS_MAX} groups were checked for unread records.")
-        };
-        return Ok((groups.len() > CONSOLE_GROUPS_MAX).then(unchecked));
-    }
-    let count = some(behind.len(), "group");
-    let more = if behind.len() > NAMED_GROUPS_MAX {
-        ", …"
-    } else {
-        ""
-    };
-    behind.truncate(NAMED_GROUPS_MAX);
-    Ok(Some(format!(
-        "Some of these records have not been read by {count}: {}{more}.",
-        behind.join(", ")
-    )))
+    let warnings = [
+        count_and_names(&behind).map(|it| format!("Some of these records have not been read by {it}.")),
+        count_and_names(&uncommitted).map(|it| {
+            format!("Without committed offsets, it is unknown whether these records have been read by {it}.")
+        }),
+        (!has_all_groups).then(|| "Some groups could not be checked for unread records.".to_owned()),
+    ];
+    Ok(warnings.into_iter().flatten().collect())
+}
+
+/// For example "2 groups: audit, billing". `None` if there are no groups.
+fn count_and_names(groups: &[String]) -> Option<String> {
+    let (named, others) = groups.split_at(groups.len().min(NAMED_GROUPS_MAX));
+    let more = if others.is_empty() { "" } else { ", …" };
+    let count = some(groups.len(), "group");
+    (!groups.is_empty()).then(|| format!("{count}: {}{more}", named.join(", ")))
 }
