@@ -8,8 +8,8 @@ use ringlog_client::admin::groups::{Group, GroupList, read_topics};
 use ringlog_client::admin::lags::{self, Lags, Progress};
 use ringlog_client::admin::members::{Member, members};
 use ringlog_client::fetch::time_of_record;
-use ringlog_client::leaders::Place;
-use ringlog_client::offsets::{Offsets, unknown_ends};
+use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::offsets::{Offsets, growth, places, unknown_ends};
 use ringlog_client::total::Total;
 use ringlog_client::values::now_ms;
 use ringlog_client::{ClientError, Cluster};
@@ -240,6 +240,8 @@ impl Reset {
         for topic in &topics {
             after.extend(cluster.positions(topic, to)?);
         }
+        let is_partial = unknown_ends(&topics, &after).is_some()
+            || has_uncommitted_records(cluster, &topics, &before)?;
         let why_not = match group.has_members() {
             true => Some("The group has members: stop them first."),
             false if unknown_ends(&topics, &after).is_some() => {
@@ -268,11 +270,25 @@ impl Reset {
         Ok(json!({
             "read_again": moved(-1),
             "skipped": moved(1),
+            "is_partial": is_partial,
             "why_not": why_not,
             "total": after.len(),
             "rows": rows.collect::<Value>(),
         }))
     }
+}
+
+/// True if a partition without a committed offset is not known to be empty. A reset may then reread or skip any of its records.
+fn has_uncommitted_records(
+    cluster: &mut Cluster,
+    topics: &[Topic],
+    committed: &Offsets,
+) -> Result<bool, ClientError> {
+    let mut topics = topics.to_vec();
+    topics.retain(|topic| places(topic).any(|it| !committed.contains_key(&it)));
+    let [starts, ends] = cluster.extents(&mut topics)?;
+    let mut all = topics.iter().flat_map(places);
+    Ok(all.any(|it| !committed.contains_key(&it) && growth(&starts, &ends, &it) != Some(0)))
 }
 
 pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {

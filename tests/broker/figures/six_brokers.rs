@@ -143,6 +143,8 @@ fn check_complete_figures(cluster: &Cluster) {
     eventually(topics, || {
         columns(&console.get("/api/topics")["topics"], "name records size")
     });
+    let reset = console.get("/api/group/reset?name=most&to=latest");
+    assert_eq!(fields(&reset, "skipped is_partial"), json!([150, false]));
     let lags = json!([["all", 210], ["most", 150], ["two", 12]]);
     eventually(lags, || {
         columns(&run_json(cluster, 2, "group").1, "group lag")

@@ -172,6 +172,8 @@ fn check_console(console: &Http) {
     let readers = &console.get("/api/topic?name=orders")["groups"];
     let by_lag = json!([expected[3], expected[1], expected[2], expected[0]]);
     assert_eq!(columns(readers, "name lag is_partial"), by_lag);
+    let reset = console.get("/api/group/reset?name=manual&to=latest");
+    assert_eq!(fields(&reset, "skipped is_partial"), json!([1000, true]));
     let group = console.get("/api/group?name=classic");
     assert_eq!(fields(&group, "lag lag_ms"), json!([null, null]));
     assert_eq!(

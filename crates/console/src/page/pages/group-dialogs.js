@@ -43,6 +43,7 @@ export function ResetGroup({ group: { name, topics } }) {
   const isCurrent = settled === JSON.stringify(request) && !plan.isStale;
   async function reset() {
     const done = await send("group/reset", request);
+    if (done.is_partial) return `Reset ${name}.`;
     return `Reset ${name}: it reads ${plural(done.read_again, "record")} again, and skips ${count(done.skipped)}.`;
   }
   return html`<${Dialog}
@@ -93,10 +94,12 @@ function AgeSlider({ ageMs, onSlide }) {
   />`;
 }
 
-function Plan({ read_again, skipped, why_not, total, rows }) {
+function Plan({ read_again, skipped, is_partial, why_not, total, rows }) {
+  const records = (number) =>
+    is_partial && number === 0 ? ["unknown"] : [`${is_partial ? "at least " : ""}${count(number)}`, "records"];
   const figures = [
-    ["Read again", count(read_again), "records"],
-    ["Skipped", count(skipped), "records"],
+    ["Read again", ...records(read_again)],
+    ["Skipped", ...records(skipped)],
     ["Partitions", count(total)],
   ];
   return html`
