@@ -181,6 +181,8 @@ fn describe(cluster: &mut Cluster, name: &str, paging: &Paging) -> Outcome {
     };
     answer["members"] = members.iter().take(CONSOLE_ROWS_MAX).map(member).collect();
     answer["total"] = partitions.len().into();
+    let committed = lags.of(&group).filter(|it| it.1.offset.is_some());
+    answer["committed"] = committed.count().into();
     let mut partitions = Vec::from_iter(partitions);
     if paging.column() == "lag" {
         partitions.sort_by_key(|(_, (it, _))| Total::of([it.lag]).rank());

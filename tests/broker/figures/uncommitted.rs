@@ -174,6 +174,8 @@ fn check_console(console: &Http) {
     assert_eq!(columns(readers, "name lag is_partial"), by_lag);
     let reset = console.get("/api/group/reset?name=manual&to=latest");
     assert_eq!(fields(&reset, "skipped is_partial"), json!([1000, true]));
+    let partly = console.get("/api/group?name=partly");
+    assert_eq!(fields(&partly, "total committed"), json!([3, 1]));
     let group = console.get("/api/group?name=classic");
     assert_eq!(fields(&group, "lag lag_ms"), json!([null, null]));
     assert_eq!(

@@ -111,7 +111,7 @@ function Plan({ read_again, skipped, is_partial, why_not, total, rows }) {
   `;
 }
 
-export function DeleteGroup({ group: { name, members, total } }) {
+export function DeleteGroup({ group: { name, members, committed } }) {
   async function remove() {
     await send("group/delete", { name });
     go(["groups"]);
@@ -125,7 +125,7 @@ export function DeleteGroup({ group: { name, members, total } }) {
     isDestructive
   >
     <p>
-      This deletes the group's offsets for ${plural(total, "partition")}. If its consumers start again, their
+      This deletes the group's offsets for ${plural(committed, "partition")}. If its consumers start again, their
       auto.offset.reset setting determines where they begin. No records are deleted.
     </p>
     ${
