@@ -69,7 +69,6 @@ impl Summary {
         let size_bytes = topics.iter().map(|it| it.1.size_bytes).sum();
         let not_surveyed: usize = surveys.iter().map(|it| it.omitted_groups).sum();
         let totals = [largest_totals(&lags), Vec::new()];
-        let by_lag = |it: &GroupLag| it.lag.map(|lag| (lag.ms, lag.records));
         let omitted = [
             (
                 "topics",
@@ -79,7 +78,7 @@ impl Summary {
                 "groups",
                 keep(&mut groups, METRICS_GROUPS_MAX, |it| it.members) + not_surveyed,
             ),
-            ("lags", keep(&mut lags, METRICS_LAGS_MAX, by_lag)),
+            ("lags", keep(&mut lags, METRICS_LAGS_MAX, lag_rank)),
             (
                 "libraries",
                 keep(&mut libraries, METRICS_LIBRARIES_MAX, |it| it.1),
@@ -143,7 +142,8 @@ impl Summary {
         });
         self.totals[1] = largest_totals(&lags);
         let omitted = keep(&mut lags, METRICS_LAGS_MAX, |it| {
-            it.lag.map(|it| it.records)
+            let (_, records, is_partial) = lag_rank(it);
+            (records, is_partial)
         });
         self.more_omitted.push(("share_lags", omitted));
         Summary {
@@ -151,6 +151,12 @@ impl Summary {
             ..self
         }
     }
+}
+
+/// An unknown lag may be large, so it ranks above a lag of 0.
+fn lag_rank(row: &GroupLag) -> (u64, u64, bool) {
+    let lag = row.lag.unwrap_or_default();
+    (lag.ms, lag.records, row.unknown_partitions > 0)
 }
 
 fn largest_totals(lags: &[GroupLag]) -> Vec<(Arc<str>, u64)> {
@@ -197,5 +203,21 @@ mod tests {
         assert_eq!(summary.omitted[2], ("lags", 3 * METRICS_LAGS_MAX));
         let is_bad = |it: &GroupLag| it.lag.is_some_and(|lag| lag.ms >= all / 2);
         assert!(summary.lags.iter().all(is_bad));
+    }
+
+    #[test]
+    fn an_unknown_lag_displaces_a_lag_of_zero_on_a_full_page() {
+        let row = |number: usize| GroupLag {
+            group: format!("{number:09}").into(),
+            topic: "t".into(),
+            lag: (number < METRICS_LAGS_MAX).then(Lag::default),
+            unknown_partitions: usize::from(number >= METRICS_LAGS_MAX),
+        };
+        let rows = Vec::from_iter((0..=METRICS_LAGS_MAX).map(row));
+        let summary = Summary::of(&mut [], rows.clone()).with_shares(rows);
+        for lags in [&summary.lags, &summary.share_lags] {
+            assert_eq!(lags.len(), METRICS_LAGS_MAX);
+            assert!(lags.iter().any(|it| it.unknown_partitions > 0));
+        }
     }
 }
