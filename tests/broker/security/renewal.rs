@@ -53,7 +53,6 @@ fn as_if_at_epoch(page: &str) -> String {
 fn renewed_files_take_effect_without_a_restart() {
     // The second node is only a broker, so it uses its certificate for CONTROLLER only as a client.
     let mut generated = Generated::new(2, "--days 5");
-    generated.cluster.configure(1, "ringlog.quorum.enable=true");
     generated.cluster.start(&[1, 2]);
     let expiring = page(&generated, 1);
     for page in [&expiring, &page(&generated, 2)] {

@@ -110,6 +110,10 @@ super.users={super_users}
             config_dir = escape(&self.args.config_dir),
             super_users = escape(&self.super_users),
         );
+        if is_controller && self.controllers == 1 && self.nodes.len() > 1 {
+            text += "\n# Without this, the node would begin as a single node, whose topics have one replica.\n\
+                     ringlog.quorum.enable=true\n";
+        }
         if is_controller {
             text += &format!(
                 "\n# The password hashes of the first administrator. They are used only when the cluster starts for the first time.\n\

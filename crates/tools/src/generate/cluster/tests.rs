@@ -55,6 +55,7 @@ fn each_size_of_cluster_gets_valid_settings() {
     for (line, controllers, replicas) in [
         ("a", 1, 1),
         ("a,b", 1, 2),
+        ("a b c --controllers 1", 1, 3),
         ("a b c d", 3, 3),
         ("a b c d e --controllers 5", 5, 3),
     ] {
@@ -64,6 +65,7 @@ fn each_size_of_cluster_gets_valid_settings() {
         for (index, host) in hosts.enumerate() {
             let config = node(&home, host);
             assert_eq!(config.node_id.get(), index as i32 + 1);
+            assert_eq!(config.is_alone(), replicas == 1, "{line}: {host}");
             assert_eq!(config.default_replication_factor, replicas);
             assert_eq!(i32::from(config.offsets_topic_replication_factor), replicas);
             let hashes = if index < controllers { 2 } else { 0 };
