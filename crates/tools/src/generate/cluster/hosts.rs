@@ -40,8 +40,7 @@ impl Node {
     /// The same listeners on all interfaces, because a host behind NAT cannot bind its public address. A node on a loopback
     /// address stays private.
     pub(super) fn bound(&self) -> [String; 3] {
-        let address = self.host.parse::<IpAddr>();
-        match self.host == "localhost" || address.is_ok_and(|it| it.is_loopback()) {
+        match self.is_loopback() {
             true => self.advertised(),
             false => [0, 1, 2].map(|offset| format!(":{}", self.port + offset)),
         }
@@ -54,6 +53,10 @@ impl Node {
             DEFAULT_PORT => host.into(),
             port => format!("{host}_{port}").into(),
         }
+    }
+
+    fn is_loopback(&self) -> bool {
+        self.host == "localhost" || self.host.parse().is_ok_and(|it: IpAddr| it.is_loopback())
     }
 
     fn address(&self, port: u16) -> String {
@@ -87,6 +90,19 @@ pub(super) fn parse(arguments: &[String]) -> Result<Vec<Node>, String> {
     match nodes.is_empty() {
         true => Err("name at least one host".to_owned()),
         false => Ok(nodes),
+    }
+}
+
+/// A node on another host would look for a loopback node on its own host.
+pub(super) fn check_reachable(nodes: &[Node]) -> Result<(), String> {
+    let [private, public] =
+        [true, false].map(|wanted| nodes.iter().find(|it| it.is_loopback() == wanted));
+    match private.zip(public) {
+        Some((private, public)) => Err(format!(
+            "{} cannot reach {} from another host: name each node as the other nodes reach it",
+            public.host, private.host
+        )),
+        None => Ok(()),
     }
 }
 

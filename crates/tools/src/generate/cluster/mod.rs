@@ -122,6 +122,7 @@ impl Identity {
 
 pub(super) fn write_cluster(args: &ClusterArgs) -> Result<(), ClusterError> {
     let nodes = hosts::parse(&args.hosts).map_err(ClusterError::Argument)?;
+    hosts::check_reachable(&nodes).map_err(ClusterError::Argument)?;
     let controllers = args.check(nodes.len()).map_err(ClusterError::Argument)?;
     let mut files = Vec::new();
     let (ca, identities) = match args.certificates.as_ref().zip(args.ca.as_ref()) {

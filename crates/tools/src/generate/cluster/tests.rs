@@ -120,6 +120,14 @@ fn an_existing_cluster_is_never_overwritten() {
 }
 
 #[test]
+fn a_loopback_node_has_only_loopback_neighbors() {
+    let home = tempfile::tempdir().unwrap();
+    let error = generate(&home, "cluster localhost b c").unwrap_err();
+    assert!(error.contains("b cannot reach localhost"), "{error}");
+    generate(&home, "cluster localhost 127.0.0.2").unwrap();
+}
+
+#[test]
 fn a_renewed_certificate_has_the_same_ca() {
     let home = tempfile::tempdir().unwrap();
     generate(&home, "cluster a --days 3").unwrap();
