@@ -31,6 +31,13 @@ pub(super) fn read(
     let identity = |node: &Node| {
         let [chain_path, key_path] = find(directory, &node.host)?;
         let (chain, key) = (read_certificates(&chain_path)?, read_pem(&key_path)?);
+        if key.contains("ENCRYPTED") {
+            let why = "the key is encrypted, but no node stores a password: decrypt it with `openssl pkey`";
+            return Err(ClusterError::Unusable {
+                path: key_path,
+                why: why.to_owned(),
+            });
+        }
         let subject = verify(&node.host, [&key_path, &chain_path], ca_path);
         let subject = subject.map_err(|why| ClusterError::Unusable {
             path: chain_path,
@@ -90,9 +97,7 @@ fn verify(host: &str, key_and_chain: [&Path; 2], ca: &Path) -> Result<String, St
     let [key, chain] = key_and_chain.map(Place::reference);
     let identity = store(Place::Text(Secret(format!("{key}\n{chain}"))));
     let authorities = store(Place::File(ca.display().to_string()));
-    let own = own_certificate(&identity).map_err(|why| {
-        format!("{why}. The key must not be encrypted, because no node stores a password")
-    })?;
+    let own = own_certificate(&identity)?;
     let client = PeerTls {
         identity: Some(identity.clone()),
         authorities: authorities.clone(),

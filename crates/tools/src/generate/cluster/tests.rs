@@ -224,6 +224,20 @@ fn a_certificate_with_which_no_cluster_would_form_is_rejected() {
 }
 
 #[test]
+fn only_an_encrypted_key_is_called_encrypted() {
+    let home = tempfile::tempdir().unwrap();
+    supply(&home, |_| {});
+    let other = KeyPair::generate().unwrap().serialize_pem();
+    let encrypted = other.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");
+    for (key, is_encrypted) in [(other, false), (encrypted, true)] {
+        fs::write(home.path().join("own/a.key"), key).unwrap();
+        let error = generate(&home, WITH_OWN).unwrap_err();
+        assert_eq!(error.contains("encrypted"), is_encrypted, "{error}");
+        assert!(!error.contains("ssl.key.password"), "{error}");
+    }
+}
+
+#[test]
 fn hosts_are_read_as_people_write_them() {
     let addresses = |text: &str| {
         let nodes = hosts::parse(&[text.to_owned()])?;
