@@ -40,10 +40,9 @@ pub(crate) fn check(
     addresses::check_inter_broker(config, addresses::is_local, &mut problems);
     let Some(own) = OwnAddress::of(config) else {
         // A broker has read its image from the controllers, so it can reach them.
-        let link = Link::to_brokers(config);
-        problems
-            .obstacles
-            .extend(link.and_then(|it| it.check(image).err()));
+        if let Some(Err(why)) = Link::to_brokers(config).map(|it| it.check(image)) {
+            problems.add(has_other_brokers(config, image), why);
+        }
         return problems;
     };
     let paths = DataPaths::of(config);
@@ -78,8 +77,10 @@ pub(crate) fn check(
     if let Some(link) = Link::to_brokers(config)
         && let Err(why) = link.check(image)
     {
+        let is_needed =
+            cluster.is_some() || has_other_voters(config) || has_other_brokers(config, image);
         match cluster.filter(|_| link.check(None).is_ok()) {
-            None => problems.obstacles.push(why),
+            None => problems.add(is_needed, why),
             // The cluster may have users and ACLs that this node's disk lacks.
             Some(cluster) => match read_cluster(config, &cluster) {
                 Some(current) => problems.obstacles.extend(link.check(Some(&current)).err()),
@@ -88,6 +89,12 @@ pub(crate) fn check(
         }
     }
     problems
+}
+
+/// The only broker of a cluster copies no partitions, so it works even if its inter-broker listener would reject other brokers.
+fn has_other_brokers(config: &BrokerConfig, image: Option<&ClusterImage>) -> bool {
+    let mut brokers = image.into_iter().flat_map(ClusterImage::registrations);
+    brokers.any(|it| it.broker_id != config.node_id.get())
 }
 
 /// Logs the obstacles that show without the cluster's state. This runs beside the start, because it looks up host names.

@@ -338,3 +338,15 @@ fn check_compares_the_inter_broker_user_with_those_of_the_running_cluster() {
     );
     assert!(obstacles(&cluster, 2).contains("a broker's listener for clients"));
 }
+
+#[test]
+fn the_inter_broker_listener_fails_the_check_only_if_there_are_other_brokers() {
+    for (brokers, label) in [(1, "warning"), (2, "cannot run")] {
+        let mut cluster = Cluster::with_controller(brokers);
+        cluster.stop(1);
+        cluster.configure(1, AUTHORIZER);
+        let found = check(&cluster, 1, label).concat();
+        assert!(found.contains("inter-broker listener"), "{label}: {found}");
+        assert_eq!(obstacles(&cluster, 1).is_empty(), brokers == 1);
+    }
+}
