@@ -133,6 +133,9 @@ const STEPS = {
     assert.equal((await post("topic/create", { name: "uneven", partitions: 4, replicas: 1 })).status, 200);
     const change = { goal: { move: { topic: "uneven", partitions: [0, 1, 2, 3], to: [1] } } };
     const { confirm } = await post("cluster/reassign", { change });
+    for (const other of [{ ...change, throttle: "1kB" }, { goal: { drain: 2 } }]) {
+      assert.equal((await post("cluster/reassign", { change: other, confirm })).status, 409);
+    }
     assert.equal((await post("cluster/reassign", { change, confirm })).status, 200);
     await browser.visit("cluster?tab=moves");
     await settled();

@@ -156,6 +156,14 @@ def emptying(root):
         plan(root, "topic/empty", 400, name=name)
 
 
+def drain(root):
+    """The only broker cannot be drained, so no confirmation may cordon it."""
+    change = {"goal": {"drain": root.get("session")["node"]}}
+    plan(root, "cluster/reassign", 400, **change)
+    for confirm in ("[]", '{"purpose": "", "moves": []}'):
+        root.post("cluster/reassign", 409, change=change, confirm=confirm)
+
+
 def every_change(node):
     return [
         ("user/create", {"name": "eve", "password": PASSWORD}),
@@ -237,7 +245,7 @@ def changes():
     root = logged_in("admin:admin-secret")
     root.post("topic/create", name="orders", partitions=2)
     root.post("produce", topic="orders", value="first")
-    for part in (users, acls, quotas, schemas, emptying):
+    for part in (users, acls, quotas, schemas, emptying, drain):
         part(root)
     requests = {"AlterUserScramCredentials", "CreateAcls", "DeleteAcls", "AlterClientQuotas", "DeleteRecords"}
     requests |= {"RegisterSchema", "AlterSchemaConfig", "DeleteSubject"}

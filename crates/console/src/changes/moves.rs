@@ -13,7 +13,9 @@ use ringlog_client::values::{self, some};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::plan::{Plan, Request, confirmed_steps, nothing_to_do, outdated, require_on_cluster};
+use super::plan::{
+    Plan, Request, confirmed_steps, fingerprint, nothing_to_do, outdated, require_on_cluster,
+};
 use crate::access::Operation;
 use crate::http::{Body, Failure};
 use crate::limits::CONSOLE_ROWS_MAX;
@@ -78,6 +80,20 @@ impl Wanted {
             },
         })
     }
+}
+
+/// What the user has confirmed.
+#[derive(Deserialize, Serialize)]
+struct Steps {
+    /// The [`purpose`] of the plan, so that its confirmation starts no other change.
+    purpose: String,
+    moves: Vec<Step>,
+}
+
+/// Everything in a plan except its moves.
+fn purpose(layout: &Layout, goal: Goal<'_>, rate: Option<i64>) -> String {
+    let cordoned = changes::broker_to_cordon(layout, goal);
+    fingerprint(&format!("{goal:?} {rate:?} {cordoned:?}"))
 }
 
 /// One move of a confirmed plan. The planner weighs sizes, so it may choose other moves a moment later.
@@ -181,7 +197,10 @@ fn plan(layout: &Layout, goal: Goal<'_>, rate: Option<i64>) -> Outcome {
     let steps = targets
         .iter()
         .filter_map(|(place, to)| Step::new(layout, place, to));
-    plan.show_with_steps(&Vec::from_iter(steps))
+    plan.show_with_steps(&Steps {
+        purpose: purpose(layout, goal, rate),
+        moves: steps.collect(),
+    })
 }
 
 fn throttle_warning(rate: Option<i64>) -> String {
@@ -205,12 +224,15 @@ fn start(
     layout: &Layout,
     goal: Goal<'_>,
     rate: Option<i64>,
-    steps: Vec<Step>,
+    steps: Steps,
 ) -> Outcome {
-    if steps.len() > CONSOLE_ROWS_MAX || !steps.iter().all(|it| it.is_current(layout)) {
+    if steps.purpose != purpose(layout, goal, rate)
+        || steps.moves.len() > CONSOLE_ROWS_MAX
+        || !steps.moves.iter().all(|it| it.is_current(layout))
+    {
         return Err(outdated());
     }
-    let targets = Targets::from_iter(steps.into_iter().map(|it| (it.place, it.to)));
+    let targets = Targets::from_iter(steps.moves.into_iter().map(|it| (it.place, it.to)));
     if let Some(broker) = changes::broker_to_cordon(layout, goal) {
         changes::cordon(cluster, broker)?;
     }

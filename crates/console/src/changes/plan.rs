@@ -50,10 +50,10 @@ impl Plan {
     ) -> Outcome {
         let rows = self.table.as_ref().map(Table::json);
         let shown = json!([self.summary, rows, self.warnings, self.diff]).to_string();
-        let fingerprint = format!("{:016x}", XxHash3_64::oneshot(shown.as_bytes()));
+        let hash = fingerprint(&shown);
         match confirm {
-            None => Ok(self.show(Some(fingerprint))),
-            Some(seen) if seen == fingerprint => apply().map(|()| json!({})),
+            None => Ok(self.show(Some(hash))),
+            Some(seen) if seen == hash => apply().map(|()| json!({})),
             Some(_) => Err(outdated()),
         }
     }
@@ -79,6 +79,10 @@ impl Plan {
             "confirm": confirm,
         })
     }
+}
+
+pub(super) fn fingerprint(text: &str) -> String {
+    format!("{:016x}", XxHash3_64::oneshot(text.as_bytes()))
 }
 
 /// The response if there is nothing to change. It cannot be confirmed.
