@@ -88,6 +88,7 @@ fn schemas_of_another_registry_need_the_right_to_read_its_topic() {
 fn changes_have_a_plan_need_the_permission_and_are_audited() {
     let options = with_logins().with_acls().set("super.users", "User:admin");
     let options = with_tls(options, "SASL_SSL").with_registry();
+    let options = options.set("ringlog.audit.topic", "audit-log");
     run_in("console_changes.py", options, "changes", "");
 }
 

@@ -152,8 +152,8 @@ def emptying(root):
     assert plan(root, "topic/empty", name="orders")["confirm"] is None
     root.post("topic/create", name="compacted", settings={"cleanup.policy": "compact"})
     assert "cleanup.policy" in plan(root, "topic/empty", 400, name="compacted")
-    for name in ("_schemas", "__consumer_offsets"):
-        plan(root, "topic/empty", 400, name=name)
+    for name in ("_schemas", "__consumer_offsets", "__remote_log_metadata", "audit-log"):
+        assert "does not empty" in plan(root, "topic/empty", 400, name=name)
 
 
 def drain(root):

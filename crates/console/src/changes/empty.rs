@@ -47,10 +47,15 @@ pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying
         Operation::Delete,
         (ResourceType::Topic, &name),
     )?;
-    let registry_topic = brokers.visitor.caller.image.settings().registry().topic;
-    if topic_name::is_internal(&name) || name == registry_topic {
+    let settings = brokers.visitor.caller.image.settings();
+    let audit_topic = settings.audit().ok().flatten().and_then(|it| it.topic);
+    if topic_name::is_internal(&name)
+        || name == topic_name::REMOTE_LOG_METADATA
+        || name == settings.registry().topic
+        || audit_topic.as_ref() == Some(&name)
+    {
         return Err(Failure::wrong(format!(
-            "The console does not empty {name}, because the cluster or its schema registry stores its state there."
+            "The console does not empty {name}, because the cluster stores its state, its schemas or its audit log there."
         )));
     }
     let image = brokers.visitor.caller.image.clone();
