@@ -14,10 +14,21 @@ pub(super) struct FieldFilter {
 #[derive(Debug, PartialEq)]
 enum Test {
     Exists,
-    Equals(String),
-    Differs(String),
+    Equals(Operand),
+    Differs(Operand),
     Contains(String),
 }
+
+/// The value in a filter. It is parsed once, because it may be long and is compared with every element of an array.
+#[derive(Debug, PartialEq)]
+struct Operand {
+    text: String,
+    number: Option<f64>,
+    is_float: bool,
+}
+
+/// The digits of the largest array index.
+const INDEX_DIGITS_MAX: usize = 20;
 
 impl FieldFilter {
     /// Every text is a valid filter, so that the page can search while the user types.
@@ -25,8 +36,8 @@ impl FieldFilter {
         let (path, test) = match (text.split_once(['=', '~']), text.matches(['=', '~']).next()) {
             (Some((path, value)), Some("~")) => (path, Test::Contains(unquoted(value))),
             (Some((path, value)), _) => match path.strip_suffix('!') {
-                Some(path) => (path, Test::Differs(unquoted(value))),
-                None => (path, Test::Equals(unquoted(value))),
+                Some(path) => (path, Test::Differs(Operand::new(unquoted(value)))),
+                None => (path, Test::Equals(Operand::new(unquoted(value)))),
             },
             (None, _) => (text, Test::Exists),
         };
@@ -42,18 +53,14 @@ impl FieldFilter {
     fn matches_at(&self, value: &Json, path: &str) -> bool {
         match value {
             Json::Array(_) if path.is_empty() && self.test == Test::Exists => true,
-            Json::Array(items) => {
-                let (first, rest) = path.split_once('.').unwrap_or((path, ""));
-                match first.parse::<usize>() {
-                    Ok(index) => items.get(index).is_some_and(|it| self.matches_at(it, rest)),
-                    Err(_) => items.iter().any(|it| self.matches_at(it, path)),
-                }
-            }
+            Json::Array(items) => match split_index(path) {
+                Some((index, rest)) => items.get(index).is_some_and(|it| self.matches_at(it, rest)),
+                None => items.iter().any(|it| self.matches_at(it, path)),
+            },
             _ if path.is_empty() => self.test.passes(value),
             // A name may contain dots itself, as the branches of an Avro union do.
             Json::Object(fields) => fields.iter().any(|(name, field)| {
-                let rest = path.strip_prefix(name.as_str());
-                let rest = rest.and_then(|it| it.strip_prefix('.').or(it.is_empty().then_some("")));
+                let rest = path.strip_prefix(name.as_str()).and_then(after_dot);
                 rest.is_some_and(|rest| self.matches_at(field, rest))
             }),
             _ => false,
@@ -61,31 +68,51 @@ impl FieldFilter {
     }
 }
 
+/// The array index at the beginning of a path, and the rest. It reads only a few bytes, however long the path is.
+fn split_index(path: &str) -> Option<(usize, &str)> {
+    let head = path.bytes().take(INDEX_DIGITS_MAX);
+    let (digits, rest) = path.split_at(head.take_while(u8::is_ascii_digit).count());
+    Some((digits.parse().ok()?, after_dot(rest)?))
+}
+
+/// The path after a name or an index. `None` if the name in the path continues.
+fn after_dot(rest: &str) -> Option<&str> {
+    rest.strip_prefix('.').or(rest.is_empty().then_some(""))
+}
+
 impl Test {
     fn passes(&self, value: &Json) -> bool {
         match self {
             Test::Exists => true,
-            Test::Equals(wanted) => equals(value, wanted),
-            Test::Differs(wanted) => !equals(value, wanted),
+            Test::Equals(wanted) => wanted.equals(value),
+            Test::Differs(wanted) => !wanted.equals(value),
             Test::Contains(part) => text_of(value).contains(part),
         }
     }
 }
 
-/// Integers are compared as text, because a float would round large ones.
-fn equals(value: &Json, wanted: &str) -> bool {
-    match value {
-        Json::Number(number)
-            if [number, wanted]
-                .iter()
-                .any(|it| it.contains(['.', 'e', 'E'])) =>
-        {
-            wanted
-                .parse::<f64>()
-                .is_ok_and(|it| Some(it) == value.number())
+impl Operand {
+    fn new(text: String) -> Operand {
+        Operand {
+            number: text.parse().ok(),
+            is_float: is_float(&text),
+            text,
         }
-        _ => text_of(value) == wanted,
     }
+
+    /// Integers are compared as text, because a float would round large ones.
+    fn equals(&self, value: &Json) -> bool {
+        match value {
+            Json::Number(number) if self.is_float || is_float(number) => {
+                self.number.is_some_and(|it| Some(it) == value.number())
+            }
+            _ => text_of(value) == self.text.as_str(),
+        }
+    }
+}
+
+fn is_float(number: &str) -> bool {
+    number.contains(['.', 'e', 'E'])
 }
 
 fn text_of(value: &Json) -> Cow<'_, str> {
@@ -143,6 +170,17 @@ mod tests {
                 expected,
                 "{filter}"
             );
+        }
+    }
+
+    /// This would take hours if the filter were read again for each element.
+    #[test]
+    fn a_long_filter_is_not_read_for_each_element() {
+        let elements = "1,[],".repeat(50_000);
+        let value = Json::parse(&format!(r#"{{"a": [{elements}1]}}"#)).unwrap();
+        let zeros = "0".repeat(1_000_000);
+        for filter in [format!("a={zeros}"), format!("a.{zeros}x")] {
+            assert!(!FieldFilter::parse(&filter).matches(&value));
         }
     }
 
