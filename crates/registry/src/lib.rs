@@ -35,6 +35,7 @@ pub mod sandbox;
 mod service;
 pub mod sources;
 pub mod state;
+mod strategy;
 pub mod text;
 mod validation;
 mod visibility;

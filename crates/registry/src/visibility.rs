@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::access::{Access, CLUSTER, Operation, ResourceType};
-use crate::api::Rights;
 use crate::content::Reference;
 use crate::fault::{self, Fault, Result};
 use crate::limits::REFERENCES_MAX;
@@ -17,6 +16,9 @@ use crate::state::{State, Version};
 /// The ACLs of a subject are those of the topic with this prefix and its name. No real topic has a slash, and Kafka's controllers
 /// would refuse a new type of resource.
 const SUBJECTS: &str = "/subjects/";
+
+/// Says whether the caller may do this with a subject, or with the scope of a context.
+pub type Rights<'a> = dyn Fn(Operation, &str) -> bool + 'a;
 
 /// True if the ACLs allow an operation on a subject. A subject such as `orders-value` also has the ACLs of its topic.
 pub(crate) fn allows(access: &Access, operation: Operation, subject: &str) -> bool {

@@ -23,6 +23,25 @@ fn the_length_of_a_line_takes_no_stack() {
     thread.spawn(read).unwrap().join().unwrap();
 }
 
+#[test]
+fn a_recursive_json_schema_accepts_the_deepest_value() {
+    let accepts = |text: &str, value: &str| {
+        let schema = Schema::parse(SchemaType::Json, text, &[], Origin::New).unwrap();
+        let record = [&[0; 5], value.as_bytes()].concat();
+        let framed = Framed::of(&record, None).unwrap();
+        (schema.validate(&framed, &mut Budget::for_values(record.len()))).is_ok()
+    };
+    let check = move || {
+        let recursive = r##"{"oneOf":[{"type":"null"},{"type":["array"],"items":{"$ref":"#"}}]}"##;
+        let deepest = "[".repeat(NESTING_MAX) + &"]".repeat(NESTING_MAX);
+        assert!(accepts(recursive, &deepest));
+        let endless = r##"{"if":{"format":"a"},"then":{"$ref":"#"}}"##;
+        assert!(!accepts(endless, "1"));
+    };
+    let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
+    thread.spawn(check).unwrap().join().unwrap();
+}
+
 fn use_deep_schemas() {
     let levels = NESTING_MAX - 2;
     let json = "[".repeat(levels) + &"]".repeat(levels);

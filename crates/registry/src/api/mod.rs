@@ -21,12 +21,10 @@ use crate::names;
 use crate::record::{Entry, Kind};
 use crate::schemas::{SchemaType, short};
 use crate::state::State;
+pub use crate::visibility::Rights;
 use crate::visibility::{Viewer, denial_of_hidden};
 pub use request::Request;
 pub use settings::Level;
-
-/// Says whether the caller may do this with a subject, or with the scope of a context.
-pub type Rights<'a> = dyn Fn(Operation, &str) -> bool + 'a;
 
 pub struct Call<'a> {
     pub state: &'a State,

@@ -14,7 +14,7 @@ use crate::fault::{self, Fault, Result};
 use crate::job::JobResults;
 use crate::names::{self, DEFAULT_CONTEXT};
 use crate::schemas::short;
-use crate::validation::strategy::STRATEGY;
+use crate::strategy::STRATEGY;
 
 pub struct Request {
     pub(crate) method: &'static str,

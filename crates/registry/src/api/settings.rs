@@ -13,7 +13,7 @@ use crate::names;
 use crate::record::{Entry, Key, Kind};
 use crate::schemas::short;
 use crate::state::{Fields, State};
-use crate::validation::strategy::{STRATEGY, Strategy};
+use crate::strategy::{STRATEGY, Strategy};
 
 const LEVEL: &str = "compatibilityLevel";
 

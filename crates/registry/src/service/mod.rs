@@ -31,8 +31,8 @@ use crate::schemas::wire::SchemaName;
 use crate::schemas::{self, Schema};
 use crate::sources::{Parsed, Sources};
 use crate::state::{State, Version};
+use crate::strategy::STRATEGY;
 use crate::validation::Validation;
-use crate::validation::strategy::STRATEGY;
 use crate::visibility::{Viewer, allows};
 
 const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";

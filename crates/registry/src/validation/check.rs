@@ -4,7 +4,6 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use super::rule::{Live, Rule};
-use super::strategy::Strategy;
 use crate::access::{Access, Operation};
 use crate::base::lock;
 use crate::limits::{
@@ -19,6 +18,7 @@ use crate::protocol::records::{
 use crate::schemas::wire::{Framed, SchemaName};
 use crate::schemas::{self, Budget, Schema, short};
 use crate::sources::{Parsed, Sources};
+use crate::strategy::Strategy;
 use crate::visibility::{Viewer, allows};
 
 /// How far the check of a batch has come. A pause keeps neither decompressed bytes nor parsed schemas.

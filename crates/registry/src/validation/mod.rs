@@ -2,7 +2,6 @@
 
 mod check;
 mod rule;
-pub(crate) mod strategy;
 
 use std::collections::HashSet;
 use std::io;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::strategy::Strategy;
 use crate::content::Content;
 use crate::names::{self, DEFAULT_CONTEXT};
 use crate::schemas::wire::{KEY_HEADER, SchemaName, VALUE_HEADER};
 use crate::state::State;
+use crate::strategy::Strategy;
 
 pub(super) struct Rule {
     pub part: &'static str,

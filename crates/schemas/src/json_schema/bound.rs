@@ -2,8 +2,14 @@
 
 use std::fmt;
 
-use super::compile::decimal;
 use crate::json::{Decimal, Json};
+
+pub(super) fn decimal(value: &Json) -> Option<Decimal> {
+    match value {
+        Json::Number(text) => Decimal::parse(text).map(Decimal::reduced),
+        _ => None,
+    }
+}
 
 /// Infinite if the schema has none.
 #[derive(Clone, Copy)]

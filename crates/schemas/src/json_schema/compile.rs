@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use indexmap::{IndexMap, IndexSet};
 
-use super::bound::Number;
+use super::bound::{Number, decimal};
 use super::choices::Choices;
 use super::documents::{Documents, Located, Target, base_of, join};
 use super::draft::{Draft, Keywords};
@@ -13,7 +13,7 @@ use super::{
     ANYTHING, ArrayRules, Bound, Combination, Counts, Coverage, JsonSchema, NOTHING, NumberRules,
     ObjectRules, Rules, Shape, ShapeId, UNCHECKED, identity,
 };
-use crate::json::{Decimal, Json};
+use crate::json::Json;
 use crate::limits::{Budget, COMPARISON_STEPS_MAX};
 use crate::{Error, Import, Origin, Result, invalid, short};
 
@@ -429,13 +429,6 @@ fn names(value: &Json) -> Option<IndexSet<String>> {
         .iter()
         .map(|it| it.as_str().map(str::to_owned))
         .collect()
-}
-
-pub(super) fn decimal(value: &Json) -> Option<Decimal> {
-    match value {
-        Json::Number(text) => Decimal::parse(text).map(Decimal::reduced),
-        _ => None,
-    }
 }
 
 fn counts(object: Keywords<'_>, min: &str, max: &str) -> Result<Counts> {

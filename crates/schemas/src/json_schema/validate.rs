@@ -6,8 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Arguments;
 
-use super::bound::{Bound, Number};
-use super::compile::decimal;
+use super::bound::{Bound, Number, decimal};
 use super::pattern::Pattern;
 use super::{
     ANYTHING, ArrayRules, Combination, Counts, Coverage, JsonSchema, NumberRules, ObjectRules,

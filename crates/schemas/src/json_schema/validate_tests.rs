@@ -226,22 +226,6 @@ fn rounding_and_escapes_reject_nothing() {
     );
 }
 
-#[test]
-fn a_recursive_schema_accepts_the_deepest_value() {
-    let check_deepest = || {
-        let levels = crate::limits::NESTING_MAX;
-        let schema = Json.of("{'oneOf':[{'type':'null'},{'type':['array'],'items':{'$ref':'#'}}]}");
-        assert!(accepts(
-            &schema,
-            &("[".repeat(levels) + &"]".repeat(levels))
-        ));
-        let endless = Json.of("{'if':{'format':'a'},'then':{'$ref':'#'}}");
-        assert!(!accepts(&endless, "1"));
-    };
-    let thread = std::thread::Builder::new().stack_size(crate::limits::STACK_BYTES);
-    thread.spawn(check_deepest).unwrap().join().unwrap();
-}
-
 /// In these schemas, `@` stands for a pattern that finds an `a` at the start of a text.
 fn schemas() -> impl Strategy<Value = String> {
     let leaves = [

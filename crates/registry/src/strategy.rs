@@ -38,7 +38,7 @@ impl Strategy {
     }
 
     /// The strategy in the config of `TOPIC-key` or `TOPIC-value`.
-    pub(super) fn of(state: &State, subject: &str) -> Strategy {
+    pub(crate) fn of(state: &State, subject: &str) -> Strategy {
         let config = state.own_settings(subject, Kind::Config);
         let name = config.and_then(|it| it.get(STRATEGY)?.as_str());
         name.and_then(Strategy::parse).unwrap_or_default()
