@@ -57,6 +57,13 @@ fn status_gives_its_full_report_in_every_incident() {
     let (code, topics) = run_json(&cluster, 1, "topic");
     let unknown = json!([["away", null], ["orders", null]]);
     assert_eq!((code, columns(&topics, "topic records")), (0, unknown));
+    for (line, words) in [
+        ("topic away", "unknown unknown unknown"),
+        ("topic delete away", "away 1 unknown"),
+    ] {
+        let said = cluster.run(1, line).1;
+        assert!(has_words(&said, words), "{said}");
+    }
     eventually(vec![(None, 1.0)], || {
         reported_lags(&[cluster.admin(1)], reader, "orders")
     });

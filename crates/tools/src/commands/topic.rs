@@ -229,7 +229,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
     let offset = |offsets: &BTreeMap<Place, i64>, place: &Place| {
         offsets
             .get(place)
-            .map_or(Cell::None, |offset| Cell::Count(*offset))
+            .map_or(Cell::Unknown, |offset| Cell::Count(*offset))
     };
     let rows = topic.partitions.iter().map(|partition| {
         let place = (name.to_owned(), partition.index);
@@ -246,7 +246,7 @@ fn one(server: &ServerArgs, cluster: &mut Cluster, name: &str) -> Result<ExitCod
             offset(&ends, &place),
             sizes
                 .get(&place)
-                .map_or(Cell::None, |bytes| Cell::Bytes(*bytes)),
+                .map_or(Cell::Unknown, |bytes| Cell::Bytes(*bytes)),
             Cell::Nodes(
                 partition
                     .replicas

@@ -191,7 +191,7 @@ fn plan(cluster: &mut Cluster, topics: &mut [Topic]) -> Result<Table, CommandErr
         vec![
             Cell::text(&topic.name),
             Cell::Count(topic.partitions.len() as i64),
-            count_records(topic, &starts, &ends).map_or(Cell::None, Cell::Count),
+            count_records(topic, &starts, &ends).map_or(Cell::Unknown, Cell::Count),
             match groups.is_empty() && !has_all_groups {
                 true => Cell::Unknown,
                 false => Cell::Text(Vec::from_iter(groups).join(", ")),
