@@ -90,7 +90,7 @@ impl SchemasReport {
             );
         }
         format!(
-            "{lines}The schema registry can use the topic {topic} (subjects: {subjects}, not comparable: {}).\n",
+            "{lines}The schema registry can read the topic {topic} (subjects: {subjects}, not comparable: {}).\n",
             problems.iter().filter(is_not_comparable).count()
         )
     }
