@@ -11,38 +11,38 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:132
-    OrphansCount:177
+    OrphansCount:180
     RepairKeepsPrefix:466
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:368
+    CutKeepsProducers:394
     TruncationKeepsEntries:35
     JournalIsNotSynced:1
-    JournalSyncsLastBlockOnly:8
+    JournalSyncsLastBlockOnly:9
     JournalLeavesGap:5
     JournalNeedsNoSpace:5
-    CheckpointIsNotSynced:3
-    FailedPartitionsFreeTheJournal:19
+    CheckpointIsNotSynced:5
+    FailedPartitionsFreeTheJournal:43
     TornBlocksCount:10
     EarlierLapsCount:19
-    ReplayPassesHoles:14
-    ReplayIsNotSynced:16
+    ReplayPassesHoles:26
+    ReplayIsNotSynced:26
     ReplayIntoSealed:46
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:47
     ReplayRestoresRemoved:136
     DeletionKeepsFirstEntries:15
-    TakenNameLosesRecords:77
+    TakenNameLosesRecords:152
     TrimBeforeFiles:26
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
     ReportBeforeSync:1
     MoveKeepsEntries:33
-    ReplayPassesDamage:5
-    ReplayMissesFiles:15
-    ReplayMissesFolder:19
-    MissingIsDeleted:1
-    MissingIsSealed:3
-    ReplayOverwritesOthers:13
+    ReplayPassesDamage:13
+    ReplayMissesFiles:16
+    ReplayMissesFolder:30
+    MissingIsDeleted:12
+    MissingIsSealed:18
+    ReplayOverwritesOthers:20
     ReplayLeavesGap:5
     EntriesProveNothing:14
 )
@@ -67,11 +67,11 @@ adaptive_proofs=(
     ConnectionLeavesUnreadBytes:1
     ConnectionLeavesFetchSession:1
     HandoverDropsShareLocks:1
-    HandoverIgnoresShareWrites:7
+    HandoverIgnoresShareWrites:18
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:6
+    HandoverDropsEndings:25
     CallsOvertakeHandover:3
-    HandoverDropsWaitingRequests:7
+    HandoverDropsWaitingRequests:18
     HandoverExpiresMembers:7
 )
 # The same for aborted transactions that only their files have.
