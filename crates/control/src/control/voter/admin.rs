@@ -1,4 +1,4 @@
-//! Runs the [handlers](crate::control::handlers) of the administrative APIs on the active controller.
+//! Runs the [handlers] of the administrative APIs on the active controller.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
