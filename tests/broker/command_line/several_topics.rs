@@ -174,7 +174,13 @@ fn headers(broker: &Broker) {
 }
 
 fn offset_deletion(broker: &Broker) {
-    let offsets = || rows(broker, "group both", &["topic", "partition"]);
+    let offsets = || {
+        // The other partitions of a topic have rows, too.
+        let all = rows(broker, "group both", &["topic", "partition", "offset"]);
+        let all = all.as_array().expect("rows").iter();
+        let committed = all.filter(|it| !it[2].is_null());
+        serde_json::Value::from_iter(committed.map(|it| json!([it[0], it[1]])))
+    };
     let all = offsets();
     assert_eq!(
         run(broker, "group delete both --topic eu-a", ""),
