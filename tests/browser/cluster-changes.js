@@ -40,6 +40,10 @@ const STEPS = {
     await browser.fill("Topics to read", "orders");
     await browser.fill("Groups", "shop-*");
     await browser.preview("This is the first ACL for Topic orders.");
+    // The dialog has scrolled to the end of its long plan.
+    const top = async (locator) => (await locator.boundingBox()).y;
+    const dialog = browser.page.getByRole("dialog");
+    assert.ok((await top(dialog.getByRole("heading"))) >= (await top(dialog)), "the title is out of view");
     await browser.inspect("new-user");
     await browser.apply("Create");
     await browser.see("SCRAM-SHA-512", browser.row("shop"));

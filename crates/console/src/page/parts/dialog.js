@@ -64,8 +64,8 @@ export function Dialog({ title, action, submit, preview, problem, isReady = true
   }
   return html`<${Modal} aria-labelledby=${id} onClose=${closeDialog}>
     <form onSubmit=${run} autocomplete="off" spellcheck=${false}>
+      <h2 id=${id}>${title}</h2>
       <div class="stack">
-        <h2 id=${id}>${title}</h2>
         ${children} ${session.readOnly && html`<${Notice} icon="lock">${session.readOnly}<//>`}
         ${error && html`<${Failure} error=${error} />`}
       </div>
