@@ -176,16 +176,17 @@ impl Source {
             }
             let is_trusted = |it: &String| !self.has_acls || names::split(it).0 == DEFAULT_CONTEXT;
             let (trusted, others) = own.split_at(own.partition_point(is_trusted));
-            // An alias may lead into another context, where the same id means another schema.
-            let target = |end: &str| {
+            // An alias may lead into another context, where the same id means another schema. The value's subject comes
+            // first, whether or not it is an alias.
+            let with_target = |end: &str| {
                 let subject = format!("{topic}-{end}");
-                Some(catalog.state.unaliased(&subject))
-                    .filter(|it| *it != subject && catalog.shows(it))
+                [catalog.state.unaliased(&subject), subject]
             };
-            let targets = Vec::from_iter(["value", "key"].into_iter().filter_map(target));
+            let mut nearest = Vec::from_iter(["value", "key"].into_iter().flat_map(with_target));
+            nearest.retain(|it| catalog.shows(it));
             for name in wanted {
                 if all.len() < CONSOLE_SCHEMAS_MAX {
-                    let found = targets
+                    let found = nearest
                         .iter()
                         .find_map(|it| catalog.find_in(it, *name))
                         .or_else(|| catalog.find(trusted, *name))
@@ -446,6 +447,8 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
         (":.a:t-value", 2, 2),
         (":.a:t-value", 3, 3),
         (":.b:t-value", 1, 3),
+        ("keyed-value", 1, 4),
+        (":.a:t-value", 4, 4),
     ] {
         let key = json!({"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1});
         let schema = json!({"type": "fixed", "name": "F", "size": id}).to_string();
@@ -453,9 +456,12 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
         let [key, value] = [key, value].map(|it| it.to_string().into_bytes());
         batch.push(TimestampMs(0), Some(&key), Some(&value), &[]);
     }
-    let key = json!({"keytype": "CONFIG", "subject": "aliased-value", "magic": 0});
-    let [key, value] = [key, json!({"alias": ":.a:t-value"})].map(|it| it.to_string().into_bytes());
-    batch.push(TimestampMs(0), Some(&key), Some(&value), &[]);
+    for subject in ["aliased-value", "keyed-key"] {
+        let key = json!({"keytype": "CONFIG", "subject": subject, "magic": 0});
+        let value = json!({"alias": ":.a:t-value"});
+        let [key, value] = [key, value].map(|it| it.to_string().into_bytes());
+        batch.push(TimestampMs(0), Some(&key), Some(&value), &[]);
+    }
     let (replay, bytes) = (Arc::<Replay>::default(), batch.build().unwrap());
     lock(&replay.progress)
         .apply(&BatchView::first(&bytes).unwrap())
@@ -475,5 +481,7 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
         assert_eq!(ambiguous.is_empty(), has_acls);
         let aliased = source.find("aliased", &[SchemaName::Id(1)].into());
         assert_eq!(&*aliased[0].1.subject, ":.a:t-value");
+        let keyed = source.find("keyed", &[SchemaName::Id(4)].into());
+        assert_eq!(&*keyed[0].1.subject, "keyed-value");
     }
 }
