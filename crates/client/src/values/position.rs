@@ -74,14 +74,21 @@ fn duration_before_now(text: &str) -> Option<&str> {
 pub(crate) fn check_offset(offset: i64, end: i64, now_ms: i64) -> Result<(), String> {
     let recent = KAFKA_FIRST_RELEASE_MS..=now_ms + YEAR_MS;
     let digits = offset.to_string();
-    let spelling = match digits.len() {
-        12 | 14 => format!("{}T{}", &digits[..8], &digits[8..]),
-        _ => format!("@{digits}"),
+    let (day, clock) = digits.split_at(digits.len().min(8));
+    let with_clock = match clock.len() {
+        2 => Some(format!("{day}T{clock}00")),
+        4 | 6 => Some(format!("{day}T{clock}")),
+        9 => Some(format!("{day}T{}.{}", &clock[..6], &clock[6..])),
+        _ => None,
     };
-    let as_time = timestamp(&spelling).ok();
-    match as_time.filter(|ms| recent.contains(ms) && end < offset / 2) {
+    let mut spellings = std::iter::once(format!("@{digits}")).chain(with_clock);
+    let as_time = spellings.find_map(|spelling| {
+        let ms = timestamp(&spelling).ok().filter(|ms| recent.contains(ms))?;
+        Some((spelling, ms))
+    });
+    match as_time.filter(|_| end < offset / 2) {
         None => Ok(()),
-        Some(ms) => Err(format!(
+        Some((spelling, ms)) => Err(format!(
             "the offset {offset} is far beyond the last offset, and looks like the time {}: write {spelling} for that time, or latest for the end",
             date(ms)
         )),

@@ -323,8 +323,10 @@ fn a_time_is_not_mistaken_for_an_offset() {
         assert_eq!(check_offset(offset, offset - 10, EVENING), Ok(()));
     }
     for (offset, spelling) in [
+        (2_026_122_418, "20261224T1800"),
         (202_612_241_800, "20261224T1800"),
         (20_261_224_180_000, "20261224T180000"),
+        (20_261_224_180_000_000, "20261224T180000.000"),
     ] {
         let why = check_offset(offset, 500, EVENING).unwrap_err();
         assert!(why.contains(&format!("write {spelling} ")), "{why}");
