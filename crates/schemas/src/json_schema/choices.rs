@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::{Combination, Shape, ShapeId};
+use super::{Combination, Coverage, Shape, ShapeId};
 
 /// Shorter lists are quicker to try.
 const CONSTANTS_MIN: usize = 8;
@@ -16,18 +16,23 @@ pub(super) struct Choices {
 }
 
 impl Choices {
-    pub(super) fn of_all(shapes: &[Shape]) -> HashMap<ShapeId, Choices> {
+    pub(super) fn of_all(shapes: &[Shape], coverage: &[Coverage]) -> HashMap<ShapeId, Choices> {
         let mut all = HashMap::new();
         for (id, shape) in shapes.iter().enumerate() {
             let Shape::Combined(Combination::Any | Combination::One, branches) = shape else {
                 continue;
             };
-            if branches.iter().filter_map(|it| listed(shapes, *it)).count() < CONSTANTS_MIN {
+            if branches
+                .iter()
+                .filter_map(|it| listed(shapes, coverage, *it))
+                .count()
+                < CONSTANTS_MIN
+            {
                 continue;
             }
             let choices: &mut Choices = all.entry(id).or_default();
             for branch in branches {
-                let Some(values) = listed(shapes, *branch) else {
+                let Some(values) = listed(shapes, coverage, *branch) else {
                     choices.others.push(*branch);
                     continue;
                 };
@@ -52,13 +57,19 @@ impl Choices {
 }
 
 /// No other values fit the shape. References are not followed, because many of them could copy one long list.
-fn listed(shapes: &[Shape], id: ShapeId) -> Option<&BTreeSet<String>> {
+fn listed<'a>(
+    shapes: &'a [Shape],
+    coverage: &[Coverage],
+    id: ShapeId,
+) -> Option<&'a BTreeSet<String>> {
     let parts = match &shapes[id] {
         Shape::Combined(Combination::All, parts) => parts,
         _ => std::slice::from_ref(&id),
     };
     parts.iter().find_map(|it| match &shapes[*it] {
-        Shape::OneOfValues(values) => Some(values),
+        Shape::OneOfValues(values) if coverage[id].max(coverage[*it]) < Coverage::Custom => {
+            Some(values)
+        }
         _ => None,
     })
 }
