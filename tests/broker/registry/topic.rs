@@ -137,6 +137,21 @@ fn a_topic_that_would_lose_schemas_takes_none_until_it_is_compacted() {
 }
 
 #[test]
+fn a_change_fails_with_the_cause_if_cordons_prevent_the_topic() {
+    let broker = Broker::start(
+        Options::default()
+            .with_registry()
+            .set("cordoned.log.dirs", "*"),
+    );
+    let message = broker.registry().refused(
+        "POST /subjects/a/versions",
+        json!({"schema": r#""int""#}),
+        50001,
+    );
+    assert!(message.contains("cordoned.log.dirs"), "{message}");
+}
+
+#[test]
 fn a_record_that_cannot_be_read_is_logged_and_passed_over() {
     let broker = Broker::start(Options::default().with_registry());
     assert_eq!(broker.registry().register("a", r#""int""#), 1);

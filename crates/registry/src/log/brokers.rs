@@ -145,12 +145,29 @@ impl Brokers {
     }
 
     pub(super) fn create(&mut self, name: &str, validate_only: bool) -> Result<(), ClientError> {
-        // A broker that is away for the moment counts, too.
-        let replicas = self.image().registrations().count().clamp(1, REPLICAS);
+        let replicas = replication_factor(&self.image());
         let topic = new_topic(name, 1, replicas as i16, &[("cleanup.policy", "compact")]);
         self.own()?
             .create_topic(topic, patience_ms(), validate_only)
     }
+}
+
+/// A broker that is away for the moment counts, too.
+fn replication_factor(image: &ClusterImage) -> usize {
+    image.registrations().count().clamp(1, REPLICAS)
+}
+
+/// True if cordons leave too few brokers for a new topic. Unlike a broker's restart, that lasts until an operator acts.
+pub(super) fn is_blocked_by_cordons(image: &ClusterImage) -> bool {
+    if image.is_alone() {
+        return image.settings().cordons_all();
+    }
+    let cordoned = image.registrations().filter(|broker| {
+        let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
+        !broker.log_dirs.is_empty() && broker.log_dirs.iter().all(|it| cordoned.contains(it))
+    });
+    let cordoned = cordoned.count();
+    cordoned > 0 && image.registrations().count() - cordoned < replication_factor(image)
 }
 
 pub(super) fn not_yet(why: String) -> ClientError {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringlog_client::{ClientError, writer};
 
-use super::brokers::{Brokers, patience_ms};
+use super::brokers::{Brokers, is_blocked_by_cordons, patience_ms};
 use super::{Log, PRODUCER, Position, WRITE_HEADER, WriteId};
 use crate::base::ProducerEpoch;
 use crate::base::lock;
@@ -85,9 +85,19 @@ impl Log {
                     );
                     return Err(Fault::new(fault::STORE, why));
                 }
-                None => brokers
-                    .create(&log.name, false)
-                    .map(|()| Appended::Open("the topic is new".to_owned())),
+                None => match brokers.create(&log.name, false) {
+                    Err(error)
+                        if error.is(ErrorCode::InvalidReplicationFactor)
+                            && is_blocked_by_cordons(&image) =>
+                    {
+                        let name = &log.name;
+                        let why = format_args!(
+                            "The registry cannot create its topic {name}, because too many brokers are cordoned: clear their setting cordoned.log.dirs"
+                        );
+                        return Err(Fault::new(fault::STORE, why));
+                    }
+                    created => created.map(|()| Appended::Open("the topic is new".to_owned())),
+                },
                 Some(topic) if Some(topic.id) != after.topic => {
                     Ok(Appended::Open("the topic is new".to_owned()))
                 }
