@@ -22,9 +22,8 @@ impl<'a> Call<'a> {
         let body: Body = self.request.body()?;
         self.existing(&subject, includes_deleted)?;
         let not_found = || Fault::new(fault::NO_SCHEMA, "Schema not found");
-        if body.schema == "" {
-            return Err(not_found());
-        }
+        // An empty text is "not found" instead of invalid, unless a version has that text.
+        let is_empty = body.schema == "";
         let submission = self.submission(&subject, body)?;
         let is_shown = |it: &Version| includes_deleted || !it.is_deleted;
         let with_contract = |it: &Version| is_shown(it) && submission.has_contract_of(it);
@@ -39,7 +38,10 @@ impl<'a> Call<'a> {
         // A serializer knows only the schema, and not the metadata that somebody has added to it.
         let found = find(&with_contract)
             .or_else(|| find(&|it| is_shown(it) && submission.sent.contract.is_empty()));
-        let found = found.ok_or_else(|| candidate.err().unwrap_or_else(not_found))?;
+        let error = candidate
+            .err()
+            .filter(|it| !is_empty || it.code != fault::INVALID_SCHEMA);
+        let found = found.ok_or_else(|| error.unwrap_or_else(not_found))?;
         self.describe(&subject, found, true).map(Outcome::of)
     }
 

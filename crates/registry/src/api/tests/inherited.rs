@@ -98,6 +98,17 @@ fn stored_text_is_found_whatever_the_parsers_think_of_it() {
 }
 
 #[test]
+fn an_empty_text_is_found_only_if_it_is_stored() {
+    for kind in ["AVRO", "JSON", "PROTOBUF"] {
+        let (mut model, empty) = (Model::default(), body(kind, ""));
+        model.inherit("s", 1, 5, &body("AVRO", r#""int""#));
+        assert_eq!(model.code(&format!("POST /subjects/s {empty}")), 40403);
+        model.inherit("s", 2, 6, &empty);
+        model.assert_found("s", &empty, 6);
+    }
+}
+
+#[test]
 fn a_version_with_invalid_metadata_and_rules_is_found() {
     for (field, value, code) in [
         ("metadata", json!({"properties": {"major": 1}}), 42201),
