@@ -12,6 +12,7 @@ use prost_reflect::prost_types::{DescriptorProto, EnumDescriptorProto, FileDescr
 use super::features::{self, Features};
 use super::own_forms::check_own_forms;
 use super::parse::{self, ParsedFile};
+use super::print::in_camel_case;
 use super::standard::{self, DESCRIPTORS};
 use super::{Protobuf, descriptor, options};
 use crate::limits::{Budget, PROTOBUF_STEPS_MAX, check_count, check_name_length};
@@ -158,7 +159,7 @@ impl Linker {
             // The linker needs the definitions of the features.
             self.provide(DESCRIPTORS)?;
             Some(Features::EDITIONS)
-        } else if origin == Origin::Stored && breaks_proto3_rules(&full) {
+        } else if needs_lowering(&full, origin) {
             full.syntax = None;
             Some(Features::PROTO3)
         } else {
@@ -293,21 +294,32 @@ fn has_distinct_extensions(pool: &DescriptorPool) -> bool {
     })
 }
 
-/// True for a proto3 file with an enum that does not begin with 0, or with field names that differ only in case and underscores.
-fn breaks_proto3_rules(file: &FileDescriptorProto) -> bool {
-    fn in_scope(messages: &[DescriptorProto], enums: &[EnumDescriptorProto]) -> bool {
-        let has_similar_fields = |message: &DescriptorProto| {
-            let mut names = BTreeSet::new();
-            let mut fields = message.field.iter();
-            !fields.all(|it| names.insert(it.name().replace('_', "").to_lowercase()))
-        };
-        let mut first_values = enums.iter().filter_map(|it| it.value.first());
-        first_values.any(|it| it.number() != 0)
-            || messages
-                .iter()
-                .any(|it| has_similar_fields(it) || in_scope(&it.nested_type, &it.enum_type))
-    }
-    file.syntax() == "proto3" && in_scope(&file.message_type, &file.enum_type)
+/// True for a proto3 file that is acceptable, but fails the linker's checks of proto3. The linker rejects field names that differ
+/// only in case and underscores, whereas `protoc` rejects only equal default JSON names. A stored file may have those too, and
+/// enums that do not begin with 0.
+fn needs_lowering(file: &FileDescriptorProto, origin: Origin) -> bool {
+    let breaks_rules =
+        |key: fn(&str) -> String| breaks_proto3_rules(&file.message_type, &file.enum_type, key);
+    file.syntax() == "proto3"
+        && breaks_rules(|it| it.replace('_', "").to_lowercase())
+        && (origin == Origin::Stored || !breaks_rules(|it| in_camel_case(it, false)))
+}
+
+/// True if an enum does not begin with 0, or if the names of two fields of a message have the same `key`.
+fn breaks_proto3_rules(
+    messages: &[DescriptorProto],
+    enums: &[EnumDescriptorProto],
+    key: fn(&str) -> String,
+) -> bool {
+    let has_similar_fields = |message: &DescriptorProto| {
+        let mut names = BTreeSet::new();
+        !message.field.iter().all(|it| names.insert(key(it.name())))
+    };
+    let mut first_values = enums.iter().filter_map(|it| it.value.first());
+    first_values.any(|it| it.number() != 0)
+        || messages.iter().any(|it| {
+            has_similar_fields(it) || breaks_proto3_rules(&it.nested_type, &it.enum_type, key)
+        })
 }
 
 /// Source that was printed from a descriptor spells the entries of its maps out.

@@ -313,6 +313,26 @@ fn stored_files_mean_the_same_as_their_corrections() {
 }
 
 #[test]
+fn proto3_fields_may_differ_only_in_case_if_their_json_names_differ() {
+    let with = |rest: &str| format!("syntax = 'proto3'; message M {{ int32 user_id = 1; {rest} }}");
+    let source = Protobuf.of(&with("int32 userid = 2;"));
+    let base64 = serialized(&source);
+    assert_eq!(descriptor(&base64).syntax(), "proto3");
+    for schema in [source, Protobuf.of(&base64)] {
+        let decoded = schema.read(&[0, 16, 7], Standard).unwrap();
+        assert_eq!(decoded, "{'userId':0,'userid':7}");
+    }
+    for rest in [
+        "int32 userId = 2;",
+        "int32 userId = 2 [json_name = 'other'];",
+        "int32 userid = 2 [json_name = 'userId'];",
+        "int32 userid = 2; enum E { A = 1; }",
+    ] {
+        assert!(Protobuf.with(&with(rest), &[]).is_err(), "{rest}");
+    }
+}
+
+#[test]
 fn a_file_that_does_not_link_has_a_descriptor() {
     let base64 = Schema::serialized_unlinked("message M { optional Undefined u = 1; }").unwrap();
     assert_eq!(
