@@ -7,6 +7,7 @@
 //! | `extensions 5 [...]` | `extensions 5 to 5 [...]` | always |
 //! | `(option) = [1, 2]`, which Confluent's Java libraries print | one assignment for each value | always |
 //! | a floating-point default that is too large for an integer | the same with `.0` | always |
+//! | `(option) = -inf` and `-nan` | `-1e999` and `nan` | always |
 //! | a range that ends with a message set's highest number | `max` | in stored schemas |
 //! | `reserved 2, "name"` | separate statements for numbers and names | in stored schemas |
 //! | a label in a oneof | no label, or proto3's `optional` without the oneof | in stored schemas |
@@ -388,6 +389,17 @@ impl<'a> Rewriter<'a> {
                 ("]", 1, Some(_)) => {
                     list_name = None;
                     self.replace(token.span(), " ");
+                }
+                // The parser accepts a negative identifier only as a default.
+                ("inf" | "nan", 0, _) | ("inf" | "nan", 1, Some(_))
+                    if let [name, .., sign] = &tokens[name_from..at]
+                        && name.text != "default"
+                        && sign.text == "-" =>
+                {
+                    match token.text {
+                        "inf" => self.replace(token.span(), "1e999"),
+                        _ => self.replace(sign.span(), " "),
+                    }
                 }
                 (",", 0, _) => name_from = at + 1,
                 _ => {}

@@ -235,6 +235,23 @@ fn large_numbers_are_read_back() {
 }
 
 #[test]
+fn an_option_may_be_negative_infinity() {
+    let schema = Protobuf.of(
+        "import 'google/protobuf/descriptor.proto'; extend google.protobuf.FieldOptions { optional double low = 50000; }
+         message M { optional double a = 1 [default = -inf, (low) = -inf]; }",
+    );
+    let text = schema.text(false).unwrap();
+    assert!(text.contains("(low) = -inf"), "{text}");
+    for again in [Protobuf.of(&text), Protobuf.of(&serialized(&schema))] {
+        let text = again.text(false).unwrap();
+        assert_eq!(text.matches("= -inf").count(), 2, "{text}");
+    }
+    let schema = Protobuf.of("option (a) = [-inf, -nan]; message M {}");
+    let text = schema.text(false).unwrap();
+    assert!(text.contains("-inf") && text.contains("nan"), "{text}");
+}
+
+#[test]
 fn descriptor_proto_is_a_schema() {
     let file = standard::file(DESCRIPTORS).unwrap();
     let schema = Protobuf.of(&BASE64_STANDARD.encode(file.encode_to_vec()));
