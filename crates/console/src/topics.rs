@@ -160,11 +160,14 @@ fn read_groups(
     }
     // A step needs one request for each of its coordinators.
     groups.sort_by_key(|it| it.node);
+    let mut unreadable = 0;
     for step in groups.chunks(CONSOLE_GROUPS_PER_STEP) {
-        let mut progress = cluster.progress(step, topics)?;
+        let (mut progress, failed) = cluster.survey_progress(step, topics)?;
+        unreadable += failed;
         lags::measure(&mut progress, starts, ends);
         readers.add(&progress);
     }
+    gaps.extend(lags::unreadable_groups(unreadable));
     Ok((readers, gaps))
 }
 
@@ -187,19 +190,21 @@ impl Figures {
         };
         let mut by_name = topics.to_vec();
         by_name.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-        // The topics matter more than their readers.
+        // A request that is certain to be refused would fill the audit log.
+        let sizes = match extras.findings.is_some() {
+            true => cluster.in_sync_sizes(&by_name, SizeScope::Given)?.0,
+            false => BTreeMap::new(),
+        };
+        let remote = cluster.remote_sizes(topics.iter().filter(is_tiered))?;
+        // The topics matter more than their readers. Those come last, because the connection is unusable after a timeout.
         let groups = read_groups(cluster, &extras.image, &by_name, [&starts, &ends]);
         let (readers, group_gaps) = groups.unwrap_or_else(|failure| {
             let gap = format!("The groups could not be read. {}", failure.why);
             (Readers::default(), vec![gap])
         });
         Ok(Figures {
-            // A request that is certain to be refused would fill the audit log.
-            sizes: match extras.findings.is_some() {
-                true => cluster.in_sync_sizes(&by_name, SizeScope::Given)?.0,
-                false => BTreeMap::new(),
-            },
-            remote: cluster.remote_sizes(topics.iter().filter(is_tiered))?,
+            sizes,
+            remote,
             settings,
             readers,
             group_gaps,

@@ -84,7 +84,8 @@ impl Workers {
         link.cluster.end_at(deadline);
         link.cluster.renew(limit)?;
         let outcome = work(&mut link.cluster);
-        if !matches!(&outcome, Err(failure) if failure.status.is_server_error()) {
+        let has_failed = matches!(&outcome, Err(failure) if failure.status.is_server_error());
+        if !has_failed && !link.cluster.is_cut_off() {
             let mut idle = self.idle();
             if idle.len() == CONSOLE_THREADS_MAX {
                 idle.remove(0);

@@ -4,6 +4,8 @@ use serde_json::{Value, json};
 
 use super::{columns, emptying_warnings, eventually, fields, has_words, reported_lags, run_json};
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
+use crate::common::groups::reset_share_group;
+use crate::common::http::Http;
 use crate::common::wire::{batch, produce_request};
 use crate::common::{wait_for, wait_until};
 
@@ -111,4 +113,37 @@ fn lose_the_high_watermark(cluster: &mut Cluster) {
     cluster.stop(1);
     cluster.start(&[1]);
     cluster.await_leader(1, "orders");
+}
+
+#[test]
+fn a_group_whose_offsets_cannot_be_read_is_not_omitted_silently() {
+    let mut cluster = Cluster::with_controller(2);
+    await_brokers(&cluster, 2);
+    cluster.create("orders", [1], "1");
+    cluster.create("__consumer_offsets", [1], "1");
+    cluster.create("__share_group_state", [2], "1");
+    cluster.write(1, "orders", 3);
+    reset_share_group(&mut cluster.connect(1), "workers", "orders", 0);
+    cluster.stop(2);
+    await_brokers(&cluster, 1);
+
+    // Broker 1 waits 10 s for the share coordinator, and then responds without a start offset.
+    for (line, words) in [
+        ("topic --timeout 3", "offsets of 1 group could not be read"),
+        ("topic --timeout 60", "workers (unknown)"),
+    ] {
+        eventually(true, || has_words(&cluster.run(1, line).1, words));
+    }
+    let console = Http::at(cluster.admin(1));
+    eventually((200, true), || {
+        let (status, topic) = console.call("GET /api/topic?name=orders", Value::Null);
+        let is_marked = topic["has_all_groups"] == false || topic["group_count"] == 1;
+        (status, is_marked)
+    });
+}
+
+fn await_brokers(cluster: &Cluster, count: i32) {
+    eventually(json!(count), || {
+        run_json(cluster, 1, "status").1["brokers"].clone()
+    });
 }

@@ -37,6 +37,15 @@ impl Group {
 impl Cluster {
     /// The progress of a share group. Other groups have none, and partitions that cannot be read are missing.
     pub fn shares(&mut self, group: &Group) -> Result<BTreeMap<Place, Share>, ClientError> {
+        let all = self.share_partitions(group)?.into_iter();
+        Ok(all.filter_map(|(place, it)| Some((place, it?))).collect())
+    }
+
+    /// The same with `None` for a partition that has no start offset yet, or whose share coordinator does not answer.
+    pub(super) fn share_partitions(
+        &mut self,
+        group: &Group,
+    ) -> Result<BTreeMap<Place, Option<Share>>, ClientError> {
         let mut shares = BTreeMap::new();
         if !group.is_share() {
             return Ok(shares);
@@ -61,15 +70,11 @@ impl Cluster {
         let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
         for described in &response.groups {
             for topic in &described.topics {
-                for it in topic
-                    .partitions
-                    .iter()
-                    .filter(|it| it.error_code == 0 && it.start_offset >= 0)
-                {
+                for it in &topic.partitions {
                     let (start, lag) = (it.start_offset, Some(it.lag).filter(|lag| *lag >= 0));
                     shares.insert(
                         (topic.topic_name.to_owned(), it.partition_index),
-                        Share { start, lag },
+                        (it.error_code == 0 && start >= 0).then_some(Share { start, lag }),
                     );
                 }
             }

@@ -10,7 +10,9 @@ use crate::admin::groups::Group;
 use crate::admin::members::subscriptions;
 use crate::leaders::{EARLIEST, Place, Topic};
 use crate::offsets::{Offsets, places};
+use crate::protocol::ErrorCode;
 use crate::total::Total;
+use crate::values::some;
 use crate::{ClientError, Cluster};
 
 /// The progress of a group in one partition.
@@ -35,6 +37,14 @@ pub fn total<'a>(partitions: impl IntoIterator<Item = &'a Progress>) -> Total {
         Some(_) => Total::of(lags),
         None => Total::Unknown,
     }
+}
+
+/// The note for the number of groups that [`Cluster::survey_progress`] could not read.
+pub fn unreadable_groups(count: usize) -> Option<String> {
+    (count > 0).then(|| {
+        let groups = some(count, "group");
+        format!("The offsets of {groups} could not be read, so a topic may have more groups than are shown.")
+    })
 }
 
 /// The partitions of a group, by topic.
@@ -142,19 +152,30 @@ impl Cluster {
         groups: &[Group],
         topics: &[Topic],
     ) -> Result<GroupProgress, ClientError> {
+        Ok(self.survey_progress(groups, topics)?.0)
+    }
+
+    /// The same with the number of groups whose offsets cannot be read. Deleted groups, and those that the user may not describe,
+    /// do not count.
+    pub fn survey_progress(
+        &mut self,
+        groups: &[Group],
+        topics: &[Topic],
+    ) -> Result<(GroupProgress, usize), ClientError> {
         let mut by_node = BTreeMap::<i32, Vec<Group>>::new();
         for group in groups {
             by_node.entry(group.node).or_default().push(group.clone());
         }
-        let mut progress = GroupProgress::new();
+        let (mut progress, mut hidden) = (GroupProgress::new(), 0);
         for groups in by_node.values() {
-            match read_visible_offsets(self, groups) {
+            match read_visible_offsets(self, groups, &mut hidden) {
                 Err(error) if self.is_retriable(&error) && !self.is_past_deadline() => {}
                 offsets => progress.extend(offsets?),
             }
         }
         add_uncommitted(self, groups, topics, &mut progress)?;
-        Ok(progress)
+        let unreadable = groups.len().saturating_sub(progress.len() + hidden);
+        Ok((progress, unreadable))
     }
 
     /// The start offsets that [`measure`] needs: those of the topics in which a group lacks an offset.
@@ -182,23 +203,32 @@ fn read_offsets(cluster: &mut Cluster, groups: &[Group]) -> Result<GroupProgress
         progress.insert(name, offsets.collect());
     }
     for group in shares {
-        let shares = cluster.shares(&group)?.into_iter();
-        let shares = shares.map(|(place, it)| (place, at(it.start, it.lag)));
+        let shares = cluster.share_partitions(&group)?.into_iter();
+        let shares = shares.map(|(place, share)| {
+            let known = share.map(|it| at(it.start, it.lag));
+            (place, known.unwrap_or_default())
+        });
         progress.insert(group.name, shares.collect());
     }
     Ok(progress)
 }
 
-/// The same without the groups that the user may list but not describe, and without those that were just deleted.
+/// The same without the groups that their coordinator rejects. `hidden` counts those that the user may list but not describe, and
+/// those that were just deleted.
 fn read_visible_offsets(
     cluster: &mut Cluster,
     groups: &[Group],
+    hidden: &mut usize,
 ) -> Result<GroupProgress, ClientError> {
     let mut progress = GroupProgress::new();
     match read_offsets(cluster, groups) {
         Err(error @ ClientError::Refused { .. }) if !error.is_transient() => {
-            for group in groups.chunks(1).filter(|_| groups.len() > 1) {
-                progress.extend(read_visible_offsets(cluster, group)?);
+            if groups.len() > 1 {
+                for group in groups.chunks(1) {
+                    progress.extend(read_visible_offsets(cluster, group, hidden)?);
+                }
+            } else if error.is_denied() || error.is(ErrorCode::GroupIdNotFound) {
+                *hidden += 1;
             }
             Ok(progress)
         }

@@ -124,13 +124,15 @@ fn all(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandEr
     let mut topics = cluster.topics()?;
     let list = cluster.survey_groups(&topics)?;
     topics.retain(|it| !it.is_internal);
-    let mut progress = cluster.progress(&list.groups, &topics)?;
+    let (mut progress, unreadable) = cluster.survey_progress(&list.groups, &topics)?;
+    let has_all_groups = list.gap.is_none() && unreadable == 0;
     let [starts, ends] = cluster.extents(&mut topics)?;
     lags::measure(&mut progress, &starts, &ends);
     let mut readers = Readers::default();
     readers.add(&progress);
     let notes = list.gap.map(|it| it.sentence().to_owned()).into_iter();
     notes
+        .chain(lags::unreadable_groups(unreadable))
         .chain(unknown_ends(&topics, &ends))
         .for_each(terminal::note);
     let sizes = cluster.visible_in_sync_sizes(&topics, SizeScope::All)?;
@@ -148,7 +150,7 @@ fn all(server: &ServerArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandEr
             Cell::count(total_records(topic, &starts, &ends)),
             Cell::bytes(total_size([topic], &sizes)),
             (settings.get(&topic.name).and_then(|it| kept_for(it))).unwrap_or(Cell::None),
-            worst_lags(server, &readers.of(&topic.name), list.gap.is_none()),
+            worst_lags(server, &readers.of(&topic.name), has_all_groups),
             remote_size,
             copy_lag,
         ]
