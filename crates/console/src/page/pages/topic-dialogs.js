@@ -73,21 +73,23 @@ export function GrowTopic({ topic: { name, partitions } }) {
   <//>`;
 }
 
+function groupsOf({ groups, group_count, has_all_groups }) {
+  if (groups.length === 0) return has_all_groups ? "none" : "unknown";
+  return html`
+    ${groups.map((group) => html`<p><${Name} text=${group.name} /></p>`)}
+    ${group_count > groups.length && html`<p>and ${count(group_count - groups.length)} more</p>`}
+    ${!has_all_groups && html`<p>Other groups could not be checked.</p>`}
+  `;
+}
+
 export function DeleteTopic({ topic }) {
-  const { name, groups } = topic;
+  const { name } = topic;
   const [form, bind] = useForm({ name: "" });
   const plan = [
     ["Records", totalOf(topic, "records", count)],
     ...sizesOf(topic),
     ["Partitions", count(topic.partitions)],
-    [
-      "Group offsets",
-      groups.length > 0
-        ? groups.map((group) => html`<p><${Name} text=${group.name} /></p>`)
-        : topic.has_all_groups
-          ? "none"
-          : "unknown",
-    ],
+    ["Group offsets", groupsOf(topic)],
   ];
   async function remove() {
     await send("topic/delete", { name });

@@ -108,7 +108,7 @@ const READER_COLUMNS = [
   { title: "Lag on this topic", kind: "number", cell: lagOf },
 ];
 
-function Readers({ groups, has_all_groups }) {
+function Readers({ groups, group_count, has_all_groups }) {
   const none = has_all_groups
     ? html`<${Empty} title="No group reads this topic">
         A group appears here when it has assigned partitions or has committed an offset.
@@ -119,6 +119,12 @@ function Readers({ groups, has_all_groups }) {
       groups.length > 0
         ? html`<${Table} label="Groups" columns=${READER_COLUMNS} rows=${groups} rowKey=${(group) => group.name} />`
         : none
+    }
+    ${
+      group_count > groups.length &&
+      html`<div class="bar below">
+        <span>The ${count(groups.length)} groups with the largest lag are shown, of ${count(group_count)} in all.</span>
+      </div>`
     }
   <//>`;
 }
