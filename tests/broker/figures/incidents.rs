@@ -1,12 +1,16 @@
 //! `ringlog status` and the lists during the incidents for which people run them.
 
+use kafka_protocol::messages::alter_partition_reassignments_request::{
+    ReassignablePartition, ReassignableTopic,
+};
+use kafka_protocol::messages::{AlterPartitionReassignmentsRequest, BrokerId, TopicName};
 use serde_json::{Value, json};
 
 use super::{columns, emptying_warnings, eventually, fields, has_words, reported_lags, run_json};
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
 use crate::common::groups::reset_share_group;
 use crate::common::http::Http;
-use crate::common::wire::{batch, produce_request};
+use crate::common::wire::{batch, produce_request, text};
 use crate::common::{wait_for, wait_until};
 
 /// The report of broker 1, which must have the fields of a healthy cluster's report and the exit code 1.
@@ -145,5 +149,25 @@ fn a_group_whose_offsets_cannot_be_read_is_not_omitted_silently() {
 fn await_brokers(cluster: &Cluster, count: i32) {
     eventually(json!(count), || {
         run_json(cluster, 1, "status").1["brokers"].clone()
+    });
+}
+
+#[test]
+fn the_size_of_a_move_without_a_leader_is_unknown() {
+    let mut cluster = Cluster::with_controller(2);
+    await_brokers(&cluster, 2);
+    cluster.create("away", [2], "1");
+    cluster.stop(2);
+    await_brokers(&cluster, 1);
+    // The commands do not start a move that has no leader to copy from.
+    let partition = ReassignablePartition::default().with_replicas(Some(vec![BrokerId(1)]));
+    let topic = ReassignableTopic::default()
+        .with_name(TopicName(text("away")))
+        .with_partitions(vec![partition]);
+    let request = AlterPartitionReassignmentsRequest::default().with_topics(vec![topic]);
+    assert_eq!(cluster.connect(1).call(0, &request).error_code, 0);
+    eventually(true, || {
+        let said = cluster.run(1, "cluster moves").1;
+        has_words(&said, "away 0 2 1 unknown unknown")
     });
 }

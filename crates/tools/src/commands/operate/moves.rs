@@ -128,13 +128,16 @@ fn tell_stalled(
 const COLUMNS: &[&str] = &["topic", "partition", "replicas", "new_replicas", "to_copy"];
 
 fn row(place: &Place, old: Vec<i32>, new: Vec<i32>, bytes: Option<u64>) -> Vec<Cell> {
-    let copied = bytes.map(|it| it.saturating_mul(added(&old, &new) as u64));
+    let copied = match added(&old, &new) {
+        0 => Some(0),
+        replicas => bytes.map(|it| it.saturating_mul(replicas as u64)),
+    };
     vec![
         Cell::text(&place.0),
         Cell::Count(place.1.into()),
         Cell::Nodes(old),
         Cell::Nodes(new),
-        copied.map_or(Cell::None, Cell::Bytes),
+        copied.map_or(Cell::Unknown, Cell::Bytes),
     ]
 }
 
@@ -506,4 +509,11 @@ fn an_unknown_size_does_not_count_as_zero() {
         let summary = move_summary(&layout, &targets);
         assert!(summary.ends_with(expected), "{summary}");
     }
+}
+
+#[test]
+fn a_plan_without_a_size_is_unknown_unless_it_adds_no_replica() {
+    let to_copy = |new| row(&("t".to_owned(), 0), vec![1, 2], new, None).pop();
+    assert!(matches!(to_copy(vec![1, 3]), Some(Cell::Unknown)));
+    assert!(matches!(to_copy(vec![1]), Some(Cell::Bytes(0))));
 }

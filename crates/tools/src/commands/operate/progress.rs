@@ -22,8 +22,8 @@ pub(super) fn of(
     let copies = copies(cluster, moves)?;
     let row = |(place, it): (&Place, &Moving)| {
         let copy = copies.get(place);
-        let copied = copy.map_or(Cell::None, |it| Cell::bytes(it.0));
-        let to_copy = copy.map_or(Cell::None, |it| Cell::Bytes(it.1));
+        let copied = copy.map_or(Cell::Unknown, |it| Cell::bytes(it.0));
+        let to_copy = copy.map_or(Cell::Unknown, |it| Cell::Bytes(it.1));
         vec![
             Cell::text(&place.0),
             Cell::Count(place.1.into()),
