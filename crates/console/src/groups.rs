@@ -101,7 +101,7 @@ fn unless_refused<T>(result: Result<T, ClientError>) -> Outcome<Option<T>> {
 pub(super) async fn list(brokers: Brokers, Query(paging): Query<Paging>) -> Reply {
     let image = brokers.visitor.caller.image.clone();
     let work = move |cluster: &mut Cluster| {
-        let GroupList { mut groups, gap } = cluster.survey_groups(&[])?;
+        let GroupList { mut groups, gap } = cluster.survey_coordinators(&[])?;
         groups.retain(|group| paging.finds(&group.name));
         let (total, mut lags) = (groups.len(), None);
         match paging.column() {

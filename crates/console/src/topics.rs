@@ -150,7 +150,7 @@ fn read_groups(
     topics: &[Topic],
     [starts, ends]: [&Offsets; 2],
 ) -> Outcome<(Readers, Vec<String>)> {
-    let (list, mut readers) = (cluster.survey_groups(&[])?, Readers::default());
+    let (list, mut readers) = (cluster.survey_coordinators(&[])?, Readers::default());
     let (mut groups, mut gaps) = (list.groups, gaps::with_groups(cluster, image, list.gap));
     if groups.len() > CONSOLE_GROUPS_MAX {
         gaps.push(format!(

@@ -171,3 +171,43 @@ fn the_size_of_a_move_without_a_leader_is_unknown() {
         has_words(&said, "away 0 2 1 unknown unknown")
     });
 }
+
+/// Everybody may do what no ACL denies. The topic `orders` is on broker 1.
+fn cluster_with_acls() -> Cluster {
+    let cluster = Cluster::combined(
+        "log.dirs=data\nallow.everyone.if.no.acl.found=true\n\
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    );
+    await_brokers(&cluster, 3);
+    cluster.create("orders", [1], "1");
+    cluster
+}
+
+#[track_caller]
+fn succeed(cluster: &Cluster, line: &str) {
+    let (code, said) = cluster.run(1, line);
+    assert_eq!(code, 0, "{line}: {said}");
+}
+
+#[test]
+fn a_hidden_topic_of_offline_coordinators_makes_the_group_count_unknown() {
+    let mut cluster = cluster_with_acls();
+    cluster.create("__consumer_offsets", [3], "1");
+    let reset = "group reset a --topic orders --to earliest --yes --timeout 60";
+    succeed(&cluster, reset);
+    let deny = "acl add --user * --deny all --topic __consumer_offsets";
+    succeed(&cluster, deny);
+    eventually(true, || {
+        let said = cluster.run(1, "topic __consumer_offsets").1;
+        said.contains("TOPIC_AUTHORIZATION_FAILED")
+    });
+    eventually(json!(1), || {
+        run_json(&cluster, 1, "status").1["groups"].clone()
+    });
+    cluster.stop(3);
+    eventually(json!([2, null]), || {
+        fields(&run_json(&cluster, 1, "status").1, "brokers groups")
+    });
+    let said = cluster.run(1, "group").1;
+    assert!(said.contains("some groups may be missing"), "{said}");
+}

@@ -64,6 +64,8 @@ impl GroupList {
 pub enum GroupGap {
     Loading,
     Offline,
+    /// A broker is fenced, and the user may not see whether it was the only replica of a coordinator.
+    Unverified,
 }
 
 impl GroupGap {
@@ -71,6 +73,7 @@ impl GroupGap {
         match self {
             GroupGap::Loading => "A coordinator is loading, so some groups may be missing.",
             GroupGap::Offline => "Some coordinators are offline, so their groups are missing.",
+            GroupGap::Unverified => "A broker is down, so some groups may be missing.",
         }
     }
 }
@@ -79,6 +82,28 @@ impl Cluster {
     /// The groups for an overview. It waits a part of the timeout for coordinators that load, and then does without them. `topics`
     /// are all that the user sees.
     pub fn survey_groups(&mut self, topics: &[Topic]) -> Result<GroupList, ClientError> {
+        let mut list = self.survey_coordinators(topics)?;
+        if list.gap.is_none() && self.may_hide_offline_coordinator(topics)? {
+            list.gap = Some(GroupGap::Unverified);
+        }
+        Ok(list)
+    }
+
+    /// True if a broker is fenced, and the user may not describe the groups' topic. Metadata lists neither of them.
+    fn may_hide_offline_coordinator(&mut self, topics: &[Topic]) -> Result<bool, ClientError> {
+        if topics.iter().any(|it| it.name == CONSUMER_OFFSETS) {
+            return Ok(false);
+        }
+        let has_fenced = match self.brokers(topics) {
+            Err(ClientError::Unsupported { .. }) => false,
+            brokers => brokers?.values().any(|it| it.is_fenced),
+        };
+        // The topic may also not exist yet. A denial is audited, so this is asked last.
+        Ok(has_fenced && self.topic(CONSUMER_OFFSETS).is_err_and(|it| it.is_denied()))
+    }
+
+    /// Like [`survey_groups`](Self::survey_groups), for a caller that finds out by itself about the coordinators of fenced brokers.
+    pub fn survey_coordinators(&mut self, topics: &[Topic]) -> Result<GroupList, ClientError> {
         let (mut groups, mut backoff) = (Vec::new(), Backoff::default());
         let (mut listed, mut first_failure) = (BTreeSet::new(), None);
         let is_loading = loop {
@@ -145,7 +170,7 @@ impl Cluster {
     /// The lists come first, because the question for a coordinator needs a right, and creates a topic.
     pub fn find_group(&mut self, name: &str) -> Result<Option<Group>, ClientError> {
         let find = |groups: Vec<Group>| groups.into_iter().find(|it| it.name == name);
-        let list = self.survey_groups(&[])?;
+        let list = self.survey_coordinators(&[])?;
         let is_complete = list.gap.is_none() && self.is_one_host();
         match find(list.groups) {
             None if !is_complete => {}

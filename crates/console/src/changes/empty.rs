@@ -162,7 +162,7 @@ fn unread_warnings(
     topic: &Topic,
     extent: &Extent,
 ) -> Result<Vec<String>, ClientError> {
-    let GroupList { mut groups, gap } = cluster.survey_groups(&[])?;
+    let GroupList { mut groups, gap } = cluster.survey_coordinators(&[])?;
     let mut has_all_groups =
         groups.len() <= CONSOLE_GROUPS_MAX && gaps::with_groups(cluster, image, gap).is_empty();
     groups.truncate(CONSOLE_GROUPS_MAX);
