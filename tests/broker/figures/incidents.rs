@@ -211,3 +211,26 @@ fn a_hidden_topic_of_offline_coordinators_makes_the_group_count_unknown() {
     let said = cluster.run(1, "group").1;
     assert!(said.contains("some groups may be missing"), "{said}");
 }
+
+#[test]
+fn a_drain_that_fails_in_the_console_says_that_the_broker_stays_cordoned() {
+    let cluster = cluster_with_acls();
+    for rule in ["--allow all", "--deny alter-configs"] {
+        succeed(&cluster, &format!("acl add --user * {rule} --topic orders"));
+    }
+    eventually(true, || {
+        let said = cluster.run(1, "topic set orders segment.ms=86400000").1;
+        said.contains("TOPIC_AUTHORIZATION_FAILED")
+    });
+    let console = Http::at(cluster.admin(1)).with("x-ringlog-console", "1");
+    let route = "POST /api/cluster/reassign";
+    let change = json!({"goal": {"drain": 1}, "throttle": "1MB"});
+    let plan = console.ok(route, json!({"change": change}));
+    let confirmed = json!({"change": change, "confirm": plan["confirm"]});
+    let (status, answer) = console.call(route, confirmed);
+    let error = answer["error"].as_str().unwrap_or_default();
+    assert!(
+        status == 403 && error.contains("Broker 1 stays cordoned"),
+        "{status} {answer}"
+    );
+}

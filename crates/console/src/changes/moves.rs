@@ -233,10 +233,29 @@ fn start(
         return Err(outdated());
     }
     let targets = Targets::from_iter(steps.moves.into_iter().map(|it| (it.place, it.to)));
-    if let Some(broker) = changes::broker_to_cordon(layout, goal) {
+    let cordoned = changes::broker_to_cordon(layout, goal);
+    if let Some(broker) = cordoned {
         changes::cordon(cluster, broker)?;
     }
-    let throttle = rate.map(|rate| changes::throttle(cluster, layout, &targets, rate));
+    // The cordon is not undone, because some of the reassignments may have started.
+    start_moves(cluster, layout, &targets, rate).map_err(|mut failure| {
+        if let Some(broker) = cordoned {
+            failure.why = format!(
+                "{} Broker {broker} stays cordoned: drain it again, or restore the default of its setting cordoned.log.dirs.",
+                failure.why
+            );
+        }
+        failure
+    })
+}
+
+fn start_moves(
+    cluster: &mut Cluster,
+    layout: &Layout,
+    targets: &Targets,
+    rate: Option<i64>,
+) -> Outcome {
+    let throttle = rate.map(|rate| changes::throttle(cluster, layout, targets, rate));
     let is_throttled = throttle.transpose()?.is_some();
     let moves = Vec::from_iter(targets.iter().map(|(place, to)| (place, Some(to))));
     changes::reassign(cluster, &moves).map_err(|error| {
