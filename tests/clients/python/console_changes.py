@@ -164,6 +164,18 @@ def drain(root):
         root.post("cluster/reassign", 409, change=change, confirm=confirm)
 
 
+def long_names(root):
+    """The Kafka protocol cannot carry them. Some plans do not send the name, so only their confirmation fails."""
+    name = "x" * 40_000
+    assert "at most 32767" in plan(root, "quota", 400, user=name, quota="produce", limit="1MB")
+    assert "at most 32767" in plan(root, "topic/empty", 400, name=name)
+    assert "at most 32767" in root.post("topic/create", 400, name=name)
+    change = {"name": name, "password": PASSWORD}
+    confirm = plan(root, "user/create", **change)["confirm"]
+    assert "at most 32767" in root.post("user/create", 400, change=change, confirm=confirm)
+    assert root.get("topic", name="orders")["name"] == "orders"
+
+
 def every_change(node):
     return [
         ("user/create", {"name": "eve", "password": PASSWORD}),
@@ -245,7 +257,7 @@ def changes():
     root = logged_in("admin:admin-secret")
     root.post("topic/create", name="orders", partitions=2)
     root.post("produce", topic="orders", value="first")
-    for part in (users, acls, quotas, schemas, emptying, drain):
+    for part in (users, acls, quotas, schemas, emptying, drain, long_names):
         part(root)
     requests = {"AlterUserScramCredentials", "CreateAcls", "DeleteAcls", "AlterClientQuotas", "DeleteRecords"}
     requests |= {"RegisterSchema", "AlterSchemaConfig", "DeleteSubject"}

@@ -13,12 +13,14 @@ use super::readings;
 use crate::base::MonoMs;
 use crate::error::{LoginFailure, explained};
 use crate::metadata::config::PeerSecurity;
+use crate::protocol::limits::STRING_BYTES_MAX;
 use crate::protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, SaslAuthenticateRequest, SaslAuthenticateResponse,
     SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use crate::protocol::{
-    DecodeError, Encoded, ErrorCode, Message, Reader, decode_header_for, encode_request,
+    DecodeError, EncodeError, Encoded, ErrorCode, Message, Reader, decode_header_for,
+    encode_request,
 };
 use crate::sasl::Mechanism;
 use crate::sasl::client::{Account, Visit, renewal_ms};
@@ -291,7 +293,7 @@ impl Session {
     ) -> Result<Encoded, Fault> {
         (self.last_id, self.last_api) = (self.last_id.wrapping_add(1), api_of::<Q>());
         let encoded = encode_request(self.last_id, Some(&self.client_id), version, request);
-        let encoded = encoded.map_err(|why| Fault::Protocol(why.to_string()))?;
+        let encoded = encoded.map_err(|why| encoding_fault(api_of::<Q>(), why))?;
         if is_answered {
             self.open.push_back(Open {
                 id: self.last_id,
@@ -329,6 +331,19 @@ impl fmt::Debug for Session {
 
 fn api_of<'m, Q: Message<'m>>() -> &'static str {
     Q::NAME.strip_suffix("Request").unwrap_or(Q::NAME)
+}
+
+/// A string that is too long comes from the caller's input, so the broker is not to blame.
+fn encoding_fault(api: &str, error: EncodeError) -> Fault {
+    match error {
+        EncodeError::TooLong(bytes) => Fault::Refused {
+            what: format!("the {api} request"),
+            why: format!(
+                "a name or a value has {bytes} bytes, and the Kafka protocol allows at most {STRING_BYTES_MAX}"
+            ),
+        },
+        other => Fault::Protocol(other.to_string()),
+    }
 }
 
 fn login_as(account: &Account) -> String {
