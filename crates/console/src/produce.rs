@@ -105,7 +105,7 @@ impl SchemaChoice {
         }
         let found = self.find(source)?;
         let name = format!("{} version {}", self.subject, found.version.number);
-        let schema = source.parsed(&found);
+        let schema = source.parsed_for_encoding(&found);
         let schema = schema.ok_or_else(|| {
             Failure::wrong(format!("The console cannot parse the schema of {name}, or you lack the permission Describe on a subject that it references."))
         })?;

@@ -198,13 +198,20 @@ impl Source {
         })
     }
 
+    /// The errors of an encoder describe the referenced schemas, so the caller must be allowed to see all of them.
+    pub(super) fn parsed_for_encoding(&self, found: &Found) -> Option<Arc<Schema>> {
+        if let Origin::Registry(registry, rights) = &self.origin
+            && !registry.shows_references(rights, &found.subject, &found.version.content)
+        {
+            return None;
+        }
+        self.parsed(found)
+    }
+
     pub(super) fn parsed(&self, found: &Found) -> Option<Arc<Schema>> {
         let (subject, content) = (&found.subject, &found.version.content);
         match &self.origin {
-            Origin::Registry(registry, rights) => {
-                let is_visible = registry.shows_references(rights, subject, content);
-                is_visible.then(|| registry.parsed(subject, content).ok())?
-            }
+            Origin::Registry(registry, _) => registry.parsed(subject, content).ok(),
             Origin::Topic(replay) => {
                 let gather = || Sources::gather(&lock(&replay.progress).state, subject, content);
                 replay.parsed.get(content, gather).ok()

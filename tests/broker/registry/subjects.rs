@@ -165,11 +165,9 @@ fn errors_describe_only_the_schemas_that_the_producer_may_see() {
     assert_eq!(send(&mut producer, own, br#"{"salary":2}"#), "");
     rule(&broker, "t", READ, true);
     let console = Http::at(broker.admin()).logged_in("ann", "secret");
-    let is_decoded = || {
-        let shown = console.get("/api/records?topic=t").to_string();
-        shown.contains(r#""subject":"t-value""#)
-    };
-    assert!(!is_decoded());
+    // Whoever may read the records and see their own subject sees them decoded.
+    let shown = console.get("/api/records?topic=t").to_string();
+    assert!(shown.contains(r#""subject":"t-value""#), "{shown}");
     let record = json!({"topic": "t", "value": "{}", "value_schema": {"subject": "t-value"}});
     let (status, answer) = console
         .with("x-ringlog-console", "1")
@@ -180,7 +178,6 @@ fn errors_describe_only_the_schemas_that_the_producer_may_see() {
         "{text}"
     );
     rule(&broker, "/subjects/payroll", DESCRIBE, true);
-    assert!(is_decoded());
     assert!(send(&mut producer, own, b"{}").contains("salary"));
     assert!(
         proxy

@@ -9,8 +9,6 @@ mod request;
 pub(crate) mod settings;
 #[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod visibility_tests;
 
 use serde_json::json;
 

@@ -1,5 +1,6 @@
 mod inherited;
 mod read_back;
+mod visibility;
 
 use serde_json::{Value, json};
 
