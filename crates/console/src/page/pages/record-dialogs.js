@@ -92,15 +92,19 @@ const EMPTY_COLUMNS = [
   { title: "Deleted records", kind: "number", cell: (row) => count(row.deleted_records) },
 ];
 
-export function EmptyTopic({ topic: { name } }) {
+export function EmptyTopic({ topic: { name }, onEmptied }) {
   const [form, bind] = useForm({ name: "" });
+  function done() {
+    onEmptied();
+    return `Emptied the topic ${name}.`;
+  }
   return html`<${PlanDialog}
     title="Empty ${name}"
     action="Delete the records"
     path="topic/empty"
     change=${{ name }}
     columns=${EMPTY_COLUMNS}
-    done=${() => `Emptied the topic ${name}.`}
+    done=${done}
     confirmation=${html`<${Field} label="Type the name of the topic to confirm" ...${bind("name")} />`}
     isConfirmed=${form.name === name}
     isFixed

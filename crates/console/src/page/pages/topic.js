@@ -4,7 +4,7 @@ import { useData } from "../lib/data.js";
 import { byteRate, bytes, count, plural, rough } from "../lib/format.js";
 import { useRates } from "../lib/rates.js";
 import { link } from "../lib/route.js";
-import { html } from "../lib/view.js";
+import { html, useState } from "../lib/view.js";
 import { Badge, Card, currentTab, dimmed, Figures, Heading, Meter, Name, Tabs, totalOf } from "../parts/boxes.js";
 import { Opens } from "../parts/dialog.js";
 import { Gaps } from "../parts/list.js";
@@ -25,6 +25,8 @@ export function Topic({ name, query }) {
   const tab = currentTab(TABS, query);
   const { offset, limit } = useListQuery(tab === "partitions" ? query : {});
   const topic = useData("topic", { name, offset, limit }, 3000);
+  // The live list only adds records, so it has to start again when they are deleted.
+  const [emptiedAt, setEmptiedAt] = useState(0);
   return html`
     <${Heading} title=${name} parent=${["Topics", ["topics"]]}>
       ${
@@ -44,13 +46,13 @@ export function Topic({ name, query }) {
         <${Gaps} gaps=${topic.gaps} />
         <${Summary} topic=${topic} />
         <${Tabs} path=${["topics", name]} tabs=${TABS} current=${tab} />
-        ${tab === "messages" && html`<${Messages} topic=${topic} query=${query} />`}
+        ${tab === "messages" && html`<${Messages} key=${emptiedAt} topic=${topic} query=${query} />`}
         ${tab === "partitions" && html`<${Partitions} ...${topic} />`}
         ${tab === "groups" && html`<${Readers} ...${topic} />`}
         ${tab === "settings" && html`<${Settings} owner=${{ topic: name }} query=${query} />`}
         ${query.dialog === "produce" && html`<${Produce} topic=${topic} />`}
         ${query.dialog === "grow" && html`<${GrowTopic} topic=${topic} />`}
-        ${query.dialog === "empty" && html`<${EmptyTopic} topic=${topic} />`}
+        ${query.dialog === "empty" && html`<${EmptyTopic} topic=${topic} onEmptied=${() => setEmptiedAt(Date.now())} />`}
         <${ClusterDialog} query=${query} topic=${name} />
         ${query.dialog === "delete" && html`<${DeleteTopic} topic=${topic} />`}
       `}
