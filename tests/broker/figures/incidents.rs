@@ -172,11 +172,15 @@ fn the_size_of_a_move_without_a_leader_is_unknown() {
     });
 }
 
-/// Everybody may do what no ACL denies. The topic `orders` is on broker 1.
+/// Clients may do what no ACL denies. The controllers accept only super users. The topic `orders` is on broker 1.
 fn cluster_with_acls() -> Cluster {
     let cluster = Cluster::combined(
         "log.dirs=data\nallow.everyone.if.no.acl.found=true\n\
-         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+         listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT\n\
+         sasl.mechanism.controller.protocol=PLAIN\nsasl.enabled.mechanisms=PLAIN\nsuper.users=User:node\n\
+         listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required username=node password=hush user_node=hush;",
     );
     await_brokers(&cluster, 3);
     cluster.create("orders", [1], "1");
