@@ -36,13 +36,13 @@ proofs=(
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
     ReportBeforeSync:1
-    MoveKeepsEntries:33
+    MoveKeepsEntries:38
     ReplayPassesDamage:13
     ReplayMissesFiles:16
     ReplayMissesFolder:30
     MissingIsDeleted:12
     MissingIsSealed:18
-    ReplayOverwritesOthers:20
+    ReplayOverwritesOthers:26
     ReplayLeavesGap:5
     EntriesProveNothing:14
 )
