@@ -312,14 +312,15 @@ else
         # Each test that needs more adds its name to this file, instead of running.
         export DEFERRED_TESTS=$deps/deferred
         : > "$DEFERRED_TESTS"
-        # These tests mostly wait for brokers and timers, so a small machine can run more of them than it has cores.
-        export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) < 4 ? 4 : $(nproc)))}
     fi
 fi
 if [[ ${CI:-} == true && ${#missing[@]} -gt 0 ]]; then
     printf 'missing, and CI skips nothing: %s\n' "${missing[@]}" >&2
     exit 1
 fi
+
+# The tests mostly wait for brokers and timers, so a small machine can run more of them than it has cores.
+export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) < 4 ? 4 : $(nproc)))}
 
 # The same commit must get the same verdict.
 [[ -n ${RINGLOG_LONG_TRIALS:-} ]] || export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-1}
