@@ -94,7 +94,7 @@ impl Client {
         Ok(client)
     }
 
-    /// Gives up the permissions of this connection's certificate for those of a user.
+    /// Makes this connection act as a user. It loses the permissions of its certificate.
     pub(crate) fn impersonating(mut self, user: &str) -> Result<Client, ClientError> {
         let message = impersonation::message(user);
         let answer = self.send(&SaslAuthenticateRequest {

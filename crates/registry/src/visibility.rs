@@ -13,7 +13,7 @@ use crate::schemas::short;
 use crate::schemas::wire::{Guid, SchemaName};
 use crate::state::{State, Version};
 
-/// The ACLs of a subject are those of the topic with this prefix and its name. No real topic has a slash, and Kafka's controllers
+/// A subject's ACLs are stored for a topic whose name is this prefix plus the subject. No real topic has a slash, and Kafka's controllers
 /// would refuse a new type of resource.
 const SUBJECTS: &str = "/subjects/";
 
@@ -161,7 +161,7 @@ impl<'a> Viewer<'a> {
             if !self.may_see(&subject) {
                 return Some(subject);
             }
-            // Such a schema cannot be parsed, so nothing is told about its references.
+            // Such a schema cannot be parsed, so no response reveals its references.
             if seen.len() > REFERENCES_MAX {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! The message with which the HTTP proxy asks a broker to treat its connection as that of another user. The proxy cannot pass on a
+//! With this message, the HTTP proxy asks a broker to let its connection act as another user. The proxy cannot pass on a
 //! caller's certificate, because it lacks the private key.
 //!
 //! The message travels in a SaslAuthenticate request on a connection without SASL, which Kafka rejects with ILLEGAL_SASL_STATE.

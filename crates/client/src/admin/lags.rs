@@ -178,7 +178,7 @@ impl Cluster {
         Ok((progress, unreadable))
     }
 
-    /// The start offsets that [`measure`] needs: those of the topics in which a group lacks an offset.
+    /// Fetches the start offsets of each topic in which a group lacks an offset. [`measure`] needs them.
     pub fn starts_for(
         &mut self,
         groups: &GroupProgress,

@@ -167,7 +167,7 @@ impl SubjectChange for Registration {
             plan.summary += &format!(" It passes the {level} compatibility check.");
         }
         if latest.is_some_and(|it| *it.content.references != *self.references) {
-            plan.summary += " Its references differ from those of the latest version.";
+            plan.summary += " It has different references than the latest version.";
         }
         // The registry stores the text in its own format, and only that is comparable with the earlier version.
         let kind = SchemaType::by_name(&self.type_name).unwrap_or_default();

@@ -79,7 +79,7 @@ pub fn value<'a>(given: &'a [Given], name: &str) -> Option<&'a str> {
     Some(last.value.trim()).filter(|it| !it.is_empty())
 }
 
-/// The settings that decide this may have references themselves. Their errors are reported with those of all other settings.
+/// The settings that decide this may contain references too. Errors in them are reported later, when all settings are resolved.
 fn protections(given: &[Given], variables: &Variables) -> Protections {
     let is_relevant =
         |it: &&Given| Protections::depend_on(&it.name) || it.name.starts_with(providers::PROVIDERS);

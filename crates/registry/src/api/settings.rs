@@ -397,7 +397,7 @@ pub(crate) fn can_be_validated(topic: &str, own_topics: &[String]) -> bool {
 fn demand_topic_subject(scope: &str, own_topics: &[String], field: &str) -> Result<()> {
     let why = match names::topic_of(scope) {
         Some((topic, _)) if can_be_validated(topic, own_topics) => return Ok(()),
-        Some(_) => "internal topics, and those of the registry and of the audit log, have none",
+        Some(_) => "internal topics, the registry's topic and the audit topic have none",
         None => "only the subjects TOPIC-key and TOPIC-value of the default context have one",
     };
     Err(Fault::new(
