@@ -11,8 +11,8 @@
 #
 # SETTINGS is a file with more settings for every node.
 # CLUSTER_DIR is the directory for data and logs [./ringlog-cluster], PORT the first port [9092], and RINGLOG the binary [built
-# from this checkout]. CONTROLLERS is a number of separate controllers [0], and CONTROLLER_MAKE their make: ringlog or [kafka].
-# Kafka comes by Maven, or from KAFKA_HOME or KAFKA_JARS.
+# from this checkout]. CONTROLLERS is the number of dedicated controllers [0], and CONTROLLER_MAKE their implementation: ringlog
+# or [kafka]. Kafka is downloaded with Maven, unless KAFKA_HOME or KAFKA_JARS is set.
 set -euo pipefail
 
 here=$(dirname "$(realpath "$0")")
