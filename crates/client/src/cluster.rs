@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use ringlog_http::route::{ProxyRoute, Route};
+use ringlog_http::route::ProxyRoute;
 
 use crate::leaders::{self, Topic, unknown_topic};
 use crate::limits::CORE_NODE_ID_STEP;
@@ -135,23 +135,6 @@ impl Cluster {
     }
 
     /// Connects with the identity of an HTTP caller, through a listener of this node.
-    pub fn via(
-        route: &Route,
-        client_id: &'static str,
-        timeout: Duration,
-    ) -> Result<Cluster, ClientError> {
-        let (route, impersonated) = (route.clone(), None);
-        Cluster::via_proxy(
-            ProxyRoute {
-                route,
-                impersonated,
-            },
-            client_id,
-            timeout,
-        )
-    }
-
-    /// The same for a caller whom the connections may have to impersonate.
     #[doc(hidden)]
     pub fn via_proxy(
         ProxyRoute {

@@ -1,15 +1,16 @@
 //! Runs the blocking client on a few threads, so that the admin server always answers probes.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
+use ringlog_client::links::{IdleLinks, Link};
 use ringlog_client::{ClientError, Cluster, Entity, LoginFailure};
-use ringlog_http::route::Route;
+use ringlog_http::route::{ProxyRoute, Route};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -19,7 +20,6 @@ use super::Console;
 use super::http::{Failure, Json};
 use super::login::route;
 use super::visitor::Visitor;
-use crate::base::lock;
 use crate::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
 use crate::protocol::ErrorCode;
 use crate::tools::commands::CommandError;
@@ -41,38 +41,21 @@ pub(super) type Outcome<T = Value> = Result<T, Failure>;
 
 pub(super) struct Workers {
     turns: Arc<Semaphore>,
-    /// Connections that wait for the next request of the same visitor, the last used at the end.
-    idle: Mutex<Vec<Link>>,
-}
-
-struct Link {
-    route: Route,
-    cluster: Cluster,
-    opened: Instant,
+    idle: IdleLinks<CONSOLE_THREADS_MAX>,
 }
 
 impl Workers {
     pub(super) fn new() -> Workers {
         Workers {
             turns: Arc::new(Semaphore::new(CONSOLE_THREADS_MAX)),
-            idle: Mutex::default(),
+            idle: IdleLinks::default(),
         }
     }
 
     /// Closes the connections that are too old.
     pub(super) fn expire(&self) {
-        let limit = Duration::from_millis(CONSOLE_LOGIN_MS_MAX);
-        self.idle().retain(|link| link.opened.elapsed() < limit);
-    }
-
-    fn idle(&self) -> MutexGuard<'_, Vec<Link>> {
-        lock(&self.idle)
-    }
-
-    fn take(&self, route: &Route) -> Option<Link> {
-        let mut idle = self.idle();
-        let at = idle.iter().rposition(|link| link.route == *route)?;
-        Some(idle.remove(at))
+        let age_max = Duration::from_millis(CONSOLE_LOGIN_MS_MAX);
+        self.idle.expire(age_max);
     }
 
     fn work(
@@ -84,13 +67,8 @@ impl Workers {
         link.cluster.end_at(deadline);
         link.cluster.renew(limit)?;
         let outcome = work(&mut link.cluster);
-        let has_failed = matches!(&outcome, Err(failure) if failure.status.is_server_error());
-        if !has_failed && !link.cluster.is_cut_off() {
-            let mut idle = self.idle();
-            if idle.len() == CONSOLE_THREADS_MAX {
-                idle.remove(0);
-            }
-            idle.push(link);
+        if !matches!(&outcome, Err(failure) if failure.status.is_server_error()) {
+            self.idle.keep(link);
         }
         outcome
     }
@@ -160,7 +138,11 @@ impl Brokers {
     /// The broker may have closed an idle connection. A read is then repeated on a new one. A write must not be
     /// repeated, so it always gets a new one.
     fn run(&self, deadline: Instant, work: &dyn Fn(&mut Cluster) -> Outcome) -> Outcome {
-        let (workers, route) = (&self.console.workers, self.route.clone());
+        let workers = &self.console.workers;
+        let route = ProxyRoute {
+            route: self.route.clone(),
+            impersonated: None,
+        };
         let is_hurried = !self.is_write && self.silence().is_some();
         let limits = (
             deadline,
@@ -171,18 +153,14 @@ impl Brokers {
             },
         );
         if !self.is_write
-            && let Some(link) = workers.take(&route)
+            && let Some(link) = workers.idle.take(&route)
         {
             match workers.work(link, limits, work) {
                 Err(failure) if failure.status == StatusCode::BAD_GATEWAY => {}
                 outcome => return outcome,
             }
         }
-        let link = Link {
-            cluster: Cluster::via(&route, CLIENT_ID, ANSWER_LIMIT)?,
-            route,
-            opened: Instant::now(),
-        };
+        let link = Link::open(route, CLIENT_ID, ANSWER_LIMIT)?;
         workers.work(link, limits, work)
     }
 

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use ringlog_client::writer::Writer;
+use ringlog_client::links::{IdleLinks, Link};
 use ringlog_client::{ClientError, Cluster};
 use ringlog_http::gate::Caller;
 use ringlog_http::rest::Budget;
@@ -21,17 +21,8 @@ const CLIENT_ID: &str = "ringlog-proxy";
 
 type Work = Box<dyn FnOnce(&Proxy, &Caller, &mut Link) -> Result<String> + Send>;
 
-pub(crate) struct Link {
-    route: ProxyRoute,
-    pub cluster: Cluster,
-    pub writer: Writer,
-    /// It is in the future while a quota mutes a connection.
-    used: Instant,
-}
-
 pub(crate) struct Links {
-    /// The links that wait for the next request of the same caller, the last used at the end.
-    idle: Mutex<Vec<Link>>,
+    idle: IdleLinks<THREADS>,
     /// By principal, the time at which its quota lets it write again.
     throttled: Mutex<HashMap<String, Instant>>,
     /// A permit for each byte of the requests that wait without a link.
@@ -45,7 +36,7 @@ pub(crate) fn waiting_bytes_max() -> usize {
 impl Default for Links {
     fn default() -> Links {
         Links {
-            idle: Mutex::default(),
+            idle: IdleLinks::default(),
             throttled: Mutex::default(),
             waiting: Semaphore::new(waiting_bytes_max()),
         }
@@ -60,10 +51,9 @@ impl Links {
     /// The broker only mutes the connection. So the proxy holds back the caller's writes, or new links would evade the quota.
     pub(crate) fn throttle(&self, caller: &Caller, link: &mut Link, time: Duration) {
         if !time.is_zero() {
-            link.used = Instant::now() + time;
-            let mut all = lock(&self.throttled);
-            let end = all.entry(caller.principal.to_string()).or_insert(link.used);
-            *end = link.used.max(*end);
+            let (until, mut all) = (Instant::now() + time, lock(&self.throttled));
+            let end = all.entry(caller.principal.to_string()).or_insert(until);
+            (*end, link.since) = (until.max(*end), until);
         }
     }
 
@@ -76,13 +66,8 @@ impl Links {
 
     /// Keeps a link for the next request of its caller.
     pub(crate) fn keep(&self, mut link: Link) {
-        if !link.cluster.is_cut_off() {
-            link.used = link.used.max(Instant::now());
-            let mut idle = lock(&self.idle);
-            let excess = idle.len().saturating_sub(THREADS - 1);
-            idle.drain(..excess);
-            idle.push(link);
-        }
+        link.since = link.since.max(Instant::now());
+        self.idle.keep(link);
     }
 }
 
@@ -122,30 +107,19 @@ impl Proxy {
     }
 
     pub(crate) fn link(&self, route: ProxyRoute) -> Result<Link, ClientError> {
-        let (mut idle, now) = (lock(&self.links.idle), Instant::now());
-        let kept = idle
-            .iter()
-            .rposition(|it| it.route == route && it.used <= now)
-            .map(|at| idle.remove(at));
-        drop(idle);
         // The broker may have closed it, and other brokers may have come.
-        if let Some(mut link) = kept
+        if let Some(mut link) = self.links.idle.take(&route)
             && link.cluster.renew(BROKER_ANSWER_MAX).is_ok()
         {
             return Ok(link);
         }
-        Ok(Link {
-            cluster: connect(&route)?,
-            route,
-            writer: Writer::default(),
-            used: Instant::now(),
-        })
+        Link::open(route, CLIENT_ID, BROKER_ANSWER_MAX)
     }
 
     pub(crate) async fn close_idle_links(self: Arc<Self>) {
         loop {
             tokio::time::sleep(LINK_IDLE_MAX / 2).await;
-            lock(&self.links.idle).retain(|it| it.used.elapsed() < LINK_IDLE_MAX);
+            self.links.idle.expire(LINK_IDLE_MAX);
             lock(&self.links.throttled).retain(|_, end| *end > Instant::now());
         }
     }

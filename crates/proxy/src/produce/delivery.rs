@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use ringlog_client::leaders::Topic;
+use ringlog_client::links::Link;
 use ringlog_client::retry::Backoff;
 use ringlog_client::writer::Writer;
 use ringlog_http::gate::Caller;
@@ -20,7 +21,7 @@ use crate::limits::{
     BATCH_BYTES, BODY_WEIGHT, LEADER_SILENCE_MAX, QUOTA_WAIT_MAX, RESULT_BYTES, SEARCH_WRITES_MAX,
     WRITE_BYTES,
 };
-use crate::links::{Link, waiting_bytes_max};
+use crate::links::waiting_bytes_max;
 use crate::{Proxy, scratch, topics};
 
 /// Finds the topic, and converts the records. It owns the request body, whose charge covers the first attempt to write them.

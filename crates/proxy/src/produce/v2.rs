@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ringlog_client::links::Link;
 use ringlog_http::gate::Caller;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -15,7 +16,6 @@ use crate::codes::{
 use crate::fault::{Fault, Result};
 use crate::formats::{Converter, Format, Found, Wanted};
 use crate::limits::ITEMS_MAX;
-use crate::links::Link;
 use crate::routes::Request;
 use crate::schemas::wire::SchemaName;
 use crate::{Proxy, topics};

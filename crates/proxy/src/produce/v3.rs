@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
 use base64::Engine;
+use ringlog_client::links::Link;
 use ringlog_http::gate::Caller;
 use ringlog_http::limits::{ARRIVAL_MAX, IDLE_MAX};
 use ringlog_http::rest::{Answer, Arriving, Exchange, Payload, Purpose};
@@ -24,7 +25,6 @@ use crate::codes::{Number, parsed};
 use crate::fault::{self, Fault, Result};
 use crate::formats::{BASE64, Converter, Format, Scanner, Wanted};
 use crate::limits::{BODY_BYTES_MAX, ITEMS_MAX};
-use crate::links::Link;
 use crate::registry::sandbox;
 use crate::schemas::short;
 use crate::schemas::wire::SchemaName;
