@@ -74,6 +74,12 @@ impl Topic {
         let at = self.partitions.binary_search_by_key(&index, |it| it.index);
         Some(&self.partitions[at.ok()?])
     }
+
+    /// `None` if the partition has no leader, or does not exist.
+    #[doc(hidden)]
+    pub fn leader(&self, index: i32) -> Option<i32> {
+        Some(self.partition(index)?.leader).filter(|it| *it >= 0)
+    }
 }
 
 #[derive(Debug)]

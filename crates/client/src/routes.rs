@@ -110,9 +110,7 @@ impl Cluster {
     /// The leader of a partition, as far as it is known now.
     pub fn leader(&self, topic: &Topic, index: i32) -> Option<i32> {
         let newer = self.moved.get(&topic.name).filter(|it| it.id == topic.id);
-        let topic = newer.unwrap_or(topic);
-        let leader = topic.partition(index).map(|it| it.leader);
-        leader.filter(|it| *it >= 0)
+        newer.unwrap_or(topic).leader(index)
     }
 
     /// Asks for the leaders of these topics again.

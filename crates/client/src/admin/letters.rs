@@ -315,10 +315,8 @@ fn dead_letter_topic(cluster: &mut Cluster, name: &str) -> Result<Topic, ClientE
 }
 
 pub fn leader_of(topic: &Topic, partition: i32) -> Result<i32, ClientError> {
-    let leader = topic.partition(partition).map(|it| it.leader);
-    leader
-        .filter(|it| *it >= 0)
-        .ok_or_else(|| leaderless(&topic.name, partition))
+    let leader = topic.leader(partition);
+    leader.ok_or_else(|| leaderless(&topic.name, partition))
 }
 
 /// Some records of a partition from an offset on, and the offset after them. `None` at the end of the partition.

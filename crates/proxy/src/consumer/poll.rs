@@ -150,23 +150,17 @@ impl<'a> Instance<'a> {
             return Ok(false);
         }
         self.find_positions()?;
-        let mut by_leader = BTreeMap::<i32, Vec<(Place, i64)>>::new();
-        for (place, offset) in self
-            .positions
-            .iter()
-            .filter_map(|(place, offset)| Some((place, (*offset)?)))
-        {
-            let leader = self
-                .topics
-                .get(&place.0)
-                .and_then(|it| it.partition(place.1))
-                .map_or(-1, |it| it.leader);
-            by_leader
-                .entry(leader)
-                .or_default()
-                .push((place.clone(), offset));
+        let (mut by_leader, mut is_sound) = (BTreeMap::<i32, Vec<(Place, i64)>>::new(), true);
+        for (place, offset) in &self.positions {
+            let Some(offset) = *offset else { continue };
+            match self.topics.get(&place.0).and_then(|it| it.leader(place.1)) {
+                Some(id) => by_leader
+                    .entry(id)
+                    .or_default()
+                    .push((place.clone(), offset)),
+                None => is_sound = false,
+            }
         }
-        let mut is_sound = by_leader.remove(&-1).is_none();
         if !by_leader.is_empty() && !polled.reserve(wait) {
             return Ok(false);
         }

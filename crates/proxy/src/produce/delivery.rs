@@ -228,11 +228,7 @@ impl Delivery {
         }
         let mut by_leader = BTreeMap::<i32, (Vec<&mut Lane>, usize)>::new();
         for lane in self.lanes.iter_mut().filter(|it| it.is_ready()) {
-            let leader = self
-                .topic
-                .partition(lane.partition)
-                .map_or(-1, |it| it.leader);
-            if leader < 0 {
+            let Some(leader) = self.topic.leader(lane.partition) else {
                 let why = format_args!("{}-{} has no leader", self.topic.name, lane.partition);
                 lane.settle(
                     Verdict::Later(Fault::new(KAFKA_PASSING, why)),
@@ -240,7 +236,7 @@ impl Delivery {
                     Instant::now(),
                 );
                 continue;
-            }
+            };
             let (lanes, bytes) = by_leader.entry(leader).or_default();
             if *bytes < WRITE_BYTES {
                 match lane.offer().map(|it| it.len_bytes()) {
