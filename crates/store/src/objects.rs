@@ -1,5 +1,6 @@
 //! The objects in a bucket or in a directory, by their keys.
 
+use std::error::Error;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
@@ -7,11 +8,12 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use futures_util::TryStreamExt;
+use hyper::StatusCode;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{
     Attribute, Attributes, GetOptions, GetResultPayload, MultipartUpload, ObjectStore,
-    ObjectStoreExt, PutMultipartOptions, PutOptions,
+    ObjectStoreExt, PutMultipartOptions, PutOptions, RetryError,
 };
 use tokio::task::spawn_blocking;
 
@@ -55,15 +57,16 @@ impl Objects {
 
     /// It is shorter if the object ends within the range.
     pub(crate) async fn get(&self, key: &str, range: Range<u64>) -> Result<Bytes, Failure> {
-        let is_beyond_end = |why: &object_store::Error| {
-            let text = Failure::unavailable(why).to_string();
-            text.contains("InvalidRange") || text.contains("but object was only")
-        };
+        let start = range.start;
         let options = GetOptions::new().with_range(Some(range));
         let got = match self.store.get_opts(&path(key)?, options).await {
-            Err(why) if is_beyond_end(&why) => return Ok(Bytes::new()),
-            Err(why) => return Err(self.failure(key, why).await),
             Ok(got) => got,
+            Err(why) => {
+                if self.is_beyond_end(key, start, &why).await {
+                    return Ok(Bytes::new());
+                }
+                return Err(self.failure(key, why).await);
+            }
         };
         let GetResultPayload::File(file, _) = got.payload else {
             return got.bytes().await.map_err(|why| Failure::unavailable(&why));
@@ -72,6 +75,15 @@ impl Objects {
         let read = spawn_blocking(move || read_range(file, got.range)).await;
         let read = read.map_err(|why| Failure::unavailable(&why))?;
         read.map_err(|why| Failure::unavailable(&why))
+    }
+
+    /// True if a read has failed because the object ends at or before `start`.
+    async fn is_beyond_end(&self, key: &str, start: u64, error: &object_store::Error) -> bool {
+        if self.directory.is_some() {
+            // The library does not export the type of this error.
+            return self.size(key).await.is_ok_and(|size| size <= start);
+        }
+        http_status(error) == Some(StatusCode::RANGE_NOT_SATISFIABLE)
     }
 
     pub(crate) async fn size(&self, key: &str) -> Result<u64, Failure> {
@@ -175,6 +187,17 @@ impl Objects {
     }
 }
 
+/// The status of the response, if the store has sent one.
+fn http_status(error: &object_store::Error) -> Option<StatusCode> {
+    let mut cause: &(dyn Error + 'static) = error;
+    loop {
+        if let Some(failed) = cause.downcast_ref::<RetryError>() {
+            return failed.status();
+        }
+        cause = cause.source()?;
+    }
+}
+
 fn read_range(mut file: File, range: Range<u64>) -> io::Result<Bytes> {
     let mut bytes = Vec::with_capacity((range.end - range.start) as usize);
     file.seek(SeekFrom::Start(range.start))?;
@@ -186,3 +209,6 @@ fn read_range(mut file: File, range: Range<u64>) -> io::Result<Bytes> {
 fn path(key: &str) -> Result<Path, Failure> {
     Path::parse(key).map_err(|why| Failure::damaged(key)(why.to_string()))
 }
+
+#[cfg(test)]
+mod tests;

@@ -48,6 +48,11 @@ const ADVICE: &[(&[&str], &str)] = &[
 /// The cause of a failure, after what to do about it.
 pub fn explained(why: &Failure) -> String {
     let why = why.to_string();
+    advice_for(&why).map_or(String::new(), |it| format!("{it}: ")) + &why
+}
+
+/// Searches the text, because the released [`Failure`] keeps nothing else. The result only adds a hint to a message.
+fn advice_for(why: &str) -> Option<&'static str> {
     // The key of a segment has its offset in 20 digits, and the name of a topic, which may be any of those words.
     let is_key = |word: &&str| {
         word.split(|it: char| !it.is_ascii_digit())
@@ -57,7 +62,7 @@ pub fn explained(why: &Failure) -> String {
     let advice = ADVICE
         .iter()
         .find(|it| it.0.iter().all(|word| said.contains(word)));
-    advice.map_or(String::new(), |it| format!("{}: ", it.1)) + &why
+    advice.map(|it| it.1)
 }
 
 /// Writes, reads, lists and deletes a small object. The error says which step has failed, and what to do.
