@@ -285,18 +285,22 @@ fn accept_losses(cluster: &mut Cluster, plan: &[UncleanElection]) -> Result<(), 
     Ok(())
 }
 
-/// Ringlog's controller rejects an election while it waits for the brokers to report their logs, and a failover restarts that wait.
-/// The plan has a live replica for each partition, so this error is retried like a temporary one.
 fn elect_all(cluster: &mut Cluster, plan: &[UncleanElection]) -> Result<(), ClientError> {
     let places = Vec::from_iter(plan.iter().map(|it| it.place.clone()));
-    cluster.retry(|cluster| match elect(cluster, &places, true) {
-        Err(ClientError::Refused {
+    cluster.retry(|cluster| elect(cluster, &places, true).map_err(retry_missing_leader))
+}
+
+/// Ringlog's controller rejects an election while it waits for the brokers to report their logs, and a failover restarts that wait.
+/// The plan has a live replica for each partition, so this error is retried like a temporary one.
+fn retry_missing_leader(error: ClientError) -> ClientError {
+    match error {
+        ClientError::Refused {
             what,
             why,
             code: Some(ErrorCode::EligibleLeadersNotAvailable),
-        }) => Err(ClientError::not_yet(what, why)),
-        elected => elected,
-    })
+        } => ClientError::not_yet(what, why),
+        other => other,
+    }
 }
 
 #[cfg(test)]
@@ -313,6 +317,23 @@ mod tests {
             is_damaged: false,
             is_compared: false,
         })
+    }
+
+    #[test]
+    fn an_election_is_retried_while_the_controller_waits_for_the_logs() {
+        for (code, is_retried) in [
+            (ErrorCode::EligibleLeadersNotAvailable, true),
+            (ErrorCode::ClusterAuthorizationFailed, false),
+            (ErrorCode::UnknownTopicOrPartition, false),
+        ] {
+            let error = check(code.code(), String::new).unwrap_err();
+            assert!(!error.is_transient(), "{code:?}");
+            assert_eq!(
+                retry_missing_leader(error).is_transient(),
+                is_retried,
+                "{code:?}"
+            );
+        }
     }
 
     #[test]
