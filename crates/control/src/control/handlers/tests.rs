@@ -5,6 +5,10 @@ use super::*;
 use crate::access::Principal;
 use crate::base::TopicId;
 use crate::metadata::testing::{empty_image, free_access};
+use crate::metadata::topic_name::CLUSTER_METADATA;
+use crate::protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ReassignableTopic,
+};
 use crate::protocol::messages::create_partitions::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic,
 };
@@ -13,6 +17,12 @@ use crate::protocol::messages::create_topics::{
 };
 use crate::protocol::messages::delete_topics::{
     DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
+};
+use crate::protocol::messages::describe_quorum::{
+    AskedPartition, AskedTopic, DescribeQuorumRequest, DescribeQuorumResponse,
+};
+use crate::protocol::messages::elect_leaders::{
+    ElectLeadersRequest, ElectLeadersResponse, TopicPartitions,
 };
 use crate::protocol::{Reader, decode_response_header};
 
@@ -290,6 +300,72 @@ fn settings_are_altered_in_every_version() {
             assert_eq!(response.responses[0].error_code, 0);
             assert_eq!(retention(&draft), expected);
         }
+    }
+}
+
+#[test]
+fn each_partition_repeats_the_error_of_an_unknown_election_type() {
+    let request = ElectLeadersRequest {
+        election_type: 2,
+        topic_partitions: Some(vec![TopicPartitions {
+            topic: "a",
+            partitions: vec![0, 2],
+        }]),
+        ..Default::default()
+    };
+    let frame = ask(&mut with_topics(&["a"]), 2, &request);
+    let response: ElectLeadersResponse<'_> = read(&frame, 2);
+    let invalid = ErrorCode::InvalidRequest.code();
+    assert_eq!(response.error_code, invalid);
+    let partitions = response.replica_election_results[0].partition_result.iter();
+    let errors = Vec::from_iter(partitions.map(|it| (it.partition_id, it.error_code)));
+    assert_eq!(errors, [(0, invalid), (2, invalid)]);
+}
+
+#[test]
+fn each_partition_is_unknown_if_describe_quorum_names_another_one() {
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    for named in [
+        vec![("a", 0)],
+        vec![(CLUSTER_METADATA, 1)],
+        vec![(CLUSTER_METADATA, 0), ("a", 1)],
+    ] {
+        let topics = named
+            .iter()
+            .map(|&(topic_name, partition_index)| AskedTopic {
+                topic_name,
+                partitions: vec![AskedPartition { partition_index }],
+            });
+        let request = DescribeQuorumRequest {
+            topics: topics.collect(),
+        };
+        let frame = ask(&mut draft(), 2, &request);
+        let response: DescribeQuorumResponse<'_> = read(&frame, 2);
+        let mut answered = Vec::new();
+        for topic in &response.topics {
+            for partition in &topic.partitions {
+                assert_eq!(partition.error_code, unknown, "{named:?}");
+                answered.push((topic.topic_name, partition.partition_index));
+            }
+        }
+        assert_eq!(answered, named);
+    }
+}
+
+#[test]
+fn only_a_reassignment_without_topics_has_an_empty_message() {
+    let topic = ReassignableTopic {
+        name: "a",
+        partitions: Vec::new(),
+    };
+    for (topics, message) in [(Vec::new(), Some("")), (vec![topic], None)] {
+        let request = AlterPartitionReassignmentsRequest {
+            topics,
+            ..Default::default()
+        };
+        let frame = ask(&mut with_topics(&["a"]), 1, &request);
+        let response: AlterPartitionReassignmentsResponse<'_> = read(&frame, 1);
+        assert_eq!((response.error_code, response.error_message), (0, message));
     }
 }
 
