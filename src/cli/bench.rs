@@ -31,7 +31,7 @@ pub(super) fn bench(mut args: BenchArgs) -> Result<ExitCode, CliError> {
     let mut output = Output::new(args.mode.common().output.clone())?;
     let outcome = match bench::run(&args.mode, &mut |progress| output.hear(&progress)) {
         Err(interrupted @ BenchError::Interrupted) => {
-            terminal::note(format!("ringlog: {interrupted}"));
+            terminal::note(format!("{}{interrupted}", terminal::ERROR_PREFIX));
             return Ok(ExitCode::from(INTERRUPTED));
         }
         ended => ended?,

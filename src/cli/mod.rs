@@ -213,7 +213,7 @@ impl CliError {
     /// Prints the error to stderr. Only wrong settings have several lines: other messages can have a client's line feeds.
     #[doc(hidden)]
     pub fn print(&self) {
-        let message = format!("ringlog: {self}");
+        let message = format!("{}{self}", terminal::ERROR_PREFIX);
         match self {
             CliError::Boot(BootError::Config(_))
             | CliError::Cluster(cluster::CommandError::Settings(_)) => {

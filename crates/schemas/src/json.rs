@@ -44,6 +44,14 @@ impl Json {
         Parser::new(text, false).document()
     }
 
+    /// The same for one line of a longer input, whose number only the caller knows. An error in it names only the column.
+    #[doc(hidden)]
+    pub fn parse_line(text: &str) -> Result<Json> {
+        let mut parser = Parser::new(text, false);
+        parser.names_first_line = false;
+        parser.document()
+    }
+
     pub(crate) fn parse_with_comments(text: &str) -> Result<Json> {
         Parser::new(text, true).document()
     }
@@ -259,6 +267,7 @@ struct Parser<'a> {
     text: &'a str,
     at: usize,
     has_comments: bool,
+    names_first_line: bool,
     /// Of the values so far.
     weight: usize,
 }
@@ -269,6 +278,7 @@ impl Parser<'_> {
             text,
             at: 0,
             has_comments,
+            names_first_line: true,
             weight: 0,
         }
     }
@@ -430,18 +440,34 @@ impl Parser<'_> {
             Some(next) => format!("{next:?}"),
             None => "the end".to_owned(),
         };
+        let place = match line_and_column(self.text, self.at) {
+            (1, column) if !self.names_first_line => format!("column {column}"),
+            _ => position(self.text, self.at),
+        };
         invalid(format_args!(
-            "not JSON: {} has {found} instead of {what}",
-            position(self.text, self.at)
+            "not JSON: {place} has {found} instead of {what}"
         ))
     }
 }
 
 /// The line and the column of a byte, in words.
 pub(crate) fn position(text: &str, at: usize) -> String {
+    let (line, column) = line_and_column(text, at);
+    format!("line {line}, column {column}")
+}
+
+fn line_and_column(text: &str, at: usize) -> (usize, usize) {
     let before = &text[..text.floor_char_boundary(at)];
     let column = before.chars().rev().take_while(|it| *it != '\n').count() + 1;
-    format!("line {}, column {column}", before.matches('\n').count() + 1)
+    (before.matches('\n').count() + 1, column)
+}
+
+/// The message of an error without its line and column. `serde_json` offers the message only together with them.
+#[doc(hidden)]
+pub fn without_position(error: &serde_json::Error) -> String {
+    let message = error.to_string();
+    let suffix = format!(" at line {} column {}", error.line(), error.column());
+    message.strip_suffix(&suffix).unwrap_or(&message).to_owned()
 }
 
 fn is_number(word: &str) -> bool {
@@ -543,5 +569,18 @@ mod tests {
         assert!(compact(&text) == Ok(text));
         let spaced = "{ \"a[\": [1.0, \"\\u00e9{\", {}],\n \"b\": null }";
         assert_eq!(compact(spaced).unwrap(), r#"{"a[":[1.0,"é{",{}],"b":null}"#);
+    }
+
+    #[test]
+    fn positions_can_be_left_out() {
+        let error = serde_json::from_str::<bool>("true x").unwrap_err();
+        assert_eq!(without_position(&error), "trailing characters");
+        for (text, expected) in [
+            ("1 x", "not JSON: column 3 has"),
+            ("1\nx", "not JSON: line 2, column 1 has"),
+        ] {
+            let message = Json::parse_line(text).unwrap_err().to_string();
+            assert!(message.starts_with(expected), "{message}");
+        }
     }
 }

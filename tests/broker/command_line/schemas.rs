@@ -274,6 +274,7 @@ fn decoded_records_go_back_in_as_the_same_bytes() {
         "line 1: the value for o version 1 is not JSON: column 1",
     );
     site.fails("produce a --key-subject k", "", "needs keys");
+    site.fails("schema set o mode=import", "", "or add --force");
 }
 
 #[test]

@@ -6,6 +6,10 @@ use std::io::{self, IsTerminal, Write};
 
 use crate::base::text::{escaped, escaped_json, escaped_lines};
 
+/// The start of the line on stderr with which a command fails. The console finds the error of its benchmark process by it.
+#[doc(hidden)]
+pub const ERROR_PREFIX: &str = "ringlog: ";
+
 /// Prints lines. Names in them must be [`escaped`], because they can have line feeds.
 pub fn print(lines: &str) -> io::Result<()> {
     draw(&escaped_lines(lines))

@@ -70,7 +70,7 @@ impl Worker {
             )),
             // The child may have died while it was idle, or earlier jobs may have fragmented its memory.
             _ if is_reused => return self.run(job),
-            _ if stderr.contains("memory allocation") => Error::TooLarge(format!(
+            _ if is_out_of_memory(stderr) => Error::TooLarge(format!(
                 "processing it takes more than {} MiB of memory",
                 memory_limit() >> 20
             )),
@@ -86,6 +86,12 @@ impl Worker {
         tracing::warn!(target: "ringlog::registry", %status, stderr, "rejected a schema: {error}");
         Ok(reply(Err(error)))
     }
+}
+
+/// After a failed allocation, the standard library prints a message and aborts, as it does after a stack overflow. Stable Rust has
+/// no hook that could choose an exit code instead. The tests in `tests/broker/registry/sandbox.rs` provoke the real message.
+fn is_out_of_memory(stderr: &str) -> bool {
+    stderr.contains("memory allocation")
 }
 
 pub(super) fn unavailable(why: impl Display) -> Fault {

@@ -15,7 +15,7 @@ use super::builtin::{ANY, type_by_url};
 use super::features::has_presence;
 use super::own_forms::has_own_form;
 use super::weigh::{ITEM_BYTES, MESSAGE_BYTES, Weight};
-use crate::json::{Json, Object};
+use crate::json::{Json, Object, without_position};
 use crate::{Result, invalid, short};
 
 /// The parser of JSON has bounded the depth.
@@ -179,14 +179,7 @@ fn flat(kind: &MessageDescriptor, json: &str) -> Result<DynamicMessage> {
     let message =
         DynamicMessage::deserialize(kind.clone(), &mut serde_json::Deserializer::from_str(json));
     // The position is one in a text that the user has not seen.
-    message.map_err(|why| {
-        invalid(
-            why.to_string()
-                .split(" at line ")
-                .next()
-                .unwrap_or_default(),
-        )
-    })
+    message.map_err(|why| invalid(without_position(&why)))
 }
 
 /// The encoder finds an extension by its number, so only the first with each number can be written.

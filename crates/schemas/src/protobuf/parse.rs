@@ -55,11 +55,7 @@ pub(super) fn file(name: &str, source: &str, origin: Origin) -> Result<ParsedFil
     rewriter.scan()?;
     let text = rewriter.rewritten();
     let mut file = protox_parse::parse(name, &text).map_err(|why| match why.span() {
-        // The parser has the wrong message for this error.
-        Some(span)
-            if why.to_string() == "invalid group name"
-                && text[text.floor_char_boundary(span.start)..].starts_with(['"', '\'']) =>
-        {
+        Some(span) if is_invalid_import(&why, &text[text.floor_char_boundary(span.start)..]) => {
             let why = "an import needs a relative path, without . or .. as a part";
             rewriter.error_at(rewriter.original_offset(span.start), why)
         }
@@ -83,6 +79,12 @@ pub(super) fn file(name: &str, source: &str, origin: Origin) -> Result<ParsedFil
         file,
         edition: rewriter.edition,
     })
+}
+
+/// The parser reports an invalid import with the message for an invalid group name, and keeps the kind of its errors private.
+/// `rest` is the source from the position of the error.
+fn is_invalid_import(error: &protox_parse::ParseError, rest: &str) -> bool {
+    error.to_string() == "invalid group name" && rest.starts_with(['"', '\''])
 }
 
 #[derive(Default)]

@@ -118,13 +118,27 @@ fn compile(text: &str) -> Result<Regex, CommandError> {
     // Alone, a text such as `a)|(b` is invalid. Between the anchors it would be valid, and escape them.
     let anchored = Regex::new(text).and_then(|_| Regex::new(&format!("^(?:{text})$")));
     anchored.map_err(|error| {
-        // The lines before the last one draw the position of the error.
-        let lines = error.to_string();
-        let why = lines.lines().last().unwrap_or_default().trim_start_matches("error: ");
+        let why = syntax_problem(&error);
         CommandError::Usage(format!(
             "{text} is not a valid regular expression: {why}. Write .* for any text, as in 'orders-.*'"
         ))
     })
+}
+
+/// `regex` offers a syntax error only as text, in which the lines before the last one draw the position.
+fn syntax_problem(error: &regex::Error) -> String {
+    let message = error.to_string();
+    let last = message.lines().last().unwrap_or_default();
+    last.trim_start_matches("error: ").to_owned()
+}
+
+#[test]
+fn a_syntax_error_has_no_drawing() {
+    let why = compile("[a").unwrap_err().to_string();
+    assert!(
+        why.contains("expression: unclosed character class. "),
+        "{why}"
+    );
 }
 
 #[test]

@@ -19,6 +19,7 @@ use crate::admin::web::Launch;
 use crate::base::lock;
 use crate::io::executor::allowed_cores;
 use crate::io::interrupt::interrupt;
+use crate::io::terminal::ERROR_PREFIX;
 use crate::io::volume::volume_of;
 use crate::limits::{
     BENCH_DISK_CHECK_MS, BENCH_DISK_PERCENT_MAX, BENCH_FREE_BYTES_MIN, BENCH_OUTPUT_BYTES_MAX,
@@ -72,7 +73,7 @@ impl Job {
             return Ok(());
         }
         let said = String::from_utf8_lossy(&ended.stderr);
-        let why = said.lines().find_map(|it| it.strip_prefix("ringlog: "));
+        let why = said.lines().find_map(|it| it.strip_prefix(ERROR_PREFIX));
         Err(why.map_or_else(|| ended.status.to_string(), str::to_owned))
     }
 

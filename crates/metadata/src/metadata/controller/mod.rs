@@ -52,6 +52,8 @@ pub use housekeeping::{
 };
 pub use loggers::check_loggers;
 pub use mutations::Mutations;
+#[doc(hidden)]
+pub use placement::is_cordon_rejection;
 pub use replicas::{check_election_type, elect_leader, reassign_partition};
 pub use start::{first_settings, start};
 #[doc(hidden)]

@@ -166,3 +166,10 @@ pub(super) fn place_anew(
         }),
     }
 }
+
+/// True if an assignment was rejected because it adds a replica on a cordoned broker. Kafka's protocol has one error code for all
+/// invalid assignments, so a client can recognize this cause only by the message.
+#[doc(hidden)]
+pub fn is_cordon_rejection(message: &str) -> bool {
+    message.contains("cordoned")
+}

@@ -20,6 +20,7 @@ use crate::commands::table::{Cell, Table};
 use crate::commands::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
 use crate::metadata::balance::pauses_writes;
+use crate::metadata::controller::is_cordon_rejection;
 use crate::progress::Bar;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::alter_partition_reassignments::{
@@ -467,7 +468,7 @@ pub fn reassign(
                     let what = || format!("moving {}-{}", topic.name, it.partition_index);
                     if let Some(why) = it
                         .error_message
-                        .filter(|it| it.contains("cordoned") && began.elapsed() < CORDON_LAG)
+                        .filter(|it| is_cordon_rejection(it) && began.elapsed() < CORDON_LAG)
                     {
                         return Err(ClientError::not_yet(what(), why.to_owned()));
                     }

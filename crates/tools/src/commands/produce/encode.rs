@@ -146,10 +146,8 @@ impl Encoder {
 
     pub fn encode(&self, text: &str) -> Result<Vec<u8>, String> {
         let Encoder { side, name, .. } = self;
-        let json = Json::parse(text).map_err(|why| {
-            // The parser sees only this line, so its own count of lines would mislead.
-            format!("the {side} for {name} is {why}").replacen("line 1, ", "", 1)
-        })?;
+        let json =
+            Json::parse_line(text).map_err(|why| format!("the {side} for {name} is {why}"))?;
         let encode = |json: &Json| {
             let (message, budget) = (self.message.as_deref(), &mut Budget::for_values(text.len()));
             self.schema

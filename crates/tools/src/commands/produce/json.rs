@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 
 use super::Kept;
 use super::encode::Encoders;
+use crate::schemas::json::without_position;
 
 /// The fields that `ringlog consume --json` prints.
 const FIELDS: [&str; 7] = [
@@ -205,8 +206,7 @@ fn time_ms(raw: &RawValue) -> Result<i64, String> {
 fn not_an_object(error: serde_json::Error) -> String {
     if error.is_syntax() {
         // The parser sees only this line, so its own count of lines would mislead.
-        let told = error.to_string();
-        let why = told.rsplit_once(" at line ").map_or(&*told, |it| it.0);
+        let why = without_position(&error);
         return format!("{why} in column {}: {FORM}", error.column());
     }
     format!(

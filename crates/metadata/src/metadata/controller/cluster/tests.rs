@@ -9,7 +9,7 @@ use crate::base::{PartitionIndex, TopicId};
 use crate::kraft::{ELIGIBLE_LEADERS, feature, new_cluster, supported_features};
 use crate::metadata::controller::{
     AlterConfig, AlterResource, CreateTopic, Mutations, ReplicaAssignment, alter_configs,
-    create_topics,
+    create_topics, is_cordon_rejection,
 };
 use crate::metadata::directories::INCOMPLETE;
 use crate::metadata::partition_record::ids;
@@ -567,5 +567,15 @@ fn an_assignment_may_keep_a_replica_on_a_cordoned_broker_but_add_none() {
     }
     let refused = Err(ErrorCode::InvalidReplicaAssignment);
     assert_eq!(cluster.reassign(Some(&[1, 2, 4])), refused);
+    for (replicas, is_cordon) in [([1, 2, 4], true), ([1, 2, 9], false)] {
+        let asked = Reassignment {
+            topic: "t",
+            partition: 0,
+            replicas: Some(&replicas),
+            may_change_factor: true,
+        };
+        let message = cluster.decider().reassign(asked).unwrap_err().message;
+        assert_eq!(is_cordon_rejection(&message.unwrap()), is_cordon);
+    }
     assert_eq!(cluster.reassign(Some(&[1, 3])), Ok(()));
 }
