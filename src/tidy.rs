@@ -1,9 +1,10 @@
 //! The house rules that Cargo cannot enforce, checked by scanning the tree: what pure code may not use, the reasons for
-//! `unsafe`, the length of files, and unfinished code. CONTRIBUTING.md lists the rules.
+//! `unsafe`, the types of errors, the length of files, and unfinished code. CONTRIBUTING.md lists the rules.
 
 mod access;
 mod circles;
 mod documents;
+mod errors;
 mod scripts;
 mod source;
 mod tooling;
@@ -84,6 +85,11 @@ fn loggers_keep_their_names() {
 }
 
 #[test]
+fn errors_are_types() {
+    check(typed_errors);
+}
+
+#[test]
 fn files_are_short() {
     check(length);
 }
@@ -157,6 +163,12 @@ fn logger(file: &Source) -> Vec<Fault> {
     calls.map(|line| (line, advice.to_owned())).collect()
 }
 
+fn typed_errors(file: &Source) -> Vec<Fault> {
+    let advice = "give this error a type, or move a released signature to a compat module";
+    let lines = errors::text_errors(file).into_iter();
+    lines.map(|line| (line, advice.to_owned())).collect()
+}
+
 fn left_behind(file: &Source) -> Vec<Fault> {
     let mut faults = Vec::new();
     for (at, line) in file.code.lines().enumerate() {
@@ -205,7 +217,30 @@ fn check(rule: Rule) {
 #[test]
 fn rules_find_what_they_forbid() {
     let clock = "\nfn f() { std::time::Instant::now(); }";
-    let cases: [(Rule, &str, &str, &[usize]); 13] = [
+    let untyped = "fn f() -> Result<(), String> {}";
+    let forms = "type Result<T, E = String> = std::result::Result<T, E>;
+        type B = Result<fn(u8, u8) -> Map<u8, [u8; 2]>, &'static str>;
+        fn f() -> Result<
+            Result<(u8, u8), std::string::String>,
+            String,
+        > { Result::<_, String>::Ok(1) }";
+    let typed = "fn f(a: Result<String>, b: Result<(u8, String), E<u8, String>>, c: String) {}";
+    let exempt = "pub mod compat { fn f() -> Result<(), String> {} }
+        #[cfg(all(test, not(unix)))] mod tests { fn f() -> Result<(), String> {} }
+        #[test] fn f() -> Result<[u8; 2], String> {}
+        #[cfg(any(test, fuzzing))] mod fuzz;
+        #[cfg(not(test))] fn f() -> Result<(), String> {}";
+    let cases: [(Rule, &str, &str, &[usize]); 23] = [
+        (typed_errors, "crates/io/src/a.rs", untyped, &[1]),
+        (typed_errors, "src/a.rs", forms, &[1, 2, 3, 4, 6]),
+        (typed_errors, "src/a.rs", typed, &[]),
+        (typed_errors, "src/a.rs", exempt, &[5]),
+        (typed_errors, "src/a/compat.rs", untyped, &[]),
+        (typed_errors, "src/compat/a.rs", untyped, &[]),
+        (typed_errors, "src/a/tests.rs", untyped, &[]),
+        (typed_errors, "src/a/fuzz.rs", untyped, &[]),
+        (typed_errors, "src/sim/a.rs", untyped, &[]),
+        (typed_errors, "benches/a.rs", untyped, &[]),
         (
             logger,
             "crates/io/src/a.rs",

@@ -47,10 +47,14 @@ pub(crate) struct Options {
     directory: PathBuf,
 }
 
-fn topic(text: &str) -> Result<(String, usize), String> {
+#[derive(Debug, thiserror::Error)]
+#[error("give NAME=PARTITIONS")]
+struct InvalidTopic;
+
+fn topic(text: &str) -> Result<(String, usize), InvalidTopic> {
     let parse = |(name, count): (&str, &str)| Some((name.to_owned(), count.parse().ok()?));
     let parsed = text.split_once('=').and_then(parse);
-    parsed.ok_or_else(|| "give NAME=PARTITIONS".to_owned())
+    parsed.ok_or(InvalidTopic)
 }
 
 /// Serves until the process is killed.

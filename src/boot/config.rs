@@ -43,6 +43,12 @@ pub enum ConfigError {
     Wrong(Vec<String>),
 }
 
+impl ConfigError {
+    pub(super) fn single(why: impl std::error::Error) -> ConfigError {
+        ConfigError::Wrong(vec![why.to_string()])
+    }
+}
+
 /// Reads the settings. Also returns warnings for the log, with their places in the file.
 pub(crate) fn load(flags: &Flags) -> Result<(BrokerConfig, Vec<String>), ConfigError> {
     let text =
@@ -65,9 +71,8 @@ fn resolve(
     flags: &Flags,
 ) -> Result<(BrokerConfig, Vec<String>), ConfigError> {
     check_addresses(flags)?;
-    let wrong = |why| ConfigError::Wrong(vec![why]);
-    let written = settings::written(file, text).map_err(wrong)?;
-    settings::check_kind(file, &written).map_err(wrong)?;
+    let written = settings::parse_properties(file, text).map_err(ConfigError::single)?;
+    settings::check_broker_file(file, &written).map_err(ConfigError::single)?;
     let mut given = with_environment(written, flags);
     if flags.data_dir.is_some() {
         // The flag replaces them, so their references need no values.
@@ -79,7 +84,7 @@ fn resolve(
     if !missed.is_empty() {
         return Err(ConfigError::Wrong(missed));
     }
-    let moved = directories::find(&mut given).map_err(wrong)?;
+    let moved = directories::find(&mut given).map_err(ConfigError::single)?;
     if let Some(shards) = flags.shards {
         memory::fit(&mut given, shards);
     }
@@ -288,7 +293,7 @@ mod tests {
                 environment: Environment::of(vec![(variable.into(), String::new())]),
                 ..Flags::default()
             };
-            let written = settings::written(Path::new("s"), text).unwrap();
+            let written = settings::parse_properties(Path::new("s"), text).unwrap();
             let given = with_environment(written, &flags);
             given.last().unwrap().value.clone()
         };

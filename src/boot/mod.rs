@@ -1,6 +1,6 @@
 //! Starts the broker from the command line, and reports the error if it cannot start.
 //!
-//! Steps that can fail without leaving a trace come first: [`config`], [`topology`], [`checks`] and the listening
+//! Steps that can fail without leaving a trace come first: [`config`], [`topology`](crate::io::topology), [`checks`] and the listening
 //! sockets. Then come the data directories ([`data_dirs`]), their journals ([`replay`]), the metadata log, recovery ([`recover`]) and the shards'
 //! threads.
 
@@ -10,6 +10,7 @@ pub(crate) mod data_dir;
 pub(crate) mod data_dirs;
 pub(crate) mod directory_lock;
 pub(crate) mod environment;
+mod error;
 pub(crate) mod images;
 pub(crate) mod join;
 pub(crate) mod next_step;
@@ -30,7 +31,6 @@ mod threads;
 pub(crate) mod users;
 
 use std::collections::BTreeSet;
-use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -39,7 +39,6 @@ use ringlog_http::gate;
 use ringlog_http::provider;
 use ringlog_security::audit;
 use ringlog_security::kerberos;
-use thiserror::Error;
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::sync::watch;
 
@@ -47,17 +46,15 @@ use crate::admin::web::{ConsoleRoutes, Launch};
 use crate::base::TopicPartition;
 use crate::base::{Now, ShardId};
 use crate::control::controller::Controller;
-use crate::control::member::MemberError;
-use crate::control::metadata_log::{MetadataLog, MetadataLogError};
-use crate::control::run::{ControlError, ControlStart, Ending, MetadataLeader};
-use crate::control::voter::VoterError;
+use crate::control::metadata_log::MetadataLog;
+use crate::control::run::{ControlStart, Ending, MetadataLeader};
 use crate::io::worker::block_on;
-use crate::io::{checks, clock, memory, supervisor, topology};
+use crate::io::{checks, clock, memory, supervisor};
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::controller::start;
-use crate::metadata::{ApplyError, Broker, ClusterImage, Places, relocate};
+use crate::metadata::{Broker, ClusterImage, Places, relocate};
 use crate::net::listeners as certificates;
 use crate::node::ids::fresh_id;
 use crate::node::log_dirs::LogDirs;
@@ -66,15 +63,13 @@ use crate::quota::{Buckets, ConnectionCounts};
 use crate::shard::active_set::ActiveSet;
 use crate::shard::start::{Descriptors, RecoveredPartition, ShardStart};
 use crate::telemetry::Telemetry;
-use address::{AddressError, Addresses};
-use checks::HostError;
-use data_dir::DataDirError;
+use address::Addresses;
 use data_dirs::{DataDirs, DataPaths};
-use recover::places::{self, PlaceError};
+pub use error::BootError;
+use recover::places;
 use recover::{METADATA_DIRECTORY, Recovery};
 use sockets::{listen_options, of_each_shard, ready_line};
 use standby::Standby;
-use topology::TopologyError;
 
 /// The settings of a start.
 #[derive(Debug)]
@@ -87,77 +82,6 @@ pub struct BootConfig {
     pub cores: Vec<usize>,
     /// The address of the admin server.
     pub admin: String,
-}
-
-/// The reasons why the broker does not start, or has stopped. Each is one line.
-#[derive(Debug, Error)]
-pub enum BootError {
-    #[error(transparent)]
-    Config(#[from] config::ConfigError),
-    #[error(transparent)]
-    Topology(#[from] TopologyError),
-    #[error(transparent)]
-    Host(#[from] HostError),
-    /// A listener cannot use TLS.
-    #[error("{0}")]
-    Certificates(String),
-    /// The broker cannot use Kerberos.
-    #[error("{0}")]
-    Kerberos(String),
-    /// The identity provider does not deliver keys or a token.
-    #[error("{0}")]
-    Provider(String),
-    /// The audit log cannot be written as the settings ask.
-    #[error("{0}")]
-    Audit(String),
-    /// The registry or the proxy cannot start.
-    #[doc(hidden)]
-    #[error("{0}")]
-    Service(String),
-    #[doc(hidden)]
-    #[error(
-        "cannot listen on {address} for the {name}: {why}: choose another address in ringlog.{name}.listeners"
-    )]
-    BindService {
-        name: &'static str,
-        address: String,
-        why: std::io::Error,
-    },
-    /// The cluster has stored settings that ask for other protection.
-    #[error("{0}")]
-    Protection(String),
-    #[error(transparent)]
-    Address(#[from] AddressError),
-    /// A data directory cannot be used.
-    #[error(transparent)]
-    DataDir(#[from] DataDirError),
-    /// A journal cannot be replayed.
-    #[doc(hidden)]
-    #[error(transparent)]
-    Replay(#[from] replay::ReplayError),
-    /// A partition has no clear data directory.
-    #[error(transparent)]
-    Place(#[from] PlaceError),
-    #[error(transparent)]
-    MetadataLog(#[from] MetadataLogError),
-    /// The broker cannot join its cluster.
-    #[error(transparent)]
-    Member(#[from] MemberError),
-    /// The node cannot take its part in the quorum of controllers.
-    #[doc(hidden)]
-    #[error(transparent)]
-    Voter(#[from] VoterError),
-    /// The contents of the metadata log do not fit this release.
-    #[error(transparent)]
-    Apply(#[from] ApplyError),
-    #[error("cannot recover the partitions: {0}")]
-    Recovery(io::Error),
-    /// An error of the threads or the mesh.
-    #[error("cannot start the shards: {0}")]
-    Shards(io::Error),
-    /// The broker has stopped with an error.
-    #[error(transparent)]
-    Control(#[from] ControlError),
 }
 
 /// Runs the broker until it shuts down. The current thread becomes the control thread.
@@ -220,7 +144,7 @@ pub(crate) fn run_placed(
         quorum::warn_if_open(&config.broker, listener.name(), listener.address);
     }
     peer_check::log_obstacles(&config.broker, quorum::first_users(&config.broker, duties));
-    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
+    let audit = audit::open_log(&config.broker).map_err(|why| BootError::Audit(why.to_string()))?;
     let mut voter = quorum::listen(
         &mut config.broker,
         &addresses,
@@ -348,9 +272,10 @@ pub(crate) fn run_placed(
 
 /// Loads what the listeners and the connections to other nodes need.
 fn protect(config: &BrokerConfig) -> Result<certificates::Certificates, BootError> {
-    let certificates = certificates::load(config).map_err(BootError::Certificates)?;
-    kerberos::check(config).map_err(BootError::Kerberos)?;
-    provider::start(config).map_err(BootError::Provider)?;
+    let certificates = certificates::load_certificates(config)
+        .map_err(|why| BootError::Certificates(why.to_string()))?;
+    kerberos::check_keytabs(config).map_err(|why| BootError::Kerberos(why.to_string()))?;
+    provider::fetch_all(config).map_err(|why| BootError::Provider(why.to_string()))?;
     Ok(certificates)
 }
 
@@ -538,8 +463,8 @@ fn open_metadata(
 
 /// Checks the settings that were changed at run time.
 fn check_settings(image: &ClusterImage) -> Result<(), BootError> {
-    let checked = image.settings().check_stored_protection();
-    checked.map_err(BootError::Protection)
+    let checked = image.settings().check_stored_settings();
+    checked.map_err(|why| BootError::Protection(why.to_string()))
 }
 
 /// Says which partitions have no files any more. Returns true if some of them begin empty.

@@ -2,18 +2,21 @@
 //! and Ringlog, and for an upgrade.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ringlog_http::client::{self, Limits};
-use ringlog_http::provider;
-use ringlog_security::kerberos;
+use ringlog_http::provider::{self, ProviderError};
+use ringlog_security::kerberos::{self, KeytabError};
+use thiserror::Error;
 
-use super::data_dir::read_meta;
+use super::data_dir::{DataDirError, read_meta};
 use super::data_dirs::DataPaths;
 use super::recover::METADATA_DIRECTORY;
 use super::{BootConfig, join};
 use crate::base::NodeId;
+use crate::control::member::MemberError;
 use crate::control::member::link::votes;
 use crate::control::voter::{has_vote, logged_voters};
 use crate::io::worker::block_on;
@@ -31,6 +34,23 @@ pub(crate) struct Wait {
     pub is_futile: bool,
 }
 
+/// The reasons why this node does not count as running, or as a voter.
+#[derive(Debug, Error)]
+enum ReadinessError {
+    #[error("no node is ready at the admin address {admin}")]
+    NotReady { admin: String },
+    #[error(transparent)]
+    Keytab(#[from] KeytabError),
+    #[error(transparent)]
+    Provider(#[from] ProviderError),
+    #[error(transparent)]
+    DataDir(#[from] DataDirError),
+    #[error("its controller is no voter")]
+    NotVoter,
+    #[error("cannot read {} at the moment", log.display())]
+    UnreadableLog { log: PathBuf },
+}
+
 /// The reasons to wait. Without any, the cluster has all its controllers and replicas.
 pub(super) fn reasons_to_wait(config: &BrokerConfig) -> Vec<String> {
     ask_cluster(config).reasons
@@ -42,7 +62,7 @@ pub(crate) fn before_stop(config: &BootConfig) -> Wait {
         Ok(()) if config.broker.is_alone() => Wait::default(),
         Ok(()) => ask_cluster(&config.broker),
         Err(why) => Wait {
-            reasons: vec![why],
+            reasons: vec![why.to_string()],
             is_futile: true,
         },
     }
@@ -51,19 +71,19 @@ pub(crate) fn before_stop(config: &BootConfig) -> Wait {
 /// What a node still lacks after its start. Whatever other nodes lack does not count, as long as the quorum has a leader.
 pub(crate) fn arrears(config: &BootConfig) -> Vec<String> {
     if let Err(why) = check_running(config) {
-        return vec![why];
+        return vec![why.to_string()];
     }
     let config = &config.broker;
     if config.is_alone() {
         return Vec::new();
     }
-    let mut arrears = Vec::from_iter(check_vote(config).err());
+    let mut arrears = Vec::from_iter(check_vote(config).err().map(|why| why.to_string()));
     let is_behind = |leader: NodeId, replicas: &[NodeId], isr: &[NodeId]| {
         is_behind(config.node_id, leader, replicas, isr)
     };
     arrears.extend(match read_cluster(config) {
         Ok(image) => count_partitions(&image, "its replicas are not in sync", is_behind),
-        Err(why) => Some(why),
+        Err(why) => Some(why.to_string()),
     });
     arrears
 }
@@ -74,13 +94,13 @@ fn is_behind(node: NodeId, leader: NodeId, replicas: &[NodeId], isr: &[NodeId]) 
 }
 
 /// Also prepares the logins at the controllers.
-fn check_running(config: &BootConfig) -> Result<(), String> {
+fn check_running(config: &BootConfig) -> Result<(), ReadinessError> {
     if !is_healthy(&config.admin, "ready") {
-        let admin = &config.admin;
-        return Err(format!("no node is ready at the admin address {admin}"));
+        let admin = config.admin.clone();
+        return Err(ReadinessError::NotReady { admin });
     }
-    kerberos::check(&config.broker).map_err(|why| why.to_string())?;
-    provider::await_token(&config.broker.peers().controllers)
+    kerberos::check_keytabs(&config.broker)?;
+    Ok(provider::await_token(&config.broker.peers().controllers)?)
 }
 
 /// True if the broker at this admin address says that it is `live`, or `ready`.
@@ -96,19 +116,19 @@ pub(super) fn is_healthy(admin: &str, state: &str) -> bool {
     response.is_ok_and(|it| *it.body() == format!("{state}\n"))
 }
 
-fn check_vote(config: &BrokerConfig) -> Result<(), String> {
+fn check_vote(config: &BrokerConfig) -> Result<(), ReadinessError> {
     // A controller that must not join by itself could wait for ever.
     if config.voter().is_none() || config.joins_quorum() == Some(false) {
         return Ok(());
     }
     let paths = DataPaths::of(config);
-    let meta = read_meta(paths.metadata()).map_err(|why| why.to_string())?;
+    let meta = read_meta(paths.metadata())?;
     let log = paths.metadata().join(METADATA_DIRECTORY);
     match has_vote(&log, config.node_id, meta.and_then(|it| it.directory_id)) {
         Ok(true) => Ok(()),
-        Ok(false) => Err("its controller is no voter".to_owned()),
+        Ok(false) => Err(ReadinessError::NotVoter),
         // The node may be replacing the files just now, so the remedies for a start do not apply.
-        Err(_) => Err(format!("cannot read {} at the moment", log.display())),
+        Err(_) => Err(ReadinessError::UnreadableLog { log }),
     }
 }
 
@@ -137,18 +157,16 @@ fn ask_cluster(config: &BrokerConfig) -> Wait {
     if !is_futile {
         reasons.extend(match read_cluster(config) {
             Ok(image) => count_partitions(&image, "not all replicas are in sync", lacks_replica),
-            Err(why) => Some(why),
+            Err(why) => Some(why.to_string()),
         });
     }
     Wait { reasons, is_futile }
 }
 
-fn read_cluster(config: &BrokerConfig) -> Result<ClusterImage, String> {
-    let image = join::known_cluster(config).and_then(|cluster| {
-        let empty = ClusterImage::empty(Arc::new(config.clone())).of_controller(&cluster);
-        join::read_once(config, &cluster, empty)
-    });
-    image.map_err(|why| why.to_string())
+fn read_cluster(config: &BrokerConfig) -> Result<ClusterImage, MemberError> {
+    let cluster = join::known_cluster(config)?;
+    let empty = ClusterImage::empty(Arc::new(config.clone())).of_controller(&cluster);
+    join::read_once(config, &cluster, empty)
 }
 
 /// The quorum of this node, if it has one. Voters may have come and gone since the settings were written.

@@ -68,18 +68,23 @@ pub(crate) fn preview(config: &BootConfig) -> Preview {
     }
     let mut refusals: Vec<BootError> = Vec::new();
     refusals.extend(
-        certificates::load(&config.broker)
+        certificates::load_certificates(&config.broker)
             .err()
-            .map(BootError::Certificates),
+            .map(|why| BootError::Certificates(why.to_string())),
     );
     refusals.extend(
-        kerberos::check(&config.broker)
+        kerberos::check_keytabs(&config.broker)
             .err()
-            .map(BootError::Kerberos),
+            .map(|why| BootError::Kerberos(why.to_string())),
     );
-    let fetched = provider::start(&config.broker);
-    refusals.extend(fetched.err().map(BootError::Provider));
-    refusals.extend(config.broker.audit().err().map(BootError::Audit));
+    let fetched = provider::fetch_all(&config.broker);
+    refusals.extend(
+        fetched
+            .err()
+            .map(|why| BootError::Provider(why.to_string())),
+    );
+    let audit = config.broker.audit_settings().err();
+    refusals.extend(audit.map(|why| BootError::Audit(why.to_string())));
     refusals.extend(listen(config).err());
     found
         .obstacles

@@ -133,7 +133,7 @@ pub(super) fn run_alone(
 ) -> Result<(), BootError> {
     let addresses = Addresses::resolve(&config.broker, &config.admin)?;
     peer_check::log_obstacles(&config.broker, first_users(&config.broker, duties));
-    let audit = audit::start(&config.broker).map_err(BootError::Audit)?;
+    let audit = audit::open_log(&config.broker).map_err(|why| BootError::Audit(why.to_string()))?;
     let (mut voter, told) = listen(
         &mut config.broker,
         &addresses,

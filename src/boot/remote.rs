@@ -47,7 +47,7 @@ pub(super) fn check(config: &BrokerConfig) -> Result<(), BootError> {
         return Ok(());
     };
     check_default(config, settings)?;
-    store::probe(settings).map_err(BootError::Service)
+    store::probe_store(settings).map_err(|why| BootError::Service(why.to_string()))
 }
 
 /// Beside the volume of a container, the only copies of old records would go with the container.

@@ -54,7 +54,8 @@ impl Bound {
     pub(super) fn of(config: &BrokerConfig, addresses: &Addresses) -> Result<Bound, BootError> {
         let mut bound = Vec::new();
         for name in NAMES {
-            let Some(port) = config.service_port(name).map_err(BootError::Service)? else {
+            let port = config.service_port(name);
+            let Some(port) = port.map_err(|why| BootError::Service(why.to_string()))? else {
                 continue;
             };
             let bind = |it: &Listener| {
@@ -116,7 +117,7 @@ impl Bound {
                     .map(|(socket, _, has_tls)| (socket, has_tls))
                     .collect(),
                 gate: Gate::of_service(name, &listener, image.clone(), audit.clone())
-                    .map_err(BootError::Certificates)?,
+                    .map_err(|why| BootError::Certificates(why.to_string()))?,
                 connections_max: descriptors / 2,
             };
             if name == "registry" {

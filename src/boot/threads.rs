@@ -32,7 +32,7 @@ pub(super) fn seats(
 ) -> Result<Vec<Seat>, HostError> {
     if let Some(why) = choose_backend(config)?.refusal {
         tracing::info!(
-            target: "ringlog::boot", why,
+            target: "ringlog::boot", why = why.to_string(),
             "using epoll, because io_uring is not available: that is as durable, and needs more CPU time"
         );
     }

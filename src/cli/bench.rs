@@ -26,7 +26,8 @@ const INTERRUPTED: u8 = 130;
 pub(super) fn bench(mut args: BenchArgs) -> Result<ExitCode, CliError> {
     let common = args.mode.common_mut();
     if let Some(file) = &common.command_config {
-        common.security = login::read(file).map_err(BenchError::Options)?.into();
+        let security = login::load(file).map_err(|why| BenchError::Options(why.to_string()))?;
+        common.security = security.into();
     }
     let mut output = Output::new(args.mode.common().output.clone())?;
     let outcome = match bench::run(&args.mode, &mut |progress| output.hear(&progress)) {

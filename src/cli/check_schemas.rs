@@ -5,20 +5,23 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use ringlog_http::fault::Fault;
 use ringlog_registry::inspection::{Inspection, ProblemKind, SubjectProblem, inspect};
 use ringlog_registry::limits::{INFLATED_BYTES_MAX, INSPECTION_MAX};
 use ringlog_registry::state::{Ignored, State};
 use serde_json::{Value, json};
+use thiserror::Error;
 
-use super::log::{base_of, entries, read};
+use super::log::{LogFileError, base_of, entries, read};
 use crate::base::text::escaped;
 use crate::base::{Offset, PartitionIndex};
 use crate::log::files::{
     JOURNAL_FOLDER, PARTITION_METADATA, parse_partition_metadata, partition_directory,
 };
 use crate::log::journal::{self, NameHash};
+use crate::log::recovery::CutReason;
 use crate::metadata::config::BrokerConfig;
-use crate::protocol::records::{BatchView, Batches};
+use crate::protocol::records::{BatchFault, BatchView, Batches, RecordFault};
 
 /// Registries use only the first partition.
 const PARTITION: PartitionIndex = PartitionIndex(0);
@@ -28,8 +31,32 @@ const IGNORED_RECORDS_LISTED: usize = 20;
 
 pub(super) struct SchemasReport {
     topic: String,
-    /// The error says why the topic was not checked.
-    result: Result<Findings, String>,
+    result: Result<Findings, SchemasCheckError>,
+}
+
+/// The reasons why the topic was not checked.
+#[derive(Debug, Error)]
+enum SchemasCheckError {
+    #[error(
+        "this node has no replica of it. If the topic exists, run this command on a broker that has one"
+    )]
+    NoReplica,
+    #[error("cannot read the journal in {}: {why}", data_dir.display())]
+    UnreadableJournal { data_dir: PathBuf, why: io::Error },
+    #[error("the journal is damaged: {0}")]
+    DamagedJournal(BatchFault),
+    #[error(transparent)]
+    UnreadableSegment(#[from] LogFileError),
+    #[error("{} is damaged at byte {position}: {why}", path.display())]
+    DamagedSegment {
+        path: PathBuf,
+        position: u64,
+        why: CutReason,
+    },
+    #[error("the batch at offset {offset} cannot be read: {why}")]
+    DamagedBatch { offset: Offset, why: RecordFault },
+    #[error("{}", fault.message)]
+    Inspection { fault: Fault },
 }
 
 struct Findings {
@@ -52,9 +79,7 @@ impl SchemasReport {
         let is_enabled = config.service_port("registry").is_ok_and(|it| it.is_some());
         let result = match replicas.find_map(Result::transpose) {
             Some(replay) => replay.and_then(|it| it.findings(time_max)),
-            None if is_enabled && !config.is_alone() => Err(
-                "this node has no replica of it. If the topic exists, run this command on a broker that has one".to_owned(),
-            ),
+            None if is_enabled && !config.is_alone() => Err(SchemasCheckError::NoReplica),
             None => return None,
         };
         Some(SchemasReport { topic, result })
@@ -67,7 +92,7 @@ impl SchemasReport {
             Err(why) => {
                 return format!(
                     "schemas: the topic {topic} was not checked: {}\n",
-                    escaped(why)
+                    escaped(&why.to_string())
                 );
             }
         };
@@ -107,7 +132,7 @@ impl SchemasReport {
         let found = self.result.as_ref().ok();
         json!({
             "topic": self.topic,
-            "error": self.result.as_ref().err(),
+            "error": self.result.as_ref().err().map(ToString::to_string),
             "subjects": found.map(|it| it.inspection.subjects),
             "unchecked_subjects": found.map(|it| it.inspection.unchecked_subjects),
             "problems": found.map(|it| Value::from_iter(it.inspection.problems.iter().map(problem))),
@@ -148,11 +173,15 @@ struct Replay {
 
 impl Replay {
     /// `None` if the data directory has no replica.
-    fn of(data_dir: &Path, topic: &str) -> Result<Option<Replay>, String> {
+    fn of(data_dir: &Path, topic: &str) -> Result<Option<Replay>, SchemasCheckError> {
         let directory = data_dir.join(partition_directory(topic, PARTITION));
         // A running broker moves records from the journal to the segments, so this order misses none.
-        let journaled = journaled_batches(data_dir, &directory, topic)
-            .map_err(|why| format!("cannot read the journal in {}: {why}", data_dir.display()))?;
+        let journaled = journaled_batches(data_dir, &directory, topic).map_err(|why| {
+            SchemasCheckError::UnreadableJournal {
+                data_dir: data_dir.to_owned(),
+                why,
+            }
+        })?;
         if !directory.is_dir() && journaled.is_empty() {
             return Ok(None);
         }
@@ -161,15 +190,15 @@ impl Replay {
             replay.read_segments(&directory)?;
         }
         for batch in journaled.iter().flat_map(|it| Batches::new(it)) {
-            replay.apply(&batch.map_err(|why| format!("the journal is damaged: {why}"))?)?;
+            replay.apply(&batch.map_err(SchemasCheckError::DamagedJournal)?)?;
         }
         Ok(Some(replay))
     }
 
-    fn read_segments(&mut self, directory: &Path) -> Result<(), String> {
+    fn read_segments(&mut self, directory: &Path) -> Result<(), SchemasCheckError> {
         let is_segment =
             |it: &PathBuf| it.extension().is_some_and(|it| it == "log") && base_of(it).is_some();
-        let mut segments = entries(directory).map_err(|why| why.to_string())?;
+        let mut segments = entries(directory)?;
         segments.retain(is_segment);
         for path in &segments {
             let mut applied = Ok(());
@@ -180,36 +209,33 @@ impl Replay {
             });
             applied?;
             // A running broker may be in the middle of a write to the last segment.
-            let cut = recovered.map_err(|why| why.to_string())?.cut;
+            let cut = recovered?.cut;
             if let Some(cut) = cut.filter(|it| it.valid_after || Some(path) != segments.last()) {
-                let (path, position) = (path.display(), cut.position);
-                return Err(format!(
-                    "{path} is damaged at byte {position}: {}",
-                    cut.reason
-                ));
+                return Err(SchemasCheckError::DamagedSegment {
+                    path: path.clone(),
+                    position: cut.position,
+                    why: cut.reason,
+                });
             }
         }
         Ok(())
     }
 
-    fn apply(&mut self, batch: &BatchView<'_>) -> Result<(), String> {
+    fn apply(&mut self, batch: &BatchView<'_>) -> Result<(), SchemasCheckError> {
         let header = batch.header();
         if header.attributes.is_control() || Some(header.next_offset()) <= self.next_offset {
             return Ok(());
         }
         self.next_offset = Some(header.next_offset());
-        let damaged = |why: &dyn ToString| {
-            format!(
-                "the batch at offset {} cannot be read: {}",
-                header.base_offset,
-                why.to_string()
-            )
+        let damaged = |why: RecordFault| SchemasCheckError::DamagedBatch {
+            offset: header.base_offset,
+            why,
         };
         let inflated = batch
             .inflate(INFLATED_BYTES_MAX)
-            .map_err(|why| damaged(&why))?;
+            .map_err(|why| damaged(why.into()))?;
         for record in batch.records(&inflated) {
-            let record = record.map_err(|why| damaged(&why))?;
+            let record = record.map_err(damaged)?;
             let (offset, timestamp) = (batch.offset_of(&record).0, batch.timestamp_of(&record).0);
             match self.state.apply(&record, offset, timestamp) {
                 // The registry that wrote such a record ignores it too.
@@ -227,9 +253,10 @@ impl Replay {
         Ok(())
     }
 
-    fn findings(self, time_max: Duration) -> Result<Findings, String> {
+    fn findings(self, time_max: Duration) -> Result<Findings, SchemasCheckError> {
         Ok(Findings {
-            inspection: inspect(&self.state, time_max).map_err(|it| it.message)?,
+            inspection: inspect(&self.state, time_max)
+                .map_err(|fault| SchemasCheckError::Inspection { fault })?,
             ignored_count: self.ignored_count,
             ignored: self.ignored,
         })

@@ -26,7 +26,7 @@ use crate::limits::STORED_INFLATED_BYTES_MAX;
 use crate::log::files::{FileKind, FileName, cut_offset, parse_partition_directory};
 use crate::log::recovery::{Recovered, recover};
 use crate::log::{ActiveSegment, LogConfig};
-use crate::protocol::records::{BatchView, Record};
+use crate::protocol::records::{BatchView, Record, RecordFault};
 use crate::tools::progress::Bar;
 
 #[derive(Clone, Debug, Subcommand)]
@@ -419,19 +419,17 @@ fn object(position: u32, batch: &BatchView<'_>, records_of: Option<&str>) -> Val
         }));
     });
     object["records"] = records.into();
-    object["error"] = read.err().into();
+    object["error"] = read.err().map(|why| why.to_string()).into();
     object
 }
 
 fn each_record(
     batch: &BatchView<'_>,
     mut on_record: impl FnMut(&Record<'_>),
-) -> Result<(), String> {
-    let inflated = batch
-        .inflate(STORED_INFLATED_BYTES_MAX)
-        .map_err(|why| why.to_string())?;
+) -> Result<(), RecordFault> {
+    let inflated = batch.inflate(STORED_INFLATED_BYTES_MAX)?;
     for record in batch.records(&inflated) {
-        on_record(&record.map_err(|why| why.to_string())?);
+        on_record(&record?);
     }
     Ok(())
 }

@@ -97,8 +97,9 @@ pub(super) fn run(command: &QuorumCommand) -> Result<ExitCode, CliError> {
     if config.voter().is_none() {
         return Err(RecoverError::NoController.into());
     }
-    kerberos::check(&config).map_err(BootError::Kerberos)?;
-    provider::await_token(&config.peers().controllers).map_err(BootError::Provider)?;
+    kerberos::check_keytabs(&config).map_err(|why| BootError::Kerberos(why.to_string()))?;
+    provider::await_token(&config.peers().controllers)
+        .map_err(|why| BootError::Provider(why.to_string()))?;
     let paths = DataPaths::of(&config);
     let folder = paths.metadata().join(METADATA_DIRECTORY);
     let meta = read_meta(paths.metadata()).map_err(BootError::from)?;

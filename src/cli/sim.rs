@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use clap::Args;
+use thiserror::Error;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
@@ -95,15 +96,21 @@ impl SimArgs {
     }
 }
 
-fn parse_defect(name: &str) -> Result<Defect, String> {
+#[derive(Debug, Error)]
+#[error("one of {known:?}")]
+struct UnknownDefect {
+    known: Vec<Defect>,
+}
+
+fn parse_defect(name: &str) -> Result<Defect, UnknownDefect> {
     let known = Defect::ALL
         .iter()
         .copied()
         .filter(|it| !Defect::OF_QUORUMS.contains(it));
     let mut named = known.clone().filter(|defect| format!("{defect:?}") == name);
-    named
-        .next()
-        .ok_or_else(|| format!("one of {:?}", Vec::from_iter(known)))
+    named.next().ok_or_else(|| UnknownDefect {
+        known: known.collect(),
+    })
 }
 
 /// Log lines have the simulated time in seconds, and the host.

@@ -94,8 +94,8 @@ pub enum UserError {
     NoPassword(PathBuf),
     #[error("the name of a user must not be empty, or have a *")]
     NoName,
-    #[error("{0}")]
-    Pattern(String),
+    #[error(transparent)]
+    Pattern(commands::acl::AclError),
     #[error(
         "the controllers of the cluster keep its users: give --server instead, while it runs. For a new cluster, see `ringlog user hash`"
     )]

@@ -208,7 +208,7 @@ fn is_word(token: &str) -> bool {
 }
 
 /// Splits code into words, `::` and single characters, each with its line.
-fn tokens(code: &str) -> Vec<(usize, &str)> {
+pub(super) fn tokens(code: &str) -> Vec<(usize, &str)> {
     let mut tokens = Vec::new();
     for (number, mut rest) in code.lines().enumerate() {
         while let Some(first) = rest.chars().next() {

@@ -43,8 +43,8 @@ pub const RULES: &[Parser] = &[
 /// A later rule does not change the user that an earlier one finds.
 fn fuzz_subject_rules(bytes: &[u8]) -> Option<()> {
     let [text, subject] = lines(bytes)?;
-    let user = certificates::Rules::parse(text).ok()?.user(subject);
-    if let Ok(longer) = certificates::Rules::parse(&format!("{text},DEFAULT")) {
+    let user = text.parse::<certificates::Rules>().ok()?.user(subject);
+    if let Ok(longer) = format!("{text},DEFAULT").parse::<certificates::Rules>() {
         let expected = user.unwrap_or_else(|| subject.to_owned());
         assert_eq!(longer.user(subject), Some(expected));
     }
@@ -54,8 +54,8 @@ fn fuzz_subject_rules(bytes: &[u8]) -> Option<()> {
 /// No user looks like a principal.
 fn fuzz_kerberos_rules(bytes: &[u8]) -> Option<()> {
     let [text, principal] = lines(bytes)?;
-    let rules = kerberos::Rules::parse(text.split(',').map(str::to_owned).collect());
-    let user = rules.ok()?.user(principal, "HOME").ok()?;
+    let rules = kerberos::Rules::compile(text.split(',').map(str::to_owned).collect());
+    let user = rules.ok()?.user_of(principal, "HOME").ok()?;
     assert!(!user.contains(['/', '@']), "{user}");
     Some(())
 }
@@ -63,7 +63,7 @@ fn fuzz_kerberos_rules(bytes: &[u8]) -> Option<()> {
 /// A range has the address that it is written with.
 fn fuzz_range(bytes: &[u8]) -> Option<()> {
     let [text] = lines(bytes)?;
-    let range = Range::parse(text).ok()?;
+    let range = text.parse::<Range>().ok()?;
     let (address, _) = text.split_once('/').expect("a range has a length");
     assert!(range.contains(address.parse().expect("a range has an address")));
     Some(())

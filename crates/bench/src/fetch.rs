@@ -301,12 +301,9 @@ impl Fetcher {
             .unwrap_or_default();
         let mut count = 0;
         for batch in Batches::new(bytes) {
-            match batch
-                .map_err(|fault| fault.to_string())
-                .and_then(|view| self.read(index, &view, now_us))
-            {
-                Ok(records) => count += records,
-                Err(_) => {
+            match batch.ok().and_then(|view| self.read(index, &view, now_us)) {
+                Some(records) => count += records,
+                None => {
                     self.meter.fail(kind, now_us, "CORRUPT_BATCH".to_owned(), 1);
                     break;
                 }
@@ -318,33 +315,31 @@ impl Fetcher {
         count
     }
 
-    /// Reads the new records of a batch.
-    fn read(&mut self, index: usize, view: &BatchView<'_>, now_us: u64) -> Result<u64, String> {
+    /// Reads the new records of a batch, and returns their number. Returns `None` if the batch is corrupt.
+    fn read(&mut self, index: usize, view: &BatchView<'_>, now_us: u64) -> Option<u64> {
         let (header, kind) = (view.header(), self.kind());
         let slot = &mut self.slots[index];
         let after = header.last_offset().0.saturating_add(1);
         if after <= slot.next {
-            return Ok(0);
+            return Some(0);
         }
         let (base, known) = (header.base_offset.0, slot.next);
         slot.next = after;
         if header.attributes.is_control() {
-            return Ok(0);
+            return Some(0);
         }
         if self.fetching.verify {
-            view.verify_checksum().map_err(|fault| fault.to_string())?;
+            view.verify_checksum().ok()?;
             if base > known {
                 let lost = (base - known).unsigned_abs();
                 self.meter
                     .fail(kind, now_us, "OFFSETS_MISSING".to_owned(), lost);
             }
         }
-        let inflated = view
-            .inflate(INFLATED_BATCH_BYTES_MAX)
-            .map_err(|fault| fault.to_string())?;
+        let inflated = view.inflate(INFLATED_BATCH_BYTES_MAX).ok()?;
         let (mut count, mut bytes, mut stamp) = (0u64, 0u64, None);
         for (n, record) in view.records(&inflated).enumerate() {
-            let record = record.map_err(|fault| fault.to_string())?;
+            let record = record.ok()?;
             let value = record.value.unwrap_or_default();
             if n == 0 {
                 stamp = Stamp::read(value, self.fetching.run);
@@ -362,7 +357,7 @@ impl Fetcher {
                 note_latencies(flow, &stamp, count, now_us);
             }
         });
-        Ok(count)
+        Some(count)
     }
 
     fn is_at_end(&self) -> bool {

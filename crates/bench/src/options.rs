@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
 use ringlog_client::values;
+use thiserror::Error;
 
 use crate::cluster::Wanted;
 use crate::crew::Length;
@@ -306,9 +307,13 @@ pub struct PartitionsArgs {
     pub length: LengthArgs,
 }
 
-fn positive(text: &str) -> Result<usize, String> {
+#[derive(Debug, Error)]
+#[error("give a number above 0")]
+struct NotPositive;
+
+fn positive(text: &str) -> Result<usize, NotPositive> {
     match text.parse() {
-        Ok(0) | Err(_) => Err("give a number above 0".to_owned()),
+        Ok(0) | Err(_) => Err(NotPositive),
         Ok(number) => Ok(number),
     }
 }

@@ -15,6 +15,7 @@ pub use crate::error::released::ClientError;
 use crate::metadata::config::PeerSecurity;
 use crate::protocol::{ApiKey, ErrorCode, Message};
 use crate::session::{Fault, Session};
+use crate::values::{Position, PositionError};
 use crate::{Client, ClientError as Typed, Entity};
 pub use cluster::Cluster;
 
@@ -192,6 +193,13 @@ pub fn check_with(
     what: impl FnOnce() -> String,
 ) -> Result<(), ClientError> {
     Ok(crate::check_with(code, said, what)?)
+}
+
+impl Position {
+    /// Reads `earliest`, `latest`, an offset, or a time such as `2h-ago` or `2026-12-24T18:00`.
+    pub fn parse(text: &str) -> Result<Position, String> {
+        text.parse().map_err(|why: PositionError| why.to_string())
+    }
 }
 
 /// Finds the leaders of partitions, and asks them for offsets.

@@ -15,14 +15,15 @@ mod times;
 
 pub use calendar::{date, now_ms};
 pub use durations::{
-    fractional_millis, positive_seconds, span, span_or_seconds, whole_millis, whole_seconds,
+    DurationError, fractional_millis, positive_seconds, span, span_or_seconds, whole_millis,
+    whole_seconds,
 };
-pub use number::integer;
-pub use position::Position;
+pub use number::{NumberError, integer};
 pub(crate) use position::check_offset;
+pub use position::{Position, PositionError};
 pub use settings::{is_topic_setting, setting};
-pub use sizes::{byte_count, bytes, event_rate, whole_event_rate};
-pub use times::timestamp;
+pub use sizes::{SizeError, byte_count, bytes, event_rate, whole_event_rate};
+pub use times::{TimeError, timestamp};
 
 use crate::base::text::count;
 pub use crate::base::text::duration;

@@ -1,6 +1,7 @@
 //! The protection of the admin port, which is that of a listener.
 
 use super::broker::BrokerConfig;
+use super::error::BrokerSettingsError;
 use super::security::ListenerSecurity;
 
 const LISTENER: &str = "ringlog.admin.listener.name";
@@ -17,10 +18,12 @@ impl BrokerConfig {
         Some(security)
     }
 
-    pub(super) fn check_admin(&self) -> Result<(), String> {
+    pub(super) fn check_admin(&self) -> Result<(), BrokerSettingsError> {
         match self.text(LISTENER) {
             name if name.is_empty() || self.admin_security().is_some() => Ok(()),
-            name => Err(format!("{LISTENER}: {name} is not one of listeners")),
+            name => Err(BrokerSettingsError::UnknownAdminListener {
+                name: name.to_owned(),
+            }),
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::broker::BrokerConfig;
 use super::security::without_prefixes;
 use super::table::{broker_setting, client_metrics_settings, group_settings, topic_settings};
-use crate::topic_name;
+use crate::topic_name::{self, TopicNameError};
 
 const FILE: &str = "ringlog.audit.file";
 const TOPIC: &str = "ringlog.audit.topic";
@@ -50,36 +50,48 @@ pub struct AuditSettings {
     pub kinds: Vec<AuditKind>,
 }
 
+/// The audit log would have fewer events than the settings ask for.
+#[derive(PartialEq, Eq, Debug, thiserror::Error)]
+pub enum AuditSettingsError {
+    #[error("{EVENTS} needs {FILE} or {TOPIC}")]
+    NoDestination,
+    #[error("{TOPIC}: {0}")]
+    InvalidTopic(TopicNameError),
+    #[error("{TOPIC}: {topic} is an internal topic")]
+    InternalTopic { topic: String },
+    #[error("{EVENTS} has {kind}, which only the authorizer sees: set authorizer.class.name")]
+    NoAuthorizer { kind: String },
+    #[error("{EVENTS} has {kind}: choose from {}", AuditKind::ALL.map(AuditKind::name).join(", "))]
+    UnknownKind { kind: String },
+}
+
 impl BrokerConfig {
     /// The settings of the audit log, if it has a file or a topic.
-    ///
-    /// # Errors
-    /// If the log would have less than the settings ask for.
-    pub fn audit(&self) -> Result<Option<AuditSettings>, String> {
+    #[doc(hidden)]
+    pub fn audit_settings(&self) -> Result<Option<AuditSettings>, AuditSettingsError> {
         let text = |name| Some(self.text(name).to_owned()).filter(|text| !text.is_empty());
         let (file, topic) = (text(FILE), text(TOPIC));
         if file.is_none() && topic.is_none() {
             return match self.is_given(EVENTS) {
-                true => Err(format!("{EVENTS} needs {FILE} or {TOPIC}")),
+                true => Err(AuditSettingsError::NoDestination),
                 false => Ok(None),
             };
         }
         if let Some(topic) = &topic {
-            topic_name::validate(topic).map_err(|why| format!("{TOPIC}: {why}"))?;
+            topic_name::validate(topic).map_err(AuditSettingsError::InvalidTopic)?;
             if topic_name::is_internal(topic) || topic == topic_name::CLUSTER_METADATA {
-                return Err(format!("{TOPIC}: {topic} is an internal topic"));
+                return Err(AuditSettingsError::InternalTopic {
+                    topic: topic.clone(),
+                });
             }
         }
         let names = self.values.items(EVENTS);
         let kind = |name: &String| match AuditKind::ALL.into_iter().find(|it| it.name() == name) {
-            Some(AuditKind::Read | AuditKind::Write) if self.authorizer.is_none() => Err(format!(
-                "{EVENTS} has {name}, which only the authorizer sees: set authorizer.class.name"
-            )),
-            Some(kind) => Ok(kind),
-            None => {
-                let known = AuditKind::ALL.map(AuditKind::name).join(", ");
-                Err(format!("{EVENTS} has {name}: choose from {known}"))
+            Some(AuditKind::Read | AuditKind::Write) if self.authorizer.is_none() => {
+                Err(AuditSettingsError::NoAuthorizer { kind: name.clone() })
             }
+            Some(kind) => Ok(kind),
+            None => Err(AuditSettingsError::UnknownKind { kind: name.clone() }),
         };
         let bytes_max = self.number("ringlog.audit.file.max.bytes");
         Ok(Some(AuditSettings {
@@ -107,7 +119,7 @@ mod tests {
 
     #[test]
     fn an_audit_log_that_would_miss_events_is_refused() {
-        let audit = |pairs: &[(&str, &str)]| BrokerConfig::parse(pairs).unwrap().0.audit();
+        let audit = |pairs: &[(&str, &str)]| BrokerConfig::parse(pairs).unwrap().0.audit_settings();
         assert_eq!(audit(&[]), Ok(None));
         let kinds = audit(&[(FILE, "a")]).unwrap().unwrap().kinds;
         assert_eq!(kinds, AuditKind::ALL[..3]);
@@ -118,7 +130,7 @@ mod tests {
             (&[(TOPIC, "a/b")], "Topic name is invalid"),
             (&[(TOPIC, "__consumer_offsets")], "internal topic"),
         ] {
-            let error = audit(pairs).unwrap_err();
+            let error = audit(pairs).unwrap_err().to_string();
             assert!(error.contains(part), "{error}");
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::def::ConfigProblem;
 use crate::access::Authorizer;
 
 /// The authorizer that Ringlog has.
@@ -15,14 +16,11 @@ const OPENS_UNPROTECTED: &str = "allow.everyone.if.no.acl.found";
 /// The settings that are not in the table of the broker's settings.
 pub(super) const OF_AUTHORIZER: &[&str] = &[OPENS_UNPROTECTED, SUPER_USERS];
 
-/// The index of a wrong setting, and the reason.
-type Problem = (usize, String);
-
 /// Reads the settings of access control. Without a class, everyone may do everything.
 ///
 /// # Errors
 /// If the broker would protect less than the settings ask for.
-pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Problem> {
+pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, ConfigProblem> {
     let last = |name: &str| {
         let mut given = pairs.iter().enumerate().rev();
         let found = given.find(|(_, (given, _))| *given == name);
@@ -50,14 +48,14 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
                 "{name} asks for access control, but {AUTHORIZER} is not set, so everyone could do everything: set \
                  {AUTHORIZER}={STANDARD}, or remove {name}"
             );
-            return Err((pair, message));
+            return Err(ConfigProblem::at(pair, message));
         }
         Some((pair, class)) if class != STANDARD => {
             let message = format!(
                 "{AUTHORIZER} is {class}, but Ringlog has only {STANDARD}: name that class, and create the ACLs again with `ringlog user` or \
                  kafka-acls.sh"
             );
-            return Err((pair, message));
+            return Err(ConfigProblem::at(pair, message));
         }
         Some(_) => {}
     }
@@ -67,7 +65,7 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Pr
         for name in names.filter(|name| !name.is_empty()) {
             if !name.contains(':') {
                 let message = format!("{SUPER_USERS} has {name}: write it as User:{name}");
-                return Err((pair, message));
+                return Err(ConfigProblem::at(pair, message));
             }
             principals.insert(name.to_owned());
         }

@@ -8,6 +8,7 @@ use super::authorizer::{self, OF_AUTHORIZER};
 use super::connections::{self, ConnectionLimits};
 use super::def::{ConfigDef, ConfigProblem, Status, Value};
 use super::dynamic::DynamicConfigs;
+use super::error::BrokerSettingsError;
 use super::guards;
 use super::listener::{self, Listener};
 use super::near_misses;
@@ -122,11 +123,7 @@ impl BrokerConfig {
     ) -> Result<(BrokerConfig, Vec<ConfigWarning>), Vec<ConfigProblem>> {
         let mut given = Given::read(pairs);
         let authorizer = authorizer::read(pairs);
-        if let Err((pair, message)) = &authorizer {
-            given
-                .problems
-                .push(ConfigProblem::at(*pair, message.clone()));
-        }
+        given.problems.extend(authorizer.as_ref().err().cloned());
         if !given.problems.is_empty() {
             return Err(given.problems);
         }
@@ -137,7 +134,7 @@ impl BrokerConfig {
             }]
         };
         let values = Values::of_broker(given.values);
-        let node = NodeSettings::read(&values).map_err(problem)?;
+        let node = NodeSettings::read(&values).map_err(|why| problem(why.to_string()))?;
         let mut config = BrokerConfig::new(&values, node, given.texts);
         config.authorizer = authorizer.unwrap_or_default();
         let protocols = config.text("listener.security.protocol.map").to_owned();
@@ -170,7 +167,9 @@ impl BrokerConfig {
             pair,
             instead: Some(why),
         }));
-        config.check_together().map_err(problem)?;
+        config
+            .check_together()
+            .map_err(|why| problem(why.to_string()))?;
         let used = config.read_tiers(pairs).map_err(|problem| vec![problem])?;
         given.warnings.retain(|it| !used.contains(&it.pair));
         if !config.is_alone() {
@@ -245,7 +244,7 @@ impl BrokerConfig {
     }
 
     /// Checks the rules for several settings together (`KafkaConfig.validateValues`).
-    fn check_together(&self) -> Result<(), String> {
+    fn check_together(&self) -> Result<(), BrokerSettingsError> {
         self.check_cluster()?;
         self.check_cordoned()?;
         self.check_admin()?;
@@ -255,49 +254,39 @@ impl BrokerConfig {
         self.check_share_groups()?;
         // Kafka 3 then kept all records of compacted topics.
         if self.log_cleaner_enable && self.number("log.cleaner.threads") == Some(0) {
-            return Err("log.cleaner.threads must be at least 1.".to_owned());
+            return Err(BrokerSettingsError::NoCleanerThreads);
         }
         let topic_ms = |name| self.topic_defaults.number(name);
         if topic_ms("segment.ms") < 1 {
-            return Err("log.roll.ms must be greater than or equal to 1".to_owned());
+            return Err(BrokerSettingsError::RollTooShort);
         }
         if topic_ms("segment.jitter.ms") < 0 {
-            return Err("log.roll.jitter.ms must be greater than or equal to 0".to_owned());
+            return Err(BrokerSettingsError::NegativeRollJitter);
         }
         if topic_ms("retention.ms") == 0 {
-            let why = "log.retention.ms must be unlimited (-1) or, greater than or equal to 1";
-            return Err(why.to_owned());
+            return Err(BrokerSettingsError::ZeroRetention);
         }
         let (min, max) = (
             topic_ms("min.compaction.lag.ms"),
             topic_ms("max.compaction.lag.ms"),
         );
         if min > max {
-            return Err(format!(
-                "log.cleaner.min.compaction.lag.ms ({min}) must not exceed \
-                 log.cleaner.max.compaction.lag.ms ({max})"
-            ));
+            return Err(BrokerSettingsError::CompactionLagBounds { min, max });
         }
         let (min, max) = (
             self.group_min_session_timeout_ms,
             self.group_max_session_timeout_ms,
         );
         if min > max {
-            return Err(format!(
-                "group.min.session.timeout.ms ({min}) must not exceed \
-                 group.max.session.timeout.ms ({max})"
-            ));
+            return Err(BrokerSettingsError::SessionTimeoutBounds { min, max });
         }
         self.check_core_ids()
     }
 
     /// Checks the ids of the cores, which are derived from the broker's id.
-    fn check_core_ids(&self) -> Result<(), String> {
+    fn check_core_ids(&self) -> Result<(), BrokerSettingsError> {
         match self.advertise_per_core && self.node_id.get() >= CORE_NODE_ID_STEP {
-            true => Err(format!(
-                "node.id must be below {CORE_NODE_ID_STEP} where ringlog.advertise is per-core: a core's id is \
-                 node.id + {CORE_NODE_ID_STEP} x its number"
-            )),
+            true => Err(BrokerSettingsError::IdTooHighForCores),
             false => Ok(()),
         }
     }
@@ -329,7 +318,8 @@ impl Given {
                 continue;
             }
             let missed = near_misses::of_line(name, text, &value);
-            let told = missed.map(Err).or_else(|| unknown::judge(name, text));
+            let judged = || Some(unknown::judge(name, text)?.map_err(|it| it.to_string()));
+            let told = missed.map(Err).or_else(judged);
             match (broker_config_def(name), told) {
                 (Some(def), _) => given.known(pair, def, text),
                 (None, Some(Ok(warning))) => given.warn(pair, Some(warning)),

@@ -6,7 +6,7 @@ use super::broker::BrokerConfig;
 use super::connections::listener_limit_def;
 use super::def::{ConfigDef, InvalidValue, Status};
 use super::dynamic::DynamicConfigs;
-use super::guards;
+use super::guards::{self, UnsupportedSetting};
 use super::remote;
 use super::security::{OF_LISTENER, without_prefixes};
 use super::table::{broker_config_def, family};
@@ -29,12 +29,28 @@ pub fn store_def(name: &str) -> Option<&'static ConfigDef> {
     is_of_store(setting).then(|| broker_config_def(setting))?
 }
 
+/// The settings that the cluster has stored prevent a start.
+#[derive(PartialEq, Eq, Debug, thiserror::Error)]
+pub enum StoredSettingsError {
+    #[error(
+        "the stored setting {0}. Remove it with kafka-configs.sh while Kafka or the earlier release of Ringlog runs, \
+         or keep Kafka on this node"
+    )]
+    Unsupported(UnsupportedSetting),
+    #[error(
+        "these settings were changed while Kafka ran, but Ringlog reads them only from server.properties: write the same \
+         values there, or remove them with kafka-configs.sh while Kafka runs: {}",
+        names.join(", ")
+    )]
+    ReadOnlyAtStart { names: Vec<String> },
+}
+
 impl BrokerConfig {
     /// The settings of the start, with these changes. A changed setting also replaces the settings for the same value
     /// in other units.
     pub fn with_dynamic(&self, dynamic: DynamicConfigs) -> Result<BrokerConfig, InvalidValue> {
         if let Some(why) = refusal(&dynamic) {
-            return Err(InvalidValue(why));
+            return Err(InvalidValue(why.to_string()));
         }
         let mut texts = self.given.clone();
         // The store was read at the start, from lines that are not kept.
@@ -129,12 +145,10 @@ impl BrokerConfig {
 
     /// Fails if Kafka has stored other listeners, or another protection of them, than the settings of the start have. So it does
     /// for a stored setting that Ringlog must not ignore.
-    pub fn check_stored_protection(&self) -> Result<(), String> {
+    #[doc(hidden)]
+    pub fn check_stored_settings(&self) -> Result<(), StoredSettingsError> {
         if let Some(why) = refusal(&self.dynamic) {
-            return Err(format!(
-                "the stored setting {why}. Remove it with kafka-configs.sh while Kafka or the earlier release of Ringlog runs, \
-                 or keep Kafka on this node"
-            ));
+            return Err(StoredSettingsError::Unsupported(why));
         }
         let differs = |(name, text): &(&String, &String)| {
             if store_def(name).is_some() {
@@ -150,15 +164,11 @@ impl BrokerConfig {
             at_start != Some(*text)
         };
         let different = self.dynamic.merged().into_iter().filter(differs);
-        let names: Vec<&str> = different.map(|(name, _)| name.as_str()).collect();
+        let names: Vec<String> = different.map(|(name, _)| name.clone()).collect();
         if names.is_empty() {
             return Ok(());
         }
-        Err(format!(
-            "these settings were changed while Kafka ran, but Ringlog reads them only from server.properties: write the same \
-             values there, or remove them with kafka-configs.sh while Kafka runs: {}",
-            names.join(", ")
-        ))
+        Err(StoredSettingsError::ReadOnlyAtStart { names })
     }
 
     /// A line about the stored settings that have no effect, if any exist.
@@ -172,7 +182,7 @@ impl BrokerConfig {
     }
 }
 
-fn refusal(dynamic: &DynamicConfigs) -> Option<String> {
+fn refusal(dynamic: &DynamicConfigs) -> Option<UnsupportedSetting> {
     let mut all = dynamic.merged().into_iter();
     all.find_map(|(name, text)| guards::refusal(name, text))
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::broker::BrokerConfig;
+use super::error::BrokerSettingsError;
 use super::listener::Listener;
 use super::security::SecurityProtocol;
 use crate::limits::{FOLLOWER_FETCH_BYTES_MAX, FOLLOWER_WAIT_MS_MAX, HEARTBEAT_MS_IN_CHANGE};
@@ -106,13 +107,12 @@ impl BrokerConfig {
     }
 
     /// Checks that the settings of a single node name no other one as its controller.
-    fn check_only_controller(&self) -> Result<(), String> {
+    fn check_only_controller(&self) -> Result<(), BrokerSettingsError> {
         match self.controllers[..] {
-            [other] if other != self.node_id => Err(format!(
-                "node {other} is the cluster's controller in controller.quorum.voters, but this is node {}: use \
-                 process.roles=broker, or name this node",
-                self.node_id
-            )),
+            [other] if other != self.node_id => Err(BrokerSettingsError::OtherController {
+                controller: other,
+                node: self.node_id,
+            }),
             _ => Ok(()),
         }
     }
@@ -138,7 +138,7 @@ impl BrokerConfig {
     }
 
     /// Checks what a broker needs that joins a cluster.
-    pub(super) fn check_cluster(&self) -> Result<(), String> {
+    pub(super) fn check_cluster(&self) -> Result<(), BrokerSettingsError> {
         if self.is_alone() {
             return self.check_only_controller();
         }
@@ -147,32 +147,25 @@ impl BrokerConfig {
             .iter()
             .find(|it| it.contains('@') && self.controllers.is_empty())
         {
-            return Err(format!(
-                "controller.quorum.bootstrap.servers has {wrong}: write host:port, without the node's id"
-            ));
+            return Err(BrokerSettingsError::IdInBootstrapServer {
+                server: wrong.clone(),
+            });
         }
         if self.voter().is_some_and(|it| !it.is_broker) {
             return Ok(());
         }
         if self.bootstrap_controllers.is_empty() && !self.is_controller() {
-            return Err("process.roles=broker needs the addresses of the cluster's controllers: set \
-                 controller.quorum.bootstrap.servers, or add the role controller for a cluster of one node"
-                .to_owned());
+            return Err(BrokerSettingsError::NoControllers);
         }
         if self.controllers.contains(&self.node_id) && !self.is_controller() {
-            let id = self.node_id;
-            return Err(format!(
-                "controller.quorum.voters has a controller with the id {id}: choose another node.id for the broker"
-            ));
+            return Err(BrokerSettingsError::IdOfController(self.node_id));
         }
         let name = &self.inter_broker_listener;
         if self.listeners.iter().all(|it| it.name != *name) {
-            return Err(format!(
-                "other brokers need the listener {name}, which is missing: set inter.broker.listener.name to one of listeners"
-            ));
+            return Err(BrokerSettingsError::NoInterBrokerListener { name: name.clone() });
         }
         if self.advertise_per_core {
-            return Err("ringlog.advertise=per-core works only without a cluster".to_owned());
+            return Err(BrokerSettingsError::PerCoreInCluster);
         }
         Ok(())
     }

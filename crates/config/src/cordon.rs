@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::broker::BrokerConfig;
+use super::error::BrokerSettingsError;
 
 const SETTING: &str = "cordoned.log.dirs";
 const ALL: &str = "*";
@@ -18,12 +19,12 @@ impl BrokerConfig {
         self.log_dirs.iter().all(|it| self.cordons(Path::new(it)))
     }
 
-    pub(super) fn check_cordoned(&self) -> Result<(), String> {
+    pub(super) fn check_cordoned(&self) -> Result<(), BrokerSettingsError> {
         let named = self.values.items(SETTING);
         match named.iter().find(|it| !self.log_dirs.contains(it)) {
-            Some(unknown) if named != [ALL] => Err(format!(
-                "{SETTING}: {unknown} is not in log.dirs: name some of these directories, or only {ALL} for all"
-            )),
+            Some(unknown) if named != [ALL] => Err(BrokerSettingsError::UnknownCordonedDirectory {
+                directory: unknown.clone(),
+            }),
             _ => Ok(()),
         }
     }

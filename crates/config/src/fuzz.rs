@@ -1,7 +1,7 @@
 //! Fuzz entries of the files of settings, and of Java's options.
 
 use super::java::SystemProperties;
-use super::{BrokerConfig, client_security, librdkafka, properties, references};
+use super::{BrokerConfig, librdkafka, properties, read_client_security, references};
 use crate::base::fuzz::{Parser, texts};
 
 pub const SETTINGS: &[Parser] = &[
@@ -59,7 +59,7 @@ fn fuzz_client(text: &str) -> bool {
     }
     let mut again = named.clone();
     assert!(librdkafka::translate(&mut again).is_ok() && again == named);
-    client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1)))).is_ok()
+    read_client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1)))).is_ok()
 }
 
 /// The text is each of Java's variables, and has references. Only those change.

@@ -93,20 +93,28 @@ pub(super) fn is_guarded(name: &str) -> bool {
     guard_of(name).is_some()
 }
 
+/// A setting that Ringlog can neither apply nor ignore.
+#[derive(PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{name} is {value}, but Ringlog cannot apply it: {harm}")]
+pub struct UnsupportedSetting {
+    name: String,
+    value: String,
+    harm: &'static str,
+}
+
 /// The reason why Ringlog cannot run with this setting, if it cannot.
 #[doc(hidden)]
-pub fn refusal(name: &str, text: &str) -> Option<String> {
+pub fn refusal(name: &str, text: &str) -> Option<UnsupportedSetting> {
     let (guard, text) = (guard_of(name)?, text.trim());
     let is_accepted = text.is_empty()
         || guard
             .accepted
             .iter()
             .any(|it| it.eq_ignore_ascii_case(text));
-    (!is_accepted).then(|| {
-        format!(
-            "{name} is {text}, but Ringlog cannot apply it: {}",
-            guard.harm
-        )
+    (!is_accepted).then(|| UnsupportedSetting {
+        name: name.to_owned(),
+        value: text.to_owned(),
+        harm: guard.harm,
     })
 }
 

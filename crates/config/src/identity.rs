@@ -1,6 +1,7 @@
 //! The id that a new cluster gets. Kafka has no setting for it, because a tool formats its directories.
 
 use super::broker::BrokerConfig;
+use super::error::BrokerSettingsError;
 
 #[doc(hidden)]
 pub const CLUSTER_ID: &str = "ringlog.cluster.id";
@@ -19,12 +20,10 @@ impl BrokerConfig {
         Some(self.text(CLUSTER_ID)).filter(|id| !id.is_empty())
     }
 
-    pub(super) fn check_cluster_id(&self) -> Result<(), String> {
+    pub(super) fn check_cluster_id(&self) -> Result<(), BrokerSettingsError> {
         match self.new_cluster_id().is_none_or(is_cluster_id) {
             true => Ok(()),
-            false => Err(format!(
-                "{CLUSTER_ID}: give up to 255 letters, digits, dots, - and _"
-            )),
+            false => Err(BrokerSettingsError::InvalidClusterId),
         }
     }
 }

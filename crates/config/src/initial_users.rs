@@ -1,6 +1,7 @@
 //! The SCRAM users with which a new cluster starts.
 
 use super::broker::BrokerConfig;
+use super::error::BrokerSettingsError;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use crate::sasl::verifier;
 
@@ -15,11 +16,11 @@ impl BrokerConfig {
         verifier::parse(self.text(INITIAL_USERS)).unwrap_or_default()
     }
 
-    pub(super) fn check_initial_users(&self) -> Result<(), String> {
+    pub(super) fn check_initial_users(&self) -> Result<(), BrokerSettingsError> {
         let parsed = verifier::parse(self.text(INITIAL_USERS));
-        parsed.map(drop).map_err(|why| {
-            format!("{INITIAL_USERS}: {why}: use the output of `ringlog user hash NAME`")
-        })
+        parsed
+            .map(drop)
+            .map_err(BrokerSettingsError::InvalidInitialUsers)
     }
 }
 

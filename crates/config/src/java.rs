@@ -31,6 +31,15 @@ const ALLOWED_MODULES: &str = "org.apache.kafka.allowed.login.modules";
 const DISALLOWED_MODULES: &str = "org.apache.kafka.disallowed.login.modules";
 const ALLOWED_PROVIDERS: &str = "org.apache.kafka.automatic.config.providers";
 
+/// A system property rules out a class or a URL. `place` names the property and its variable.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum AllowlistError {
+    #[error("{class} is not allowed: remove it from {place}")]
+    Disallowed { class: String, place: String },
+    #[error("{item} is not allowed: add it to {place}")]
+    NotListed { item: String, place: String },
+}
+
 /// The value of each property, and the variable that has set it. Values may be passwords.
 pub struct SystemProperties(BTreeMap<String, (String, &'static str)>);
 
@@ -92,22 +101,25 @@ impl SystemProperties {
     }
 
     /// Fails if the operator has ruled out this login module.
-    pub fn check_module(&self, class: &str) -> Result<(), String> {
+    pub fn check_module(&self, class: &str) -> Result<(), AllowlistError> {
         let mut disallowed = self.list(DISALLOWED_MODULES).into_iter().flatten();
         if self.get(ALLOWED_MODULES).is_none() && disallowed.any(|it| it == class) {
             let place = self.place(DISALLOWED_MODULES);
-            return Err(format!("{class} is not allowed: remove it from {place}"));
+            return Err(AllowlistError::Disallowed {
+                class: class.to_owned(),
+                place,
+            });
         }
         self.check(ALLOWED_MODULES, class, |it| it == class)
     }
 
     /// Fails if the operator has ruled out this class in `config.providers`.
-    pub fn check_provider(&self, class: &str) -> Result<(), String> {
+    pub fn check_provider(&self, class: &str) -> Result<(), AllowlistError> {
         self.check(ALLOWED_PROVIDERS, class, |it| it == class)
     }
 
     /// Fails if the broker would ask an identity provider that the operator has not listed.
-    pub fn check_urls(&self, config: &BrokerConfig) -> Result<(), String> {
+    pub fn check_urls(&self, config: &BrokerConfig) -> Result<(), AllowlistError> {
         for listener in config.all_listeners() {
             let security = config.security(&listener.name);
             if let Some(tokens) = security.and_then(|it| it.logins.as_ref()?.tokens.as_ref()) {
@@ -119,24 +131,29 @@ impl SystemProperties {
     }
 
     /// The same for one login.
-    pub fn check_grant(&self, security: &PeerSecurity) -> Result<(), String> {
+    pub fn check_grant(&self, security: &PeerSecurity) -> Result<(), AllowlistError> {
         let mut grant = security.grant.iter();
         grant.try_for_each(|it| self.check_url(&it.endpoint))
     }
 
-    fn check_url(&self, Endpoint { location, .. }: &Endpoint) -> Result<(), String> {
+    fn check_url(&self, Endpoint { location, .. }: &Endpoint) -> Result<(), AllowlistError> {
         let is_same = |url: &str| Location::parse(url).as_ref() == Some(location);
         self.check(ALLOWED_URLS, &location.to_string(), is_same)
     }
 
     /// Everything is allowed if the list is not set.
-    fn check(&self, list: &str, what: &str, is_same: impl Fn(&str) -> bool) -> Result<(), String> {
+    fn check(
+        &self,
+        list: &str,
+        what: &str,
+        is_same: impl Fn(&str) -> bool,
+    ) -> Result<(), AllowlistError> {
         match self.list(list).is_none_or(|mut all| all.any(is_same)) {
             true => Ok(()),
-            false => Err(format!(
-                "{what} is not allowed: add it to {}",
-                self.place(list)
-            )),
+            false => Err(AllowlistError::NotListed {
+                item: what.to_owned(),
+                place: self.place(list),
+            }),
         }
     }
 
@@ -224,6 +241,6 @@ mod tests {
         let listed = with(ALLOWED_URLS, "http://a/,file:///keys");
         assert_eq!(listed.check_urls(&config), Ok(()));
         let error = with(ALLOWED_URLS, "file:///key").check_urls(&config);
-        assert!(error.unwrap_err().contains(ALLOWED_URLS));
+        assert!(error.unwrap_err().to_string().contains(ALLOWED_URLS));
     }
 }

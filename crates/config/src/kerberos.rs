@@ -1,5 +1,6 @@
 //! The settings of the mechanism GSSAPI: `sasl.kerberos.*`, and the options of Java's `Krb5LoginModule`.
 
+use super::client::ClientSecurityError;
 use super::def::ConfigProblem;
 use super::security::{JAAS, Settings};
 use crate::base::gss::TICKETS;
@@ -15,7 +16,7 @@ impl Settings<'_> {
     /// How this listener accepts tickets.
     pub(super) fn kerberos_service(&self) -> Result<Service, ConfigProblem> {
         let (identity, _) = self.kerberos_identity("sasl.enabled.mechanisms")?;
-        let rules = Rules::parse(self.items(RULES)?);
+        let rules = Rules::compile(self.items(RULES)?);
         let rules = rules.map_err(|why| self.problem(RULES, format!("{RULES}: {why}")))?;
         Ok(Service { identity, rules })
     }
@@ -56,7 +57,9 @@ impl Settings<'_> {
             return Err(self.problem(chosen_by, why));
         };
         let problem = |why: &str| ConfigProblem::at(pair, format!("{name}: {why}"));
-        let mut entry = Entry::parse(text).map_err(problem)?;
+        let mut entry = text
+            .parse::<Entry>()
+            .map_err(|why| problem(&why.to_string()))?;
         if !entry.module.ends_with(".Krb5LoginModule") {
             return Err(problem("the login module must be Krb5LoginModule"));
         }
@@ -72,7 +75,10 @@ impl Settings<'_> {
     }
 
     /// How a command logs in: with the keytab of the login module, or else with the tickets that `kinit` has stored.
-    pub(super) fn kerberos_client(&self, entry: Option<&Entry>) -> Result<Account, String> {
+    pub(super) fn kerberos_client(
+        &self,
+        entry: Option<&Entry>,
+    ) -> Result<Account, ClientSecurityError> {
         let option = |name: &str| {
             entry?
                 .options
@@ -84,10 +90,7 @@ impl Settings<'_> {
         let (principal, keytab) = match (option("principal"), option("keyTab").filter(|_| !is_off))
         {
             (Some(principal), Some(keytab)) => (principal, keytab_path(&keytab)),
-            (None, Some(_)) => {
-                let why = "a keytab needs its principal: set the option principal, or sasl.kerberos.principal";
-                return Err(why.to_owned());
-            }
+            (None, Some(_)) => return Err(ClientSecurityError::KeytabWithoutPrincipal),
             (principal, None) => {
                 let cache = option("ticketCache").unwrap_or_default();
                 (principal.unwrap_or_default(), format!("{TICKETS}{cache}"))

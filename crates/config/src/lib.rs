@@ -23,6 +23,7 @@ mod broker;
 mod changed;
 mod client;
 mod cluster;
+mod compat;
 #[doc(hidden)]
 pub mod connections;
 mod cordon;
@@ -30,6 +31,7 @@ mod def;
 mod describe;
 mod dynamic;
 mod encryption;
+mod error;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;
@@ -92,15 +94,21 @@ mod testing;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use audit::AuditSettingsError;
 pub use audit::{AuditKind, AuditSettings, is_public};
 #[doc(hidden)]
 pub use authorizer::AUTHORIZER;
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy};
+#[doc(hidden)]
+pub use changed::StoredSettingsError;
 pub use changed::{READ_AT_START, is_of_store, store_def};
-pub use client::client_security;
+#[doc(hidden)]
+pub use client::{ClientSecurityError, read_client_security};
 pub use cluster::FetchLimits;
 #[doc(hidden)]
 pub use cluster::JmxNaming;
+pub use compat::client_security;
 pub use connections::listener_limit_def;
 pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
 #[doc(hidden)]
@@ -112,6 +120,8 @@ pub use describe::{
 pub use dynamic::DynamicConfigs;
 #[doc(hidden)]
 pub use dynamic::THROTTLED_RATES;
+#[doc(hidden)]
+pub use error::ServiceSettingsError;
 pub use group_settings::{ConsumerGroupSettings, StreamsGroupSettings};
 #[doc(hidden)]
 pub use identity::{CLUSTER_ID, is_cluster_id};
@@ -120,6 +130,8 @@ pub use initial_users::INITIAL_USERS;
 #[doc(hidden)]
 pub use listener::listener_names;
 pub use listener::{Listener, security_protocol};
+#[doc(hidden)]
+pub use peers::MissingOption;
 pub use peers::{PeerSecurity, Peers};
 #[doc(hidden)]
 pub use quorum::SPLIT_CLUSTER;

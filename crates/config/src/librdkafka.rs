@@ -58,6 +58,17 @@ const SUITES_OF_1_3: &str =
 /// The settings of a client, by name.
 pub type Named = BTreeMap<String, String>;
 
+/// Settings of librdkafka that have no equivalent.
+#[derive(Debug, thiserror::Error)]
+pub enum TranslationError {
+    #[error(
+        "ssl.crl.location is set, but Ringlog cannot check lists of revoked certificates: remove the setting"
+    )]
+    RevocationList,
+    #[error("set both sasl.username and sasl.password")]
+    IncompleteLogin,
+}
+
 /// The text in the syntax of Java's properties. In kcat's file, a backslash in a password is a letter, except before `:` and `=`.
 pub fn as_properties(text: &str) -> String {
     let has = |names: &[&str]| {
@@ -82,10 +93,9 @@ pub fn as_properties(text: &str) -> String {
 }
 
 /// Adds Java's name for each setting of librdkafka. If a file has both, Java's counts.
-pub fn translate(named: &mut Named) -> Result<(), String> {
+pub fn translate(named: &mut Named) -> Result<(), TranslationError> {
     if text(named, "ssl.crl.location").is_some() {
-        let why = "ssl.crl.location is set, but Ringlog cannot check lists of revoked certificates: remove the setting";
-        return Err(why.to_owned());
+        return Err(TranslationError::RevocationList);
     }
     for (own, javas) in SYNONYMS {
         if let Some(value) = text(named, own) {
@@ -114,7 +124,7 @@ fn text(named: &Named, name: &str) -> Option<String> {
 }
 
 /// The login module for the settings `sasl.*`. `None` if they describe no login, so that a JAAS file can.
-fn login_module(named: &Named) -> Result<Option<Entry>, String> {
+fn login_module(named: &Named) -> Result<Option<Entry>, TranslationError> {
     let mut options = BTreeMap::new();
     let mut copy = |name: &str, option: &str| {
         let value = text(named, name);
@@ -144,7 +154,7 @@ fn login_module(named: &Named) -> Result<Option<Entry>, String> {
         }
         Some(_) => {
             if copy("sasl.username", "username") != copy("sasl.password", "password") {
-                return Err("set both sasl.username and sasl.password".to_owned());
+                return Err(TranslationError::IncompleteLogin);
             }
             PLAIN_MODULE
         }
@@ -174,14 +184,15 @@ fn suites(list: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{PeerSecurity, Place, client_security, properties};
+    use super::super::{PeerSecurity, Place, properties, read_client_security};
     use super::*;
 
     fn read(text: &str) -> Result<PeerSecurity, String> {
         let written = properties::parse(&as_properties(text)).unwrap().into_iter();
         let mut named: Named = written.map(|it| (it.name, it.value)).collect();
-        translate(&mut named)?;
-        client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1))))
+        translate(&mut named).map_err(|why| why.to_string())?;
+        read_client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1))))
+            .map_err(|why| why.to_string())
     }
 
     #[test]

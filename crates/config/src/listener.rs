@@ -6,6 +6,22 @@ use std::fmt;
 use crate::base::NodeId;
 use crate::limits::LISTENER_NAME_WORDS_MAX;
 
+/// The port of a controller in Kafka's examples.
+pub(super) const USUAL_CONTROLLER_PORT: u16 = 9093;
+
+/// An address, or a list of addresses, is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ListenerError {
+    #[error("Unable to parse '{text}': a listener is written NAME://host:port")]
+    Malformed { text: String },
+    #[error("Each listener must have a different name: {name}")]
+    DuplicateName { name: String },
+    #[error("Each listener must have a different port: {port}")]
+    DuplicatePort { port: u16 },
+    #[error("controller.quorum.voters: a controller is written id@host:port")]
+    MalformedVoter,
+}
+
 /// An address to listen on, or to advertise.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Listener {
@@ -40,8 +56,8 @@ impl Listener {
     }
 
     /// Parses `NAME://host:port`. As in Kafka, an IPv6 address needs no brackets.
-    pub(super) fn parse(text: &str) -> Result<Listener, String> {
-        let wrong = || format!("Unable to parse '{text}': a listener is written NAME://host:port");
+    pub(super) fn parse(text: &str) -> Result<Listener, ListenerError> {
+        let wrong = || ListenerError::Malformed { text: text.into() };
         let (name, address) = text.split_once("://").ok_or_else(wrong)?;
         let (host, port) = address.rsplit_once(':').ok_or_else(wrong)?;
         let is_ipv6 = |host: &str| host.parse::<Ipv6Addr>().is_ok();
@@ -74,7 +90,7 @@ impl fmt::Display for Listener {
 }
 
 /// Parses a list of listeners. They must have different names and, except for port 0, different addresses.
-pub(super) fn parse_all(texts: &[String]) -> Result<Vec<Listener>, String> {
+pub(super) fn parse_all(texts: &[String]) -> Result<Vec<Listener>, ListenerError> {
     let listeners = texts
         .iter()
         .map(|text| Listener::parse(text))
@@ -82,16 +98,12 @@ pub(super) fn parse_all(texts: &[String]) -> Result<Vec<Listener>, String> {
     for (i, one) in listeners.iter().enumerate() {
         for other in &listeners[..i] {
             if one.name == other.name {
-                return Err(format!(
-                    "Each listener must have a different name: {}",
-                    one.name
-                ));
+                return Err(ListenerError::DuplicateName {
+                    name: one.name.clone(),
+                });
             }
             if one.port != 0 && one.port == other.port && one.host == other.host {
-                return Err(format!(
-                    "Each listener must have a different port: {}",
-                    one.port
-                ));
+                return Err(ListenerError::DuplicatePort { port: one.port });
             }
         }
     }
@@ -99,17 +111,16 @@ pub(super) fn parse_all(texts: &[String]) -> Result<Vec<Listener>, String> {
 }
 
 /// The ids in `controller.quorum.voters`, which has entries of the form `id@host:port`.
-pub(super) fn voters(texts: &[String]) -> Result<Vec<NodeId>, String> {
+pub(super) fn voters(texts: &[String]) -> Result<Vec<NodeId>, ListenerError> {
     let id = |voter: &String| {
         let (id, _) = voter.split_once('@')?;
         id.parse().ok().map(NodeId)
     };
-    let wrong = || "controller.quorum.voters: a controller is written id@host:port".to_owned();
     texts
         .iter()
         .map(id)
         .collect::<Option<_>>()
-        .ok_or_else(wrong)
+        .ok_or(ListenerError::MalformedVoter)
 }
 
 /// The addresses of controllers: `controller.quorum.bootstrap.servers`, or those in `controller.quorum.voters`.
@@ -123,7 +134,7 @@ pub(super) fn bootstrap(servers: &[String], voters: &[String]) -> Vec<String> {
 
 /// The first of the listeners with one of these names, or Kafka's usual address for a controller. A broker has no such listener.
 /// As in Kafka, the first name then decides how it protects its connections to the controllers.
-pub(super) fn of_controller(texts: &[String], names: &[String]) -> Result<Listener, String> {
+pub(super) fn of_controller(texts: &[String], names: &[String]) -> Result<Listener, ListenerError> {
     let is_controller =
         |it: &Listener| names.iter().any(|name| name.eq_ignore_ascii_case(&it.name));
     let found = parse_all(texts)?.into_iter().find(is_controller);
@@ -131,7 +142,7 @@ pub(super) fn of_controller(texts: &[String], names: &[String]) -> Result<Listen
     let mut found = found.unwrap_or(Listener {
         name: first.to_ascii_uppercase(),
         host: String::new(),
-        port: 9093,
+        port: USUAL_CONTROLLER_PORT,
     });
     if found.host.is_empty() {
         found.host = "localhost".to_owned();

@@ -1,5 +1,6 @@
 //! The ID, the roles, the addresses and the directories of a node. Each follows from several settings.
 
+use super::error::NodeSettingsError;
 use super::listener::{self, Listener};
 use super::values::Values;
 use super::voter::VoterConfig;
@@ -16,7 +17,7 @@ pub(super) struct NodeSettings {
 }
 
 impl NodeSettings {
-    pub(super) fn read(values: &Values) -> Result<NodeSettings, String> {
+    pub(super) fn read(values: &Values) -> Result<NodeSettings, NodeSettingsError> {
         let (listeners, advertised_listeners) = values.listeners()?;
         Ok(NodeSettings {
             listeners,
@@ -33,11 +34,11 @@ impl NodeSettings {
 }
 
 impl Values {
-    pub(super) fn node_id(&self) -> Result<NodeId, String> {
+    pub(super) fn node_id(&self) -> Result<NodeId, NodeSettingsError> {
         let node: i32 = self.read("node.id");
         let broker: i32 = self.read("broker.id");
         if broker != -1 && broker != node {
-            return Err("You must set `node.id` to the same value as `broker.id`.".to_owned());
+            return Err(NodeSettingsError::DifferentIds);
         }
         Ok(NodeId(node))
     }
@@ -54,7 +55,7 @@ impl Values {
     }
 
     /// The listeners to open and those to advertise, without those of controllers.
-    fn listeners(&self) -> Result<(Vec<Listener>, Vec<Listener>), String> {
+    fn listeners(&self) -> Result<(Vec<Listener>, Vec<Listener>), NodeSettingsError> {
         if !self.has_role("broker") {
             return Ok(Default::default());
         }
@@ -64,47 +65,36 @@ impl Values {
                 .iter()
                 .any(|name| name.eq_ignore_ascii_case(&l.name))
         };
-        let open = |name| -> Result<Vec<Listener>, String> {
-            let all = listener::parse_all(self.items(name)).map_err(|e| format!("{name}: {e}"))?;
+        let open = |setting: &'static str| -> Result<Vec<Listener>, NodeSettingsError> {
+            let all = listener::parse_all(self.items(setting));
+            let all = all.map_err(|why| NodeSettingsError::InvalidListeners { setting, why })?;
             Ok(all.into_iter().filter(is_broker).collect())
         };
         let (listeners, advertised) = (open("listeners")?, open("advertised.listeners")?);
         if listeners.is_empty() {
-            return Err(
-                "listeners: all listeners are for controllers: add one for clients".to_owned(),
-            );
+            return Err(NodeSettingsError::NoClientListener);
         }
         for told in &advertised {
             if told.host == "0.0.0.0" {
-                return Err(
-                    "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. \
-                            Use a routable IP address."
-                        .to_owned(),
-                );
+                return Err(NodeSettingsError::AdvertisesWildcard);
             }
             if !listeners.iter().any(|l| l.name == told.name) {
-                return Err(format!(
-                    "advertised.listeners: {told} is not one of listeners"
-                ));
+                return Err(NodeSettingsError::AdvertisesUnknown(told.clone()));
             }
         }
         self.check_inter_broker_listener(&listeners)?;
         Ok((listeners, advertised))
     }
 
-    fn check_inter_broker_listener(&self, listeners: &[Listener]) -> Result<(), String> {
+    fn check_inter_broker_listener(&self, listeners: &[Listener]) -> Result<(), NodeSettingsError> {
         let Some(name) = self.text("inter.broker.listener.name") else {
             return Ok(());
         };
         if listeners.iter().any(|l| l.name.eq_ignore_ascii_case(&name)) {
             return Ok(());
         }
-        let names: Vec<&str> = listeners.iter().map(|l| &*l.name).collect();
-        Err(format!(
-            "inter.broker.listener.name must be a listener name defined in advertised.listeners. The valid options based \
-             on currently configured listeners are {}",
-            names.join(",")
-        ))
+        let known = listeners.iter().map(|l| l.name.clone()).collect();
+        Err(NodeSettingsError::UnknownInterBrokerListener { known })
     }
 
     pub(super) fn inter_broker_listener(&self) -> String {

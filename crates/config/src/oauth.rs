@@ -232,7 +232,9 @@ impl Settings<'_> {
         let Some((_, text)) = self.given(&self.jaas_name(Mechanism::OAuthBearer)) else {
             return Ok(Options::new());
         };
-        let entry = Entry::parse(text).map_err(|why| self.of_module(why))?;
+        let entry = text
+            .parse::<Entry>()
+            .map_err(|why| self.of_module(&why.to_string()))?;
         Ok(entry.options)
     }
 

@@ -97,20 +97,20 @@ impl Settings<'_> {
         let jaas = self.own_name(&format!("{}.{JAAS}", name.to_ascii_lowercase()));
         let given = self
             .given(&jaas)
-            .map(|(pair, text)| (pair, Entry::parse(text)));
+            .map(|(pair, text)| (pair, text.parse::<Entry>()));
         let problem = |why: &str| ConfigProblem {
             pair: given.as_ref().map(|(pair, _)| *pair),
             message: format!("{jaas}: {why}"),
         };
         let entry = match &given {
-            Some((_, entry)) => entry.as_ref().map_err(|why| problem(why))?,
+            Some((_, entry)) => entry.as_ref().map_err(|why| problem(&why.to_string()))?,
             None => {
                 return Err(problem(
                     "the broker needs it to authenticate to other nodes",
                 ));
             }
         };
-        password_account(mechanism, entry).map_err(|why| problem(&why))
+        password_account(mechanism, entry).map_err(|why| problem(&why.to_string()))
     }
 }
 
@@ -124,12 +124,17 @@ pub(super) fn token_account() -> Account {
     }
 }
 
+/// A login module lacks the option with this name.
+#[derive(Debug, thiserror::Error)]
+#[error("the option {0} is missing")]
+pub struct MissingOption(&'static str);
+
 /// The account with the user and the password in the options of a login module.
-pub(super) fn password_account(mechanism: Mechanism, entry: &Entry) -> Result<Account, String> {
-    let option = |name| {
-        let missing = || format!("the option {name} is missing");
-        entry.options.get(name).cloned().ok_or_else(missing)
-    };
+pub(super) fn password_account(
+    mechanism: Mechanism,
+    entry: &Entry,
+) -> Result<Account, MissingOption> {
+    let option = |name: &'static str| entry.options.get(name).cloned().ok_or(MissingOption(name));
     Ok(Account {
         mechanism,
         user: option("username")?,

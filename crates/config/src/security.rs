@@ -333,7 +333,9 @@ impl Settings<'_> {
             return Err(self.problem("sasl.enabled.mechanisms", why));
         };
         let problem = |why: &str| ConfigProblem::at(pair, format!("{name}: {why}"));
-        let entry = Entry::parse(text).map_err(problem)?;
+        let entry = text
+            .parse::<Entry>()
+            .map_err(|why| problem(&why.to_string()))?;
         if !entry.module.ends_with(".PlainLoginModule") {
             return Err(problem("the login module must be PlainLoginModule"));
         }

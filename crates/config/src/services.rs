@@ -1,6 +1,7 @@
 //! The settings of the registry and of the proxy: `ringlog.registry.*` and `ringlog.proxy.*`.
 
 use super::broker::BrokerConfig;
+use super::error::ServiceSettingsError;
 use super::listener::Listener;
 use super::security::ListenerSecurity;
 use super::tls::ClientCertificates;
@@ -29,7 +30,7 @@ pub struct RegistrySettings {
 impl BrokerConfig {
     /// `service` is `registry` or `proxy`. `None` if it is off.
     #[doc(hidden)]
-    pub fn service_port(&self, service: &str) -> Result<Option<ServicePort>, String> {
+    pub fn service_port(&self, service: &str) -> Result<Option<ServicePort>, ServiceSettingsError> {
         let (setting, of_listener) = (
             format!("ringlog.{service}.listeners"),
             format!("ringlog.{service}.listener.name"),
@@ -38,8 +39,9 @@ impl BrokerConfig {
             let found = Listener::parse(text.trim_end_matches('/'))
                 .ok()
                 .filter(|it| matches!(&*it.name, "HTTP" | "HTTPS"));
-            found.ok_or_else(|| {
-                format!("{setting} has {text}: write http://HOST:PORT or https://HOST:PORT")
+            found.ok_or_else(|| ServiceSettingsError::InvalidAddress {
+                service: service.to_owned(),
+                address: text.clone(),
             })
         };
         let addresses = self
@@ -58,18 +60,16 @@ impl BrokerConfig {
         let security = self
             .security(&listener)
             .filter(|_| self.listeners.iter().any(|it| it.name == listener));
-        let security =
-            security.ok_or_else(|| format!("{of_listener}: {listener} is not one of listeners"))?;
+        let service = service.to_owned();
+        let Some(security) = security else {
+            return Err(ServiceSettingsError::UnknownListener { service, listener });
+        };
         let has = |scheme: &str| addresses.iter().any(|it| it.name == scheme);
         if has("HTTPS") && security.tls.is_none() {
-            return Err(format!(
-                "{setting} has https, but the listener {listener} has no certificate: set {of_listener} to one with TLS"
-            ));
+            return Err(ServiceSettingsError::NoCertificate { service, listener });
         }
         if has("HTTP") && needs_certificates(security) {
-            return Err(format!(
-                "{setting} has http, but the listener {listener} needs the certificates of its clients: use https, or set {of_listener}"
-            ));
+            return Err(ServiceSettingsError::NeedsHttps { service, listener });
         }
         let is_for_http = |it: &(Mechanism, i64)| it.0 != Mechanism::Gssapi;
         if security
@@ -77,9 +77,7 @@ impl BrokerConfig {
             .as_ref()
             .is_some_and(|it| !it.mechanisms.iter().any(is_for_http))
         {
-            return Err(format!(
-                "{setting} needs passwords or tokens, but the listener {listener} has only GSSAPI: set {of_listener} to another one"
-            ));
+            return Err(ServiceSettingsError::OnlyKerberos { service, listener });
         }
         Ok(Some(ServicePort {
             addresses,
@@ -151,42 +149,39 @@ impl BrokerConfig {
         origins.iter().map(|it| as_browsers_send(it))
     }
 
-    pub(super) fn check_services(&self) -> Result<(), String> {
+    pub(super) fn check_services(&self) -> Result<(), ServiceSettingsError> {
         for service in ["registry", "proxy"] {
             if let Some(wrong) = self.cors_origins(service).find(|it| !is_origin(it)) {
-                return Err(format!(
-                    "ringlog.{service}.cors.origins has {wrong}: write SCHEME://HOST or SCHEME://HOST:PORT without a path or a wildcard, or only *"
-                ));
+                return Err(ServiceSettingsError::InvalidOrigin {
+                    service: service.to_owned(),
+                    origin: wrong.to_owned(),
+                });
             }
         }
         let is_wrong =
             |it: &&str| !it.starts_with("User:") || it.replace(' ', "").contains(",User:");
         if let Some(wrong) = self.proxy_principals().find(is_wrong) {
-            return Err(format!(
-                "{PRINCIPALS} has {wrong}: write User:NAME, and separate users with a semicolon"
-            ));
+            return Err(ServiceSettingsError::InvalidPrincipal {
+                principal: wrong.to_owned(),
+            });
         }
         if let Some(url) = self
             .proxy_advertised_url()
             .filter(|it| !it.starts_with("http://") && !it.starts_with("https://"))
         {
-            return Err(format!(
-                "{ADVERTISED_URL} is {url}: write http://HOST:PORT or https://HOST:PORT"
-            ));
+            return Err(ServiceSettingsError::InvalidAdvertisedUrl {
+                url: url.to_owned(),
+            });
         }
         let has_registry = self.service_port("registry")?.is_some();
         self.service_port("proxy")?;
         let topic = self.registry().topic;
-        topic_name::validate(&topic).map_err(|why| format!("ringlog.registry.topic: {why}"))?;
+        topic_name::validate(&topic).map_err(ServiceSettingsError::InvalidTopic)?;
         if topic_name::is_internal(&topic) || topic == topic_name::CLUSTER_METADATA {
-            return Err(format!(
-                "ringlog.registry.topic: {topic} is an internal topic"
-            ));
+            return Err(ServiceSettingsError::InternalTopic { topic });
         }
         if has_registry && self.text("ringlog.audit.topic") == topic {
-            return Err(format!(
-                "ringlog.audit.topic: {topic} is the topic of the registry"
-            ));
+            return Err(ServiceSettingsError::SharesAuditTopic { topic });
         }
         Ok(())
     }
@@ -232,7 +227,10 @@ fn a_service_has_the_strictest_listener_unless_one_is_named() {
             ("ssl.truststore.location", "t"),
         ];
         let config = crate::testing::parse_settings(&[&base, more])?;
-        Ok::<_, String>(config.service_port("proxy")?.map(|it| it.listener))
+        let port = config
+            .service_port("proxy")
+            .map_err(|why| why.to_string())?;
+        Ok::<_, String>(port.map(|it| it.listener))
     };
     let (http, https, named) = (
         ("ringlog.proxy.listeners", "http://:8082/"),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::broker::BrokerConfig;
 use super::def::Value;
+use super::error::BrokerSettingsError;
 use super::table::group::{SHARE_BROKER, SHARE_GROUP, with_share_fields, with_share_state_fields};
 use super::table::{GROUP_CONFIGS, all_defs};
 use super::values::{Values, non_empty};
@@ -88,7 +89,7 @@ impl BrokerConfig {
     }
 
     /// Checks that the defaults for share groups are within their bounds, and the settings for single groups.
-    pub(super) fn check_share_groups(&self) -> Result<(), String> {
+    pub(super) fn check_share_groups(&self) -> Result<(), BrokerSettingsError> {
         for def in all_defs() {
             let of_group = def.name.strip_prefix("group.");
             let Some((least, most)) = of_group.and_then(|name| self.share_bounds(name)) else {
@@ -97,10 +98,12 @@ impl BrokerConfig {
             let name = def.name.trim_start_matches("group.share.");
             let value = self.values.number(def.name);
             if !(least..=most).contains(&value) {
-                return Err(format!(
-                    "group.share.{name} ({value}) must be from group.share.min.{name} ({least}) to \
-                     group.share.max.{name} ({most})"
-                ));
+                return Err(BrokerSettingsError::ShareDefaultOutOfBounds {
+                    name,
+                    value,
+                    least,
+                    most,
+                });
             }
         }
         let mut overrides = self.values.items(GROUP_OVERRIDES).iter();
@@ -126,22 +129,22 @@ fn split(text: &str) -> Option<(&str, &str, &str)> {
     Some((group, name, value))
 }
 
-fn check_override(text: &str) -> Result<(), String> {
+fn check_override(text: &str) -> Result<(), BrokerSettingsError> {
+    let entry = text.to_owned();
     let Some((_, name, value)) = split(text).filter(|(group, ..)| !group.is_empty()) else {
-        return Err(format!(
-            "{GROUP_OVERRIDES} has {text:?}: write GROUP:NAME:VALUE"
-        ));
+        return Err(BrokerSettingsError::MalformedOverride { entry });
     };
     let mut own = GROUP_CONFIGS
         .iter()
         .filter(|it| it.name.starts_with("ringlog."));
     let Some(def) = own.find(|def| def.name == name) else {
-        return Err(format!(
-            "{GROUP_OVERRIDES} has {text:?}: {name} is not one of Ringlog's own settings of groups"
-        ));
+        return Err(BrokerSettingsError::UnknownOverride {
+            entry,
+            name: name.to_owned(),
+        });
     };
     let parsed = def.parse(value).map(drop);
-    parsed.map_err(|why| format!("{GROUP_OVERRIDES} has {text:?}: {why}"))
+    parsed.map_err(|why| BrokerSettingsError::InvalidOverride { entry, why })
 }
 
 impl ShareOffsetReset {

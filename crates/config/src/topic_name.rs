@@ -14,22 +14,35 @@ pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 /// The log of the cluster's metadata. Clients never see it.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
 
-/// Checks a topic name. The errors are Kafka's.
-pub fn validate(name: &str) -> Result<(), String> {
+/// Why a topic name is invalid, in Kafka's words.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum TopicNameError {
+    #[error("Topic name is invalid: the empty string is not allowed")]
+    Empty,
+    /// The name is `.` or `..`.
+    #[error("Topic name is invalid: '{name}' is not allowed")]
+    Reserved { name: String },
+    #[error(
+        "Topic name is invalid: the length of '{name}' is longer than the max allowed length {TOPIC_NAME_CHARS_MAX}"
+    )]
+    TooLong { name: String },
+    #[error(
+        "Topic name is invalid: '{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
+    )]
+    IllegalCharacter { name: String },
+}
+
+pub fn validate(name: &str) -> Result<(), TopicNameError> {
     let is_legal = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-');
-    let why = match name {
-        "" => "the empty string is not allowed".to_owned(),
-        "." => "'.' is not allowed".to_owned(),
-        ".." => "'..' is not allowed".to_owned(),
-        _ if name.encode_utf16().count() > TOPIC_NAME_CHARS_MAX => format!(
-            "the length of '{name}' is longer than the max allowed length {TOPIC_NAME_CHARS_MAX}"
-        ),
-        _ if !name.bytes().all(is_legal) => format!(
-            "'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
-        ),
+    Err(match name {
+        "" => TopicNameError::Empty,
+        "." | ".." => TopicNameError::Reserved { name: name.into() },
+        _ if name.encode_utf16().count() > TOPIC_NAME_CHARS_MAX => {
+            TopicNameError::TooLong { name: name.into() }
+        }
+        _ if !name.bytes().all(is_legal) => TopicNameError::IllegalCharacter { name: name.into() },
         _ => return Ok(()),
-    };
-    Err(format!("Topic name is invalid: {why}"))
+    })
 }
 
 /// True for an internal topic.

@@ -125,7 +125,7 @@ fn has_no_value(text: &str) -> bool {
 }
 
 /// The warning for a name that is no setting, or else the error.
-pub(super) fn judge(name: &str, text: &str) -> Option<Result<String, String>> {
+pub(super) fn judge<'a>(name: &'a str, text: &str) -> Option<Result<String, UnknownName<'a>>> {
     let unknown = match UnknownName::of(name).or_else(|| misspelled_for_listener(name))? {
         // A suggestion with a listener's prefix would repeat a part of the name.
         UnknownName::Misspelled { meant, .. } if has_no_value(text) => UnknownName::Fragment {
@@ -136,7 +136,7 @@ pub(super) fn judge(name: &str, text: &str) -> Option<Result<String, String>> {
     };
     let dotted = name.to_ascii_lowercase().replace(['_', '-'], ".");
     Some(if dotted.starts_with("ringlog.") {
-        Err(unknown.to_string())
+        Err(unknown)
     } else if is_comment(name) || name.len() > NAME_BYTES_MAX {
         Ok(unknown.to_string())
     } else if unknown.has_suggestion() {

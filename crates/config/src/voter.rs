@@ -1,15 +1,13 @@
 //! The settings of a node that is one of a cluster's controllers.
 
-use super::listener::{self, Listener};
+use super::error::NodeSettingsError;
+use super::listener::{self, Listener, USUAL_CONTROLLER_PORT};
 use super::values::Values;
 use crate::base::NodeId;
 use crate::limits::VOTERS_MAX;
 
 pub(super) const VOTERS: &str = "controller.quorum.voters";
 pub(super) const JOINS: &str = "controller.quorum.auto.join.enable";
-
-/// The port of Kafka's examples.
-const USUAL_PORT: u16 = 9093;
 
 /// The part of a node in a quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,17 +35,14 @@ impl VoterConfig {
     }
 
     /// `None` for a broker without that role, and for a single node.
-    pub(super) fn read(v: &Values) -> Result<Option<VoterConfig>, String> {
+    pub(super) fn read(v: &Values) -> Result<Option<VoterConfig>, NodeSettingsError> {
         let is_broker = v.has_role("broker");
         if !VoterConfig::is_wanted(
             |name| v.items(name).to_vec(),
             v.flag("ringlog.quorum.enable"),
         ) {
             return match v.has_role("controller") && v.flag(JOINS) {
-                true => Err(format!(
-                    "{JOINS} is true, but the node would be a cluster of its own: name all controllers in \
-                     controller.quorum.bootstrap.servers, or remove the setting"
-                )),
+                true => Err(NodeSettingsError::NothingToJoin),
                 false => Ok(None),
             };
         }
@@ -76,7 +71,7 @@ struct Told<'a> {
 }
 
 impl Told<'_> {
-    fn read(v: &Values) -> Result<Told<'_>, String> {
+    fn read(v: &Values) -> Result<Told<'_>, NodeSettingsError> {
         let names = v.items("controller.listener.names").iter();
         let mut names = Vec::from_iter(names.map(|it| it.to_ascii_uppercase()));
         if names.is_empty() {
@@ -85,11 +80,12 @@ impl Told<'_> {
         let (node, voters) = (v.node_id()?, voters(v.items(VOTERS), &names[0])?);
         let own = voters.iter().find(|it| it.0 == node).map(|it| it.1.clone());
         if own.is_none() && !voters.is_empty() {
-            return Err(format!(
-                "{VOTERS} lacks node {node}, which has the role controller: add it, correct node.id, or use process.roles=broker"
-            ));
+            return Err(NodeSettingsError::NotAmongVoters(node));
         }
-        let all = |name| listener::parse_all(v.items(name)).map_err(|why| format!("{name}: {why}"));
+        let all = |setting: &'static str| {
+            listener::parse_all(v.items(setting))
+                .map_err(|why| NodeSettingsError::InvalidListeners { setting, why })
+        };
         Ok(Told {
             names,
             voters,
@@ -107,7 +103,7 @@ impl Told<'_> {
             .filter(|it| !self.names.contains(&it.name))
     }
 
-    fn check_bootstrap_servers(&self) -> Result<(), String> {
+    fn check_bootstrap_servers(&self) -> Result<(), NodeSettingsError> {
         let told =
             |own: &Listener| find(&self.advertised, &own.name).filter(|it| it.port == own.port);
         let of_clients = self
@@ -115,23 +111,18 @@ impl Told<'_> {
             .chain(self.for_clients().filter_map(told));
         let mut addresses = of_clients.map(Listener::address);
         match addresses.find(|it| self.bootstrap_servers.contains(it)) {
-            Some(taken) => Err(format!(
-                "controller.quorum.bootstrap.servers has {taken}, which is this node's address for clients: name the ports of the \
-                 controllers, usually {USUAL_PORT}"
-            )),
+            Some(address) => Err(NodeSettingsError::BootstrapsAtClientListener { address }),
             None => Ok(()),
         }
     }
 
     /// The listeners for controllers. The first one is derived if the settings lack it.
-    fn listeners(&self, is_broker: bool) -> Result<Vec<Listener>, String> {
+    fn listeners(&self, is_broker: bool) -> Result<Vec<Listener>, NodeSettingsError> {
         let named = self.names.iter().filter_map(|it| find(&self.bound, it));
         let mut listeners = Vec::from_iter(named.cloned());
         let (name, first) = (&self.names[0], self.for_clients().next());
         if let Some(other) = first.filter(|_| !is_broker && !listeners.is_empty()) {
-            return Err(format!(
-                "listeners has {other}, but process.roles=controller serves no clients: remove it, or add the role broker"
-            ));
+            return Err(NodeSettingsError::ClientListenerOnController(other.clone()));
         }
         if listeners.first().is_none_or(|it| it.name != *name) {
             let is_untold = find(&self.advertised, name).is_none();
@@ -140,7 +131,7 @@ impl Told<'_> {
             let derived = Listener {
                 name: name.clone(),
                 host: first.map(|it| it.host.clone()).unwrap_or_default(),
-                port: own.or(common).unwrap_or(USUAL_PORT),
+                port: own.or(common).unwrap_or(USUAL_CONTROLLER_PORT),
             };
             listeners.insert(0, derived);
         }
@@ -183,26 +174,24 @@ fn common_port(addresses: &[String]) -> Option<u16> {
     first.filter(|_| addresses.len() > 1 && ports.all(|it| it == first))
 }
 
-fn voters(texts: &[String], listener: &str) -> Result<Vec<(NodeId, Listener)>, String> {
+fn voters(texts: &[String], listener: &str) -> Result<Vec<(NodeId, Listener)>, NodeSettingsError> {
     let mut voters: Vec<(NodeId, Listener)> = Vec::new();
     for (id, text) in listener::voters(texts)?.into_iter().zip(texts) {
         let address = text.split_once('@').map_or("", |it| it.1);
         let address = Listener::parse(&format!("{listener}://{address}")).ok();
         let address = address.filter(|it| id.get() >= 0 && !it.host.is_empty());
-        let address = address.ok_or_else(|| {
-            format!("{VOTERS} has {text}, but a controller is written id@host:port")
+        let address = address.ok_or_else(|| NodeSettingsError::InvalidVoter {
+            voter: text.clone(),
         })?;
         if voters.iter().any(|it| it.0 == id || it.1 == address) {
-            return Err(format!(
-                "{VOTERS} has the id or the address of {text} twice"
-            ));
+            return Err(NodeSettingsError::DuplicateVoter {
+                voter: text.clone(),
+            });
         }
         voters.push((id, address));
     }
     match voters.len() > VOTERS_MAX {
-        true => Err(format!(
-            "{VOTERS} has more than {VOTERS_MAX} controllers: three or five are usual"
-        )),
+        true => Err(NodeSettingsError::TooManyVoters),
         false => Ok(voters),
     }
 }

@@ -59,9 +59,9 @@ fn cursor_text(cursor: &Cursor) -> String {
 pub(super) fn position(text: Option<&str>, time: Option<i64>) -> Outcome<Option<Position>> {
     let position = match (text, time) {
         (None, None) => return Ok(None),
-        (Some(text), None) => {
-            Position::parse(text).map_err(|why| Failure::wrong(format!("{text}: {why}.")))?
-        }
+        (Some(text), None) => text
+            .parse::<Position>()
+            .map_err(|why| Failure::wrong(format!("{text}: {why}.")))?,
         (None, Some(time)) => Position::Time(time),
         (Some(_), Some(_)) => return Err(Failure::wrong("Give a position or a time, not both.")),
     };

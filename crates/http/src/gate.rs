@@ -3,6 +3,9 @@
 //!
 //! A handler takes a [`Caller`] as an argument, and calls [`Caller::authorize`].
 
+mod error;
+
+use std::fmt::Display;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -13,7 +16,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use ringlog_security::audit::{Audit, Decisions};
-use ringlog_security::tls::server_config;
+use ringlog_security::tls::{TlsConfigError, build_server_config};
 use rustls::ServerConfig;
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, watch};
@@ -34,7 +37,8 @@ use crate::protocol::ApiKey;
 use crate::provider;
 use crate::sasl::client::Account;
 use crate::sasl::http::{Authorization, Basic, token_account};
-use crate::sasl::{Mechanism, is_equal_secret, quoted};
+use crate::sasl::{Mechanism, is_equal_secret};
+use error::CredentialError;
 
 /// The name of the port in the audit log. The names of listeners are in upper case.
 const ADMIN: &str = "admin";
@@ -137,10 +141,12 @@ fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
 }
 
 impl Gate {
-    pub fn new(
+    /// The gate of the admin port.
+    #[doc(hidden)]
+    pub fn of_admin_port(
         image: watch::Receiver<Arc<ClusterImage>>,
         audit: Option<Arc<Audit>>,
-    ) -> Result<Gate, String> {
+    ) -> Result<Gate, TlsConfigError> {
         let listener = image.borrow().settings().admin_listener();
         Gate::of_service(ADMIN, &listener, image, audit)
     }
@@ -152,9 +158,9 @@ impl Gate {
         listener: &str,
         image: watch::Receiver<Arc<ClusterImage>>,
         audit: Option<Arc<Audit>>,
-    ) -> Result<Gate, String> {
+    ) -> Result<Gate, TlsConfigError> {
         let tls = tls_of(&image.borrow(), listener);
-        let config = tls.as_ref().map(server_config).transpose()?;
+        let config = tls.as_ref().map(build_server_config).transpose()?;
         let certificate = config.map(|config| Certificate {
             config: Mutex::new(Arc::new(config)),
             read_at: Arc::new(Instant::now().into()),
@@ -180,7 +186,7 @@ impl Gate {
             let certificate = certificate.clone();
             let reading = spawn_blocking(move || {
                 // The listener has the same files, and reports their defects.
-                if let Ok(new) = server_config(&tls) {
+                if let Ok(new) = build_server_config(&tls) {
                     *lock(&certificate.config) = Arc::new(new);
                 }
                 *read_at = Instant::now();
@@ -194,30 +200,27 @@ impl Gate {
         self.image.borrow().clone()
     }
 
-    /// Checks the header of a request. The error is the reason for the log.
+    /// Checks the header of a request.
     async fn log_in(
         &self,
         header: &HeaderValue,
         logins: &Logins,
         image: &Arc<ClusterImage>,
-    ) -> Result<Login, String> {
+    ) -> Result<Login, CredentialError> {
         let parsed = Authorization::parse(header.as_bytes());
-        match parsed.ok_or("the header Authorization is malformed")? {
+        match parsed.ok_or(CredentialError::MalformedHeader)? {
             Authorization::Basic(basic) => match self.knows(&basic, logins, image).await {
                 Some(mechanism) => {
                     Ok((Principal::user(&basic.user), Some(basic.account(mechanism))))
                 }
-                None => Err(format!(
-                    "the user {} or its password is wrong",
-                    quoted(&basic.user)
-                )),
+                None => Err(CredentialError::WrongPassword { user: basic.user }),
             },
             Authorization::Bearer(token) => {
                 let tokens = logins.tokens.as_ref();
-                let tokens = tokens.ok_or("its listener does not offer OAUTHBEARER")?;
+                let tokens = tokens.ok_or(CredentialError::TokensNotOffered)?;
                 provider::await_key(tokens, &token.0, sleep).await;
-                let identity = provider::verify(tokens, &token.0);
-                let identity = identity.map_err(|why| format!("the token is not valid: {why}"))?;
+                let identity = provider::validate(tokens, &token.0);
+                let identity = identity.map_err(CredentialError::InvalidToken)?;
                 let account = token_account(&identity.user, &token);
                 let principal = Principal::user(&identity.user).in_groups(identity.groups);
                 Ok((principal, Some(account)))
@@ -276,7 +279,7 @@ impl Origin {
             .accept(stream)
             .await
             .map_err(explained);
-        let stream = stream.inspect_err(|why| self.audit_login("TLS", Err(&why.to_string())))?;
+        let stream = stream.inspect_err(|why| self.record_login("TLS", Err(why)))?;
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         self.certificate = chain.first().map(|own| Arc::from(&own[..]));
         self.is_encrypted = true;
@@ -312,9 +315,9 @@ impl Origin {
                 let version = (!login.1.as_ref().is_some_and(is_token)).then(|| image.version());
                 return Ok(self.admit("HTTP", header.clone(), version, login));
             }
-            Err(why) => why,
+            Err(why) => why.to_string(),
         };
-        self.audit_login("HTTP", Err(&why));
+        self.record_login("HTTP", Err(&why));
         self.gate.log_refusal(self.address.ip(), &why);
         let delay_ms = image.settings().connection_failed_authentication_delay_ms;
         sleep(Duration::from_millis(delay_ms.max(0).unsigned_abs())).await;
@@ -333,7 +336,7 @@ impl Origin {
             .as_ref()
             .is_none_or(|it| it.header != header || it.login.0 != login.0)
         {
-            self.audit_login(mechanism, Ok(&login.0));
+            self.record_login(mechanism, Ok(&login.0));
         }
         last.insert(KnownPassword {
             header,
@@ -358,12 +361,14 @@ impl Origin {
             return Ok(known.login.clone());
         }
         let subject = subject(certificate).unwrap_or_default();
-        let user = Rules::parse(&tls.rules)
+        let user = tls
+            .rules
+            .parse::<Rules>()
             .ok()
             .and_then(|it| it.user(&subject));
         let Some(user) = user else {
             let why = format!("no rule of ssl.principal.mapping.rules fits {subject}");
-            self.audit_login("TLS", Err(&why));
+            self.record_login("TLS", Err(&why));
             return Err(Denied::Forbidden(why));
         };
         let login = (Principal::user(&user), None);
@@ -371,11 +376,11 @@ impl Origin {
     }
 
     /// Puts a login into the audit log, or the reason why it has failed.
-    pub fn audit_login(&self, mechanism: &str, login: Result<&Principal, &String>) {
+    fn record_login(&self, mechanism: &str, login: Result<&Principal, &dyn Display>) {
         if let Some(audit) = &self.gate.audit {
             let actor = self.actor(login.ok().cloned().map(Arc::new));
-            let failure = login.err().map(String::as_str);
-            audit.record(&actor, &Event::login(mechanism, failure));
+            let failure = login.err().map(ToString::to_string);
+            audit.record(&actor, &Event::login(mechanism, failure.as_deref()));
         }
     }
 
@@ -525,6 +530,27 @@ pub fn challenges(passwords: bool, tokens: bool) -> HeaderMap {
         }
     }
     headers
+}
+
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::{Arc, Audit, ClusterImage, Display, Gate, Origin, Principal, watch};
+
+    impl Origin {
+        /// Puts a login into the audit log, or the reason why it has failed.
+        pub fn audit_login(&self, mechanism: &str, login: Result<&Principal, &String>) {
+            self.record_login(mechanism, login.map_err(|why| why as &dyn Display));
+        }
+    }
+
+    impl Gate {
+        pub fn new(
+            image: watch::Receiver<Arc<ClusterImage>>,
+            audit: Option<Arc<Audit>>,
+        ) -> Result<Gate, String> {
+            Gate::of_admin_port(image, audit).map_err(|why| why.to_string())
+        }
+    }
 }
 
 #[cfg(test)]

@@ -1,18 +1,21 @@
 //! The certificates of listeners with TLS. While the broker runs, changed files and settings are read again.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::Arc;
 
 use ringlog_security::tls::{
-    Expiry, client_config, expiry, listener_warnings, own_certificate, peer_warnings,
-    server_config, shake_hands,
+    Expiry, TlsConfigError, build_client_config, build_server_config, expiry, listener_warnings,
+    peer_warnings, read_own_certificate, shake_hands,
 };
 use rustls::ServerConfig;
+use thiserror::Error;
 
-use crate::certificates::{Rules, alternative_names, subject};
+use crate::certificates::{MappingRuleError, Rules, alternative_names, subject};
 use crate::expiry::{record, record_outgoing};
 use crate::metadata::config::{BrokerConfig, PeerTls, Tls};
 use crate::stamps::{Stamp, stamps};
+pub use compat::{check_renewal, load};
 
 /// The listeners with TLS, by name.
 pub type Certificates = BTreeMap<String, Loaded>;
@@ -30,15 +33,54 @@ pub struct Loaded {
     stamps: Vec<Stamp>,
 }
 
+/// The reasons why a node cannot start with its TLS settings.
+#[doc(hidden)]
+#[derive(Debug, Error)]
+pub enum NodeTlsError {
+    /// `others` is "brokers" or "controllers".
+    #[error("cannot connect to {others} with TLS: {why}")]
+    Outgoing {
+        others: &'static str,
+        why: TlsConfigError,
+    },
+    #[error("cannot open the listener {name} with TLS: {why}")]
+    Listener { name: String, why: ListenerTlsError },
+}
+
+/// The reasons why one listener cannot use its TLS settings.
+#[doc(hidden)]
+#[derive(Debug, Error)]
+pub enum ListenerTlsError {
+    #[error(transparent)]
+    Config(#[from] TlsConfigError),
+    #[error("ssl.principal.mapping.rules: {0}")]
+    MappingRules(MappingRuleError),
+}
+
+/// The reasons why a running broker rejects new TLS settings.
+#[doc(hidden)]
+#[derive(Debug, Error)]
+pub enum RenewalError {
+    #[error(transparent)]
+    Unusable(#[from] ListenerTlsError),
+    #[error("the new certificate is for {new_name}, not for {old_name}: see ssl.allow.dn.changes")]
+    SubjectChanged { old_name: String, new_name: String },
+    #[error("the new certificate lacks hosts of the old one: see ssl.allow.san.changes")]
+    HostsRemoved,
+    #[error("brokers with the old and the new stores cannot connect: {0}")]
+    Handshake(io::Error),
+}
+
 /// Loads the certificates of all listeners, and checks those for connections to other nodes.
-pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
+#[doc(hidden)]
+pub fn load_certificates(config: &BrokerConfig) -> Result<Certificates, NodeTlsError> {
     let peers = config.peers();
     for (others, security) in [
         ("brokers", &peers.brokers),
         ("controllers", &peers.controllers),
     ] {
-        let checked = security.tls.as_ref().map(client_config).transpose();
-        checked.map_err(|why| format!("cannot connect to {others} with TLS: {why}"))?;
+        let checked = security.tls.as_ref().map(build_client_config).transpose();
+        checked.map_err(|why| NodeTlsError::Outgoing { others, why })?;
     }
     // Connections to brokers have the settings of a listener here, which has its own warnings.
     for why in peers.controllers.tls.iter().flat_map(peer_warnings) {
@@ -51,10 +93,10 @@ pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
         Some((listener.name.clone(), tls))
     });
     let loaded = with_tls.map(|(name, tls)| {
-        let loaded = Loaded::new(tls.clone());
-        let loaded =
-            loaded.map_err(|why| format!("cannot open the listener {name} with TLS: {why}"));
-        let loaded = loaded?;
+        let loaded = Loaded::new(tls.clone()).map_err(|why| NodeTlsError::Listener {
+            name: name.clone(),
+            why,
+        })?;
         warn_of(&name, tls);
         record(&name, loaded.expiry);
         Ok((name, loaded))
@@ -69,14 +111,14 @@ fn warn_of(listener: &str, settings: &Tls) {
 }
 
 impl Loaded {
-    fn new(settings: Tls) -> Result<Loaded, String> {
+    fn new(settings: Tls) -> Result<Loaded, ListenerTlsError> {
         // The stamps come first. So a change during the reading is noticed later.
         let stamps = listener_stamps(&settings);
-        let rules = Rules::parse(&settings.rules);
+        let rules = settings.rules.parse::<Rules>();
         Ok(Loaded {
-            config: Arc::new(server_config(&settings)?),
-            rules: Arc::new(rules.map_err(|why| format!("ssl.principal.mapping.rules: {why}"))?),
-            certificate: own_certificate(&settings.identity)?.into(),
+            config: Arc::new(build_server_config(&settings)?),
+            rules: Arc::new(rules.map_err(ListenerTlsError::MappingRules)?),
+            certificate: read_own_certificate(&settings.identity)?.into(),
             expiry: expiry(&settings.identity, settings.authorities.as_ref())?,
             settings: Arc::new(settings),
             stamps,
@@ -128,11 +170,12 @@ fn tls_of<'a>(config: &'a BrokerConfig, listener: &str) -> Option<&'a Tls> {
 }
 
 /// Checks that the listeners could change to these settings without locking anyone out, by Kafka's rules. This reads files.
-pub fn check_renewal(
+#[doc(hidden)]
+pub fn validate_renewal(
     all: &Certificates,
     before: &BrokerConfig,
     after: &BrokerConfig,
-) -> Result<(), String> {
+) -> Result<(), RenewalError> {
     let (allows_subject, allows_hosts) = after.allowed_renewals();
     let name = |it: &Loaded| subject(&it.certificate).unwrap_or_default();
     for (listener, old) in all {
@@ -142,16 +185,11 @@ pub fn check_renewal(
         let new = Loaded::new(settings.clone())?;
         let (old_name, new_name) = (name(old), name(&new));
         if !allows_subject && !old_name.eq_ignore_ascii_case(&new_name) {
-            return Err(format!(
-                "the new certificate is for {new_name}, not for {old_name}: see ssl.allow.dn.changes"
-            ));
+            return Err(RenewalError::SubjectChanged { old_name, new_name });
         }
         let [old_hosts, hosts] = [old, &new].map(|it| alternative_names(&it.certificate));
         if !allows_hosts && !old_hosts.iter().all(|host| hosts.contains(host)) {
-            return Err(
-                "the new certificate lacks hosts of the old one: see ssl.allow.san.changes"
-                    .to_owned(),
-            );
+            return Err(RenewalError::HostsRemoved);
         }
         // Brokers change one after the other, so old and new ones must accept each other.
         let both_ways = [(before, &new), (after, old)].into_iter();
@@ -163,10 +201,29 @@ pub fn check_renewal(
                 checks_host: false,
                 ..client
             };
-            shake_hands(&client, "localhost", server.config.clone()).map_err(|why| {
-                format!("brokers with the old and the new stores cannot connect: {why}")
-            })?;
+            shake_hands(&client, "localhost", server.config.clone())
+                .map_err(RenewalError::Handshake)?;
         }
     }
     Ok(())
+}
+
+/// Released functions whose errors are text.
+mod compat {
+    use super::{Certificates, load_certificates, validate_renewal};
+    use crate::metadata::config::BrokerConfig;
+
+    /// Loads the certificates of all listeners, and checks those for connections to other nodes.
+    pub fn load(config: &BrokerConfig) -> Result<Certificates, String> {
+        load_certificates(config).map_err(|why| why.to_string())
+    }
+
+    /// Checks that the listeners could change to these settings without locking anyone out. This reads files.
+    pub fn check_renewal(
+        all: &Certificates,
+        before: &BrokerConfig,
+        after: &BrokerConfig,
+    ) -> Result<(), String> {
+        validate_renewal(all, before, after).map_err(|why| why.to_string())
+    }
 }

@@ -3,6 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
+use thiserror::Error;
+
+use crate::base::gss::LoginResult;
 use crate::base::{MonoMs, Now, TimestampMs};
 use crate::io::timer::sleep;
 use crate::io::{blocking, random};
@@ -81,6 +84,19 @@ pub struct Refused {
     pub reason: String,
 }
 
+/// The reasons why a client may not send a request now.
+#[doc(hidden)]
+#[derive(Debug, Error)]
+pub enum SessionError {
+    /// The client has ignored the error of its login. `reason` is from [`Login::pending_refusal`].
+    #[error("authentication failed: {reason}")]
+    LoginFailed { reason: String },
+    #[error("its authentication has expired (connections.max.reauth.ms, or the end of its token)")]
+    Expired,
+    #[error("{api:?} without authentication: the client needs security.protocol={protocol} here")]
+    Unauthenticated { api: ApiKey, protocol: &'static str },
+}
+
 impl Session {
     pub fn new(security: Option<Arc<ListenerSecurity>>) -> Session {
         let has_logins = security.as_ref().is_some_and(|it| it.logins.is_some());
@@ -146,13 +162,15 @@ impl Session {
     }
 
     /// Checks that the client may send a request to this API now. Otherwise its connection is closed.
-    pub fn admit(&self, api: ApiKey, now: MonoMs) -> Result<(), String> {
+    #[doc(hidden)]
+    pub fn check_request(&self, api: ApiKey, now: MonoMs) -> Result<(), SessionError> {
         let is_allowed = match &*self.state.borrow() {
             State::New => matches!(api, ApiKey::ApiVersions | ApiKey::SaslHandshake),
             State::Begun(begun) => match begun.login.pending_refusal() {
                 // Some clients take the error for a success.
                 Some(reason) if api != ApiKey::SaslAuthenticate => {
-                    return Err(format!("authentication failed: {reason}"));
+                    let reason = reason.to_owned();
+                    return Err(SessionError::LoginFailed { reason });
                 }
                 _ => api == ApiKey::SaslAuthenticate,
             },
@@ -162,13 +180,8 @@ impl Session {
         let protocol = self.security.as_ref().map_or("", |it| it.protocol.name());
         match is_allowed {
             true => Ok(()),
-            false if self.is_open() => Err(
-                "its authentication has expired (connections.max.reauth.ms, or the end of its token)"
-                    .to_owned(),
-            ),
-            false => Err(format!(
-                "{api:?} without authentication: the client needs security.protocol={protocol} here"
-            )),
+            false if self.is_open() => Err(SessionError::Expired),
+            false => Err(SessionError::Unauthenticated { api, protocol }),
         }
     }
 
@@ -383,9 +396,10 @@ impl Users for Listed {
         &self.logins().passwords
     }
 
-    fn accept_ticket(&self, token: &[u8]) -> Result<Accepted, String> {
+    fn accept_ticket(&self, token: &[u8]) -> LoginResult<Accepted> {
         let service = self.logins().kerberos.as_ref();
-        kerberos::accept(service.ok_or("the listener has no keytab")?, token)
+        let service = service.ok_or("the listener has no keytab")?;
+        kerberos::accept_ticket(service, token).map_err(|why| why.to_string())
     }
 
     fn delegation(&self, id: &str) -> Option<Delegation<'_>> {
@@ -403,12 +417,25 @@ impl Users for Listed {
         self.image.credential(hash.code(), name)
     }
 
-    fn bearer(&self, token: &str) -> Result<Identity, String> {
+    fn bearer(&self, token: &str) -> LoginResult<Identity> {
         let tokens = self.logins().tokens.as_ref();
-        provider::verify(tokens.ok_or("the listener accepts none")?, token)
+        let tokens = tokens.ok_or("the listener accepts none")?;
+        provider::validate(tokens, token).map_err(|why| why.to_string())
     }
 
     fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {
         self.image.any_credential(hash.code())
+    }
+}
+
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::{ApiKey, MonoMs, Session};
+
+    impl Session {
+        /// Checks that the client may send a request to this API now. Otherwise its connection is closed.
+        pub fn admit(&self, api: ApiKey, now: MonoMs) -> Result<(), String> {
+            self.check_request(api, now).map_err(|why| why.to_string())
+        }
     }
 }

@@ -17,9 +17,11 @@ use crate::base::{NodeId, lock};
 use crate::io::clock;
 use crate::io::files::close_to_others;
 use crate::limits::{AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_STOP_MS_MAX};
-use crate::metadata::config::{AuditKind, AuditSettings, BrokerConfig};
+use crate::metadata::config::{AuditKind, AuditSettings, AuditSettingsError, BrokerConfig};
 use ringlog_metadata::audit::changes::Changes;
 use ringlog_metadata::audit::{Actor, Backlog, Event, Recent, dropped_line};
+
+pub use compat::start;
 
 /// The settings of the audit log, and the lines that are not written yet.
 pub struct Audit {
@@ -35,9 +37,20 @@ pub struct Outlet {
     backlog: Mutex<Backlog>,
 }
 
+/// The audit log cannot be written as the settings ask.
+#[derive(Debug, thiserror::Error)]
+#[doc(hidden)]
+pub enum AuditLogError {
+    #[error(transparent)]
+    Settings(#[from] AuditSettingsError),
+    #[error("cannot write ringlog.audit.file {path}: {why}")]
+    File { path: String, why: io::Error },
+}
+
 /// Checks the settings, and starts the thread that writes the file. `None` if the broker has no audit log.
-pub fn start(config: &BrokerConfig) -> Result<Option<Arc<Audit>>, String> {
-    let Some(mut settings) = config.audit()? else {
+#[doc(hidden)]
+pub fn open_log(config: &BrokerConfig) -> Result<Option<Arc<Audit>>, AuditLogError> {
+    let Some(mut settings) = config.audit_settings()? else {
         return Ok(None);
     };
     // Only a shard can write the topic.
@@ -61,7 +74,10 @@ pub fn start(config: &BrokerConfig) -> Result<Option<Arc<Audit>>, String> {
         settings,
     });
     if let Some(path) = &audit.settings.file {
-        let failed = |why| format!("cannot write ringlog.audit.file {path}: {why}");
+        let failed = |why| AuditLogError::File {
+            path: path.clone(),
+            why,
+        };
         open(path).map_err(failed)?;
         let (audit, thread) = (audit.clone(), thread::Builder::new().name("audit".into()));
         thread.spawn(move || audit.write_file()).map_err(failed)?;
@@ -266,6 +282,16 @@ impl Witness for Decisions {
             Some(line) => self.record(AuditKind::Denial, line),
             None => self.audit.count_dropped(AuditKind::Denial, 1),
         }
+    }
+}
+
+/// The released function, whose error is text.
+mod compat {
+    use super::{Arc, Audit, BrokerConfig};
+
+    /// Checks the settings, and starts the thread that writes the file. `None` if the broker has no audit log.
+    pub fn start(config: &BrokerConfig) -> Result<Option<Arc<Audit>>, String> {
+        super::open_log(config).map_err(|why| why.to_string())
     }
 }
 

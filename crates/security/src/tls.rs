@@ -8,6 +8,8 @@
 //! | when the certificates expire | [`expiry`](mod@expiry) |
 //! | versions, cipher suites and signatures | [`offer`], [`secp521r1`] |
 
+mod compat;
+mod error;
 mod expiry;
 mod identities;
 mod offer;
@@ -26,17 +28,19 @@ use rustls::{ClientConfig, ClientConnection, Connection, ServerConfig, ServerCon
 use crate::io::kernel_tls;
 use crate::io::tls::faults::Fault;
 use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Tls};
+pub use compat::{client_config, own_certificate, server_config};
+pub use error::{IdentityError, TlsConfigError};
 pub use expiry::{Expiry, expiry};
 use identities::Identities;
 use offer::Offer;
 use trust::{Clients, Servers, Trust};
 
-pub fn server_config(settings: &Tls) -> Result<ServerConfig, String> {
+pub fn build_server_config(settings: &Tls) -> Result<ServerConfig, TlsConfigError> {
     let identities = Identities::read(&settings.identity)?;
     let offer = Offer::new(&settings.versions, &settings.suites)?;
     let builder = ServerConfig::builder_with_provider(offer.provider.clone());
     let builder = builder.with_protocol_versions(&offer.versions);
-    let builder = builder.map_err(|why| Fault(why).to_string())?;
+    let builder = builder.map_err(|why| TlsConfigError::Incompatible(Fault(why)))?;
     let builder = match verifying(settings) {
         None => builder.with_no_client_auth(),
         Some(store) => builder.with_client_cert_verifier(Arc::new(Clients {
@@ -79,7 +83,7 @@ pub fn peer_warnings(settings: &PeerTls) -> Vec<String> {
 
 /// A session with another node. Such connections are few and last long, so each one reads the newest files.
 pub fn client_session(settings: &PeerTls, host: &str) -> io::Result<ClientConnection> {
-    let config = client_config(settings).map_err(io::Error::other)?;
+    let config = build_client_config(settings).map_err(io::Error::other)?;
     Ok(ClientConnection::new(Arc::new(config), server_name(host)?).map_err(Fault)?)
 }
 
@@ -94,11 +98,11 @@ pub fn server_name(host: &str) -> io::Result<ServerName<'static>> {
     })
 }
 
-pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
+pub fn build_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfigError> {
     let offer = Offer::new(&settings.versions, &settings.suites)?;
     let builder = ClientConfig::builder_with_provider(offer.provider);
     let builder = builder.with_protocol_versions(&offer.versions);
-    let builder = builder.map_err(|why| Fault(why).to_string())?;
+    let builder = builder.map_err(|why| TlsConfigError::Incompatible(Fault(why)))?;
     let own = settings
         .own
         .as_ref()
@@ -108,10 +112,7 @@ pub fn client_config(settings: &PeerTls) -> Result<ClientConfig, String> {
     let mut trusted = stores::trusted(&settings.authorities)?;
     trusted.entries.extend(own.iter().cloned());
     if trusted.entries.is_empty() {
-        return Err(
-            "this host has no CA certificates: install them, or set ssl.truststore.location"
-                .to_owned(),
-        );
+        return Err(TlsConfigError::NoSystemAuthorities);
     }
     let verifier = Arc::new(Servers {
         trust: Trust::new(trusted)?,
@@ -151,7 +152,7 @@ fn exchange(client: ClientConnection, server: Arc<ServerConfig>) -> io::Result<(
 }
 
 /// The certificate that belongs to the first usable key of a keystore.
-pub fn own_certificate(store: &Keystore) -> Result<Vec<u8>, String> {
+pub fn read_own_certificate(store: &Keystore) -> Result<Vec<u8>, TlsConfigError> {
     Ok(Identities::read(store)?.first_certificate())
 }
 

@@ -2,6 +2,8 @@
 
 use thiserror::Error;
 
+use crate::tier::SegmentError;
+
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum Failure {
     /// Another attempt may succeed.
@@ -16,11 +18,15 @@ pub enum Failure {
 }
 
 impl Failure {
-    pub(crate) fn damaged(key: &str) -> impl Fn(String) -> Failure {
+    pub(crate) fn damaged<E: ToString>(key: &str) -> impl Fn(E) -> Failure {
         move |why| Failure::Damaged {
             key: key.to_owned(),
-            why,
+            why: why.to_string(),
         }
+    }
+
+    pub(crate) fn unpackable(why: SegmentError) -> Failure {
+        Failure::Source(why.to_string())
     }
 
     /// The text of an error with its causes, on one line.

@@ -15,7 +15,7 @@ use object_store::client::{
 use ringlog_base::lock;
 use ringlog_http::client::{self, HttpError as RequestError, within};
 use ringlog_metadata::metadata::config::PeerTls;
-use ringlog_security::tls::client_config;
+use ringlog_security::tls::{TlsConfigError, build_client_config};
 use rustls::ClientConfig;
 use tokio::net::TcpStream;
 
@@ -37,7 +37,7 @@ impl HttpConnector for Connector {
 struct Client {
     /// Each with its scheme and authority, and the time of its last answer. The newest is last.
     idle: Mutex<Vec<(String, Connection, Instant)>>,
-    tls: OnceLock<Result<Arc<ClientConfig>, String>>,
+    tls: OnceLock<Result<Arc<ClientConfig>, Arc<TlsConfigError>>>,
 }
 
 #[async_trait::async_trait]
@@ -91,7 +91,10 @@ impl Client {
         let has_tls = url.scheme_str() != Some("http");
         let socket = TcpStream::connect(client::server_of(url, has_tls)?).await;
         let socket = socket.map_err(RequestError::Connect)?;
-        let load = || client_config(&PeerTls::of_system()).map(Arc::new);
+        let load = || {
+            let config = build_client_config(&PeerTls::of_system());
+            config.map(Arc::new).map_err(Arc::new)
+        };
         let tls = has_tls.then(|| self.tls.get_or_init(load).clone());
         client::handshake(socket, url, tls.transpose().map_err(RequestError::invalid)?).await
     }

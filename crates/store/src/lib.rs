@@ -40,4 +40,6 @@ pub use identity::DirectoryIdentity;
 pub use jobs::{Reply, Store};
 #[cfg(feature = "sim")]
 pub use objects::{calm, contents, replace_contents};
+#[doc(hidden)]
+pub use probe::{ProbeError, probe_store};
 pub use probe::{explained, probe};

@@ -207,7 +207,7 @@ fn read_range(mut file: File, range: Range<u64>) -> io::Result<Bytes> {
 
 /// Anybody who may write the topic chooses keys. None leads out of the store.
 fn path(key: &str) -> Result<Path, Failure> {
-    Path::parse(key).map_err(|why| Failure::damaged(key)(why.to_string()))
+    Path::parse(key).map_err(Failure::damaged(key))
 }
 
 #[cfg(test)]

@@ -1,15 +1,18 @@
 //! Tries the store as a broker uses it, and explains a refusal.
 
-use std::fs;
 use std::path::Path;
+use std::{fs, io};
 
 use bytes::Bytes;
+use thiserror::Error;
 
 use crate::failure::Failure;
 use crate::io::random;
 use crate::limits::PROBE_STEP_MAX;
 use crate::objects::Objects;
 use crate::settings::{Location, RemoteSettings};
+
+pub use compat::probe;
 
 const GOOGLE_ROLE: &str = "give the service account the role Storage Object User for the bucket";
 const AZURE_KEYS: &str = "correct the account's key or the SAS token, and check that the account's firewall admits this host";
@@ -65,26 +68,40 @@ fn advice_for(why: &str) -> Option<&'static str> {
     advice.map(|it| it.1)
 }
 
+/// The step of a probe that has failed.
+#[derive(Debug, Error)]
+pub enum ProbeError {
+    #[error("cannot create remote storage at {store}: {why}")]
+    Create { store: String, why: io::Error },
+    #[error("cannot {step} remote storage at {store}: {}", explained(.why))]
+    Refused {
+        step: &'static str,
+        store: String,
+        why: Failure,
+    },
+}
+
 /// Writes, reads, lists and deletes a small object. The error says which step has failed, and what to do.
-pub fn probe(settings: &RemoteSettings) -> Result<(), String> {
+pub fn probe_store(settings: &RemoteSettings) -> Result<(), ProbeError> {
     let Location::Directory(root) = &settings.location else {
         return probe_existing(settings);
     };
     // The start creates these, perhaps as another user.
     let missing = Vec::from_iter(Path::new(root).ancestors().take_while(|it| !it.exists()));
-    let created = fs::create_dir_all(root)
-        .map_err(|why| format!("cannot create remote storage at {settings}: {why}"));
+    let created = fs::create_dir_all(root).map_err(|why| ProbeError::Create {
+        store: settings.to_string(),
+        why,
+    });
     let probed = created.and_then(|()| probe_existing(settings));
     missing.into_iter().for_each(|it| drop(fs::remove_dir(it)));
     probed
 }
 
-fn probe_existing(settings: &RemoteSettings) -> Result<(), String> {
-    let refused = |step: &str, why: Failure| {
-        format!(
-            "cannot {step} remote storage at {settings}: {}",
-            explained(&why)
-        )
+fn probe_existing(settings: &RemoteSettings) -> Result<(), ProbeError> {
+    let refused = |step, why| ProbeError::Refused {
+        step,
+        store: settings.to_string(),
+        why,
     };
     let objects = Objects::open(&settings.location, 0).map_err(|why| refused("open", why))?;
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -134,6 +151,15 @@ async fn in_time(step: impl Future<Output = Result<(), Failure>>) -> Result<(), 
     let silent = |_| Failure::Unavailable(format!("no answer within {PROBE_STEP_MAX:?}"));
     let done = tokio::time::timeout(PROBE_STEP_MAX, step).await;
     done.map_err(silent)?
+}
+
+mod compat {
+    use crate::settings::RemoteSettings;
+
+    /// [`probe_store`](super::probe_store), with the error as text.
+    pub fn probe(settings: &RemoteSettings) -> Result<(), String> {
+        super::probe_store(settings).map_err(|why| why.to_string())
+    }
 }
 
 #[cfg(test)]

@@ -16,11 +16,12 @@ use crate::log::Inheritance;
 use crate::objects::Objects;
 use crate::pace::Pace;
 use crate::settings::RemoteSettings;
+use crate::tier::SegmentError;
 use crate::tier::indexes::Indexes;
 use crate::tier::keys::{Keys, Listed, listed};
 use crate::tier::layout::Layout;
 use crate::tier::limits::{INDEXES_BYTES_MAX, MANIFEST_BYTES_MAX, PART_BYTES};
-use crate::tier::manifest::{Manifest, describe};
+use crate::tier::manifest::{Manifest, complete_segment};
 use crate::tier::packer::{Packer, Sources};
 use crate::tier::segment::RemoteSegment;
 use crate::tier::window::{Extent, Window};
@@ -60,7 +61,7 @@ impl Transfers {
     }
 
     fn keys(&self, segment: &RemoteSegment) -> Result<Keys> {
-        let keys = Keys::of(segment, &self.settings.prefix);
+        let keys = Keys::for_segment(segment, &self.settings.prefix);
         keys.map_err(Failure::damaged(&segment.id.0.to_string()))
     }
 
@@ -88,7 +89,7 @@ impl Transfers {
             }
             sent?
         };
-        let described = packer.describe().map_err(Failure::Source)?;
+        let described = packer.finish().map_err(Failure::unpackable)?;
         let small_bytes = described.indexes.len() + described.manifest.len();
         let indexes = self.objects.put(&keys.indexes, described.indexes.into());
         try_join(indexes, self.check_size(&keys.log, described.log_bytes)).await?;
@@ -103,8 +104,8 @@ impl Transfers {
         if let Some(spare) = lock(&self.spare).pop() {
             packer.reuse(spare);
         }
-        let (bytes, packer) = beside(move || (packer.next_part(PART_BYTES), packer)).await?;
-        let bytes = bytes.map_err(Failure::Source)?;
+        let (bytes, packer) = beside(move || (packer.pack_part(PART_BYTES), packer)).await?;
+        let bytes = bytes.map_err(Failure::unpackable)?;
         pace.wait(bytes.len() as u64).await;
         Ok(Part {
             bytes,
@@ -150,15 +151,13 @@ impl Transfers {
     async fn check_size(&self, key: &str, expected: u64) -> Result<()> {
         match self.objects.size(key).await? {
             size if size == expected => Ok(()),
-            size => Err(Failure::damaged(key)(format!(
-                "it has {size} bytes instead of {expected}"
-            ))),
+            size => Err(Failure::damaged(key)(SegmentError::Size { size, expected })),
         }
     }
 
     async fn manifest(&self, keys: &Keys) -> Result<Manifest> {
         let text = self.objects.get(&keys.manifest, 0..MANIFEST_BYTES_MAX);
-        Manifest::parse(&text.await?).map_err(Failure::damaged(&keys.manifest))
+        Manifest::decode(&text.await?).map_err(Failure::damaged(&keys.manifest))
     }
 
     pub(crate) async fn topics(&self) -> Result<Vec<String>> {
@@ -174,7 +173,7 @@ impl Transfers {
     pub(crate) async fn describe(&self, listed: &RemoteSegment) -> Result<RemoteSegment> {
         let (_turn, key) = (turn(&self.chores).await, self.keys(listed)?.manifest);
         let text = self.objects.get(&key, 0..MANIFEST_BYTES_MAX).await?;
-        describe(listed, &text).map_err(Failure::damaged(&key))
+        complete_segment(listed, &text).map_err(Failure::damaged(&key))
     }
 
     /// Checks that this node can read the segment's manifest, that the other objects are whole, and that the indexes match their
@@ -201,14 +200,14 @@ impl Transfers {
         }
         let _turn = turn(&self.index_loads).await;
         let joined = self.objects.get(key, 0..INDEXES_BYTES_MAX).await?;
-        let checked = Indexes::split(manifest, &joined);
+        let checked = Indexes::from_object(manifest, &joined);
         checked.map(drop).map_err(Failure::damaged(key))
     }
 
     async fn with_indexes<T>(
         &self,
         segment: &RemoteSegment,
-        read: impl FnOnce(Manifest, &[u8]) -> crate::tier::Result<T>,
+        read: impl FnOnce(Manifest, &[u8]) -> std::result::Result<T, SegmentError>,
     ) -> Result<T> {
         let (_turn, keys) = (turn(&self.index_loads).await, self.keys(segment)?);
         let joined = self.objects.get(&keys.indexes, 0..INDEXES_BYTES_MAX);
@@ -217,7 +216,7 @@ impl Transfers {
     }
 
     pub(crate) async fn layout(&self, segment: &RemoteSegment) -> Result<Layout> {
-        let read = |manifest, joined: &[u8]| Layout::of(segment, manifest, joined);
+        let read = |manifest, joined: &[u8]| Layout::new(segment, manifest, joined);
         self.with_indexes(segment, read).await
     }
 
@@ -227,7 +226,7 @@ impl Transfers {
         log_start: Offset,
     ) -> Result<Inheritance> {
         let read = |manifest, joined: &[u8]| {
-            Indexes::split(&manifest, joined)?.inheritance(segment, log_start)
+            Indexes::from_object(&manifest, joined)?.read_inheritance(segment, log_start)
         };
         self.with_indexes(segment, read).await
     }
@@ -243,9 +242,9 @@ impl Transfers {
         pace.wait(range.end - range.start).await;
         let stored = self.objects.get(&key, range).await?;
         let window = if extent.is_compressed() {
-            beside(move || Window::verify(&extent, stored)).await?
+            beside(move || Window::from_stored(&extent, stored)).await?
         } else {
-            Window::verify(&extent, stored)
+            Window::from_stored(&extent, stored)
         };
         window.map_err(Failure::damaged(&key))
     }

@@ -142,7 +142,7 @@ mod tests {
     fn a_deleted_topic_is_remembered_while_it_has_segments() {
         let mut catalog = Catalog::default();
         let bytes = records(0, &segment(1, 0..9, &[(0, 0)]), &[State::Copying]);
-        catalog.apply(PARTITION, Page::read(Offset::ZERO, &bytes).unwrap());
+        catalog.apply(PARTITION, Page::decode(Offset::ZERO, &bytes).unwrap());
         let topics = BTreeSet::from([PARTITION.topic, TopicId([99; 16])]);
         topics.iter().for_each(|it| catalog.note_deleted(*it));
         catalog.forget_emptied(&topics);
@@ -159,7 +159,7 @@ mod tests {
             (&[Copying, Deleting, Deleted], true),
         ] {
             let mut catalog = Catalog::default();
-            let page = Page::read(Offset::ZERO, &records(0, &segment, states));
+            let page = Page::decode(Offset::ZERO, &records(0, &segment, states));
             catalog.apply(PARTITION, page.unwrap());
             assert_eq!(catalog.is_abandoned(segment.id), expected);
         }
@@ -176,7 +176,7 @@ mod tests {
                 State::Deleted,
             ];
             let bytes = records(from as i64, &segment, &states[from..end]);
-            Page::read(Offset(from as i64), &bytes).unwrap()
+            Page::decode(Offset(from as i64), &bytes).unwrap()
         };
         let mut catalog = Catalog::default();
         for (from, end, state) in [

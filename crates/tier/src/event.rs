@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::Result;
 use crate::base::{LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicPartition};
+use crate::error::{EventError, PageError};
 use crate::log::{EpochEntry, LeaderEpochs};
 use crate::protocol::messages::remote_log_records::{
     RemoteEpoch, RemotePartitionName, RemoteSegmentName, RemoteSegmentUpdateValue,
@@ -11,8 +11,10 @@ use crate::protocol::messages::remote_log_records::{
 };
 use crate::protocol::partitioner::partition_of;
 use crate::protocol::records::Batches;
-use crate::protocol::{DecodeError, EncodeError, Message, Reader, Writer};
+use crate::protocol::{EncodeError, Message, Reader, Writer};
 use crate::segment::{RemoteSegment, SegmentId};
+
+pub use compat::decode;
 
 const FRAME_VERSION: u32 = 1;
 const SEGMENT: u32 = 0;
@@ -60,7 +62,7 @@ pub fn encode(
     segment: &RemoteSegment,
     state: State,
     (broker, now): (NodeId, TimestampMs),
-) -> std::result::Result<Vec<u8>, EncodeError> {
+) -> Result<Vec<u8>, EncodeError> {
     let name = RemoteSegmentName {
         partition: RemotePartitionName {
             topic: &segment.topic,
@@ -110,29 +112,29 @@ pub fn encode(
 }
 
 /// `None` for a record that changes no segment.
-pub fn decode(value: &[u8]) -> Result<Option<Event>> {
-    let malformed = |why: DecodeError| why.to_string();
+#[doc(hidden)]
+pub fn decode_event(value: &[u8]) -> Result<Option<Event>, EventError> {
     let reader = &mut Reader::new(value);
-    let mut number = || reader.uvarint().map_err(malformed);
+    let mut number = || reader.uvarint();
     match [number()?, number()?, number()?] {
         [FRAME_VERSION, SEGMENT, 0] => {
-            let value = RemoteSegmentValue::decode(reader, 0).map_err(malformed)?;
-            let segment = segment_of(&value).ok_or("its offsets, size or state are impossible")?;
+            let value = RemoteSegmentValue::decode(reader, 0)?;
+            let segment = segment_of(&value).ok_or(EventError::ImpossibleSegment)?;
             Ok(Some(Event::Begun(segment)))
         }
         [FRAME_VERSION, UPDATE, 0] => {
-            let value = RemoteSegmentUpdateValue::decode(reader, 0).map_err(malformed)?;
+            let value = RemoteSegmentUpdateValue::decode(reader, 0)?;
             let mut states = [State::Copied, State::Deleting, State::Deleted].into_iter();
             let state = states.find(|it| *it as i8 == value.state);
             Ok(Some(Event::Changed {
                 partition: partition_in(&value.segment),
                 id: SegmentId(value.segment.id),
-                state: state.ok_or("its state is unknown")?,
+                state: state.ok_or(EventError::UnknownState)?,
                 custom: value.custom.map(Box::from),
             }))
         }
         [FRAME_VERSION, PARTITION_DELETION, _] => Ok(None),
-        [_, kind, version] => Err(format!("type {kind} in version {version} is unknown")),
+        [_, kind, version] => Err(EventError::UnknownType { kind, version }),
     }
 }
 
@@ -175,28 +177,37 @@ pub struct Page {
     pub from: Offset,
     pub end: Offset,
     /// An error is a record that cannot be read.
-    pub events: Vec<(Offset, Result<Event>)>,
+    pub events: Vec<(Offset, crate::Result<Event>)>,
 }
 
 impl Page {
     /// Fails for a damaged batch, which a repair may replace. The last batch may be incomplete.
-    pub fn read(from: Offset, records: &[u8]) -> Result<Page> {
+    #[doc(hidden)]
+    pub fn decode(from: Offset, records: &[u8]) -> Result<Page, PageError> {
         let (mut end, mut events) = (from, Vec::new());
         for batch in Batches::new(records).map_while(|it| it.ok()) {
-            let damaged = |why: String| format!("the batch at offset {end} is damaged: {why}");
             batch
                 .verify_checksum()
-                .map_err(|why| damaged(why.to_string()))?;
+                .map_err(|why| PageError::Checksum(end, why))?;
             let inflated = batch.inflate_stored();
-            let inflated = inflated.map_err(|why| damaged(why.to_string()))?;
+            let inflated = inflated.map_err(|why| PageError::Inflate(end, why))?;
             let is_control = batch.header().attributes.is_control();
             for record in batch.records(&inflated).filter(|_| !is_control) {
-                let record = record.map_err(|why| damaged(why.to_string()))?;
-                let event = record.value.and_then(|it| decode(it).transpose());
+                let record = record.map_err(|why| PageError::Record(end, why))?;
+                let event = record.value.and_then(|it| decode_event(it).transpose());
+                // The released type of `events` has the error as text.
+                let event = event.map(|it| it.map_err(|why| why.to_string()));
                 events.extend(event.map(|it| (batch.offset_of(&record), it)));
             }
             end = end.max(batch.header().next_offset());
         }
         Ok(Page { from, end, events })
+    }
+}
+
+mod compat {
+    /// [`decode_event`](super::decode_event), with the error as text.
+    pub fn decode(value: &[u8]) -> crate::Result<Option<super::Event>> {
+        super::decode_event(value).map_err(|why| why.to_string())
     }
 }

@@ -2,11 +2,11 @@
 
 use crate::base::Offset;
 use crate::base::fuzz::{Parser, joined, parts};
-use crate::event::{Event, State, decode};
+use crate::event::{Event, State, decode_event};
 use crate::indexes::Indexes;
 use crate::keys::Keys;
 use crate::layout::Layout;
-use crate::manifest::{Manifest, describe};
+use crate::manifest::{Manifest, complete_segment};
 use crate::remote_log::RemoteLog;
 use crate::salvage::stretches;
 use crate::segment::{Lineage, RemoteSegment};
@@ -46,12 +46,12 @@ fn packed(compression: Compression) -> Packed {
 
 fn events(bytes: &[u8]) -> bool {
     let mut remote = RemoteLog::default();
-    for event in parts(bytes).into_iter().flat_map(decode).flatten() {
+    for event in parts(bytes).into_iter().flat_map(decode_event).flatten() {
         match event {
             Event::Begun(segment) => {
-                let again = decode(&value(&segment, State::Copying));
+                let again = decode_event(&value(&segment, State::Copying));
                 assert_eq!(again, Ok(Some(Event::Begun(segment.clone()))));
-                let _ = Keys::of(&segment, "");
+                let _ = Keys::for_segment(&segment, "");
                 remote.begin(segment);
             }
             Event::Changed {
@@ -78,24 +78,26 @@ fn objects(bytes: &[u8]) -> bool {
         return false;
     };
     let listed = segment(1, 100..100, &[]);
-    if let Ok(described) = describe(&listed, manifest) {
+    if let Ok(described) = complete_segment(&listed, manifest) {
         let (epochs, end) = (described.epochs.clone(), described.end);
         assert!(stretches(vec![described], &epochs, end).len() <= 1);
     }
-    let Ok(manifest) = Manifest::parse(manifest) else {
+    let Ok(manifest) = Manifest::decode(manifest) else {
         return false;
     };
     let segment = RemoteSegment {
         size_bytes: manifest.size_bytes,
         ..segment(1, 100..160, &[(4, 100)])
     };
-    let _ = Indexes::split(&manifest, indexes).map(|it| it.inheritance(&segment, Offset(7)));
+    let _ =
+        Indexes::from_object(&manifest, indexes).map(|it| it.read_inheritance(&segment, Offset(7)));
     let Ok(layout) = Layout::in_windows_of(1000, &segment, manifest, indexes) else {
         return false;
     };
-    for extent in (0..layout.window_count()).flat_map(|it| layout.extent(it)) {
+    for extent in (0..layout.window_count()).flat_map(|it| layout.locate(it)) {
         let stored = log.get(extent.stored.start as usize..extent.stored.end as usize);
-        if let Some(Ok(window)) = stored.map(|it| Window::verify(&extent, it.to_vec().into())) {
+        if let Some(Ok(window)) = stored.map(|it| Window::from_stored(&extent, it.to_vec().into()))
+        {
             let read = window.read(segment.start..segment.end, 500, true);
             assert!(read.is_none_or(|(_, end)| end <= segment.end));
         }

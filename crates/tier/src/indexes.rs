@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use crate::Result;
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
+use crate::error::{Result, SegmentError};
 use crate::log::files::parse_leader_epochs;
 use crate::log::{Inheritance, LeaderEpochs, Producers};
 use crate::manifest::Manifest;
@@ -24,19 +24,20 @@ pub struct Indexes<'a> {
 
 impl<'a> Indexes<'a> {
     /// Fails if the object is not the one that the manifest describes.
-    pub fn split(manifest: &Manifest, joined: &'a [u8]) -> Result<Indexes<'a>> {
+    #[doc(hidden)]
+    pub fn from_object(manifest: &Manifest, joined: &'a [u8]) -> Result<Indexes<'a>> {
         // Without a checksum, only the size shows that a manifest has lost its entry for the aborted transactions.
         let (size, expected) = (joined.len() as u64, manifest.indexes_bytes());
         if size != expected {
-            return Err(format!("it has {size} bytes instead of {expected}"));
+            return Err(SegmentError::Size { size, expected });
         }
         if (manifest.indexes_checksum).is_some_and(|it| it != crc32c(joined)) {
-            return Err("its checksum does not match its contents".to_owned());
+            return Err(SegmentError::Checksum);
         }
         let part = |at: usize| {
             let Range { start, end } = manifest.indexes[at];
             let part = joined.get(start as usize..end as usize);
-            part.ok_or("its indexes are shorter than its manifest says")
+            part.ok_or(SegmentError::ShortIndexes)
         };
         Ok(Indexes {
             offsets: part(0)?,
@@ -65,16 +66,21 @@ impl<'a> Indexes<'a> {
     }
 
     /// The state with which a follower continues after the segment.
-    pub fn inheritance(&self, segment: &RemoteSegment, log_start: Offset) -> Result<Inheritance> {
+    #[doc(hidden)]
+    pub fn read_inheritance(
+        &self,
+        segment: &RemoteSegment,
+        log_start: Offset,
+    ) -> Result<Inheritance> {
         let producers = Producers::decode_snapshot(self.producers);
-        let producers = producers.map_err(|why| format!("its producers cannot be read: {why}"))?;
+        let producers = producers.map_err(SegmentError::Producers)?;
         let producers = if has(Defect::HeirsLackProducers) {
             Producers::default()
         } else {
             producers
         };
         let history = parse_leader_epochs(&String::from_utf8_lossy(self.epochs));
-        let mut history = history.map_err(|why| format!("its epochs cannot be read: {why}"))?;
+        let mut history = history.map_err(SegmentError::Epochs)?;
         // The record of the segment has a checksum, and the object may have none.
         history.retain(|it| it.start_offset <= segment.start);
         history.extend(segment.epochs.entries());

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::Result;
 use crate::base::{NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition};
+use crate::error::{Result, SegmentError};
 use crate::log::LeaderEpochs;
 use crate::log::files::parse_uuid;
-use crate::protocol::{DecodeError, Reader, Writer};
+use crate::protocol::{Reader, Writer};
 use crate::segment::{RemoteSegment, SegmentId};
 use crate::settings::RemoteSettings;
 
@@ -27,7 +27,8 @@ pub struct Keys {
 
 impl Keys {
     /// The fields of the segment's record replace the prefix of the settings, and the usual name.
-    pub fn of(segment: &RemoteSegment, prefix: &str) -> Result<Keys> {
+    #[doc(hidden)]
+    pub fn for_segment(segment: &RemoteSegment, prefix: &str) -> Result<Keys> {
         let usual = name(segment);
         let (mut prefix, mut name) = (prefix, &*usual);
         if let Some(custom) = segment.custom.as_deref().filter(|it| !it.is_empty()) {
@@ -39,7 +40,7 @@ impl Keys {
                 }
                 Ok(true)
             });
-            read.map_err(|why: DecodeError| format!("its record has unreadable fields: {why}"))?;
+            read.map_err(SegmentError::CustomFields)?;
         }
         let [log, indexes, manifest] = SUFFIXES.map(|suffix| format!("{prefix}{name}.{suffix}"));
         Ok(Keys {
@@ -167,7 +168,8 @@ mod tests {
 
     #[test]
     fn only_the_keys_of_segments_are_listed() {
-        let [whole, begun] = [1, 2].map(|id| Keys::of(&segment(id, 12..20, &[]), "").unwrap());
+        let [whole, begun] =
+            [1, 2].map(|id| Keys::for_segment(&segment(id, 12..20, &[]), "").unwrap());
         let strangers = [
             whole.log.replace(".log", ".txt"),
             whole.log.replace("/000", "/"),
@@ -179,7 +181,7 @@ mod tests {
         let found = listed(own.into_iter().chain(&strangers).map(String::as_str));
         let found = found
             .iter()
-            .map(|it| (Keys::of(&it.segment, "").unwrap(), it.is_finished));
+            .map(|it| (Keys::for_segment(&it.segment, "").unwrap(), it.is_finished));
         assert_eq!(Vec::from_iter(found), [(whole, true), (begun, false)]);
     }
 
@@ -195,7 +197,7 @@ mod tests {
         ] {
             settings.recorded = recorded;
             segment.custom = custom_fields(&segment, &settings, 1 << 33);
-            let keys = Keys::of(&segment, "new/").unwrap();
+            let keys = Keys::for_segment(&segment, "new/").unwrap();
             assert_eq!(keys.log, format!("{prefix}{NAME}"));
         }
     }

@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::sync::atomic::AtomicI64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::Result;
 use crate::base::{Offset, TimestampMs};
+use crate::error::{Result, SegmentError};
 use crate::indexes::Indexes;
 use crate::limits::{LOAD_BYTES_MAX, WINDOW_BYTES};
 use crate::log::transactions::{AbortedTxn, decode_aborted, encode_aborted};
@@ -40,7 +40,8 @@ struct Start {
 }
 
 impl Layout {
-    pub fn of(segment: &RemoteSegment, manifest: Manifest, joined: &[u8]) -> Result<Layout> {
+    #[doc(hidden)]
+    pub fn new(segment: &RemoteSegment, manifest: Manifest, joined: &[u8]) -> Result<Layout> {
         Layout::in_windows_of(WINDOW_BYTES, segment, manifest, joined)
     }
 
@@ -51,9 +52,9 @@ impl Layout {
         joined: &[u8],
     ) -> Result<Layout> {
         if manifest.size_bytes != segment.size_bytes {
-            return Err("its manifest has another size than its record".to_owned());
+            return Err(SegmentError::SizeMismatch);
         }
-        let indexes = Indexes::split(&manifest, joined)?;
+        let indexes = Indexes::from_object(&manifest, joined)?;
         let (base, size) = (segment.start, segment.size_bytes);
         let index = index::load(indexes.offsets, indexes.times, base, size, segment.end);
         // Without indexes, the whole segment is one window.
@@ -84,7 +85,7 @@ impl Layout {
             || !aborted.iter().all(is_inside)
             || !aborted.is_sorted_by_key(|it| it.last_offset)
         {
-            return Err("its index of aborted transactions is damaged".to_owned());
+            return Err(SegmentError::AbortIndex);
         }
         let producers = Producers::decode_snapshot(indexes.producers);
         let open = producers.map_or(Some(Offset::ZERO), |it| it.first_open_transaction());
@@ -128,16 +129,15 @@ impl Layout {
     }
 
     /// Where a window is, and what it must contain.
-    pub fn extent(&self, window: usize) -> Result<Extent> {
-        let own = self.windows.get(window).ok_or("it has no such window")?;
+    #[doc(hidden)]
+    pub fn locate(&self, window: usize) -> Result<Extent> {
+        let own = self.windows.get(window).ok_or(SegmentError::NoWindow)?;
         let next = self.windows.get(window + 1);
         let end = next.map_or(self.manifest.size_bytes, |it| it.position);
         let (stored, inflated) = self.stored(u64::from(own.position)..u64::from(end));
         let largest = (stored.end - stored.start).max(inflated.end - inflated.start);
         if largest > LOAD_BYTES_MAX {
-            return Err(format!(
-                "its index or its chunks allow no load below {largest} bytes, and the limit is {LOAD_BYTES_MAX}"
-            ));
+            return Err(SegmentError::WindowTooLarge { bytes: largest });
         }
         let skipped = (u64::from(own.position) - inflated.start) as usize;
         let is_compressed = self.manifest.frame_ends.is_some();

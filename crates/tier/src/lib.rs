@@ -13,6 +13,8 @@
 #![forbid(unsafe_code)]
 
 pub mod catalog;
+mod compat;
+mod error;
 pub mod event;
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
@@ -37,5 +39,6 @@ use ringlog_log::log;
 use ringlog_metadata::metadata::config::remote as settings;
 use ringlog_protocol as protocol;
 
-/// An error says why bytes cannot be used.
-pub type Result<T> = std::result::Result<T, String>;
+pub use compat::Result;
+#[doc(hidden)]
+pub use error::{EventError, PageError, SegmentError};

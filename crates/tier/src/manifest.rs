@@ -9,12 +9,14 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 
-use crate::Result;
 use crate::base::{LeaderEpoch, NodeId, Offset, TimestampMs};
+use crate::error::{Result, SegmentError};
 use crate::limits::CHUNKS_MAX;
 use crate::log::{EpochEntry, LeaderEpochs};
 use crate::protocol::crc::crc32c;
 use crate::segment::RemoteSegment;
+
+pub use compat::describe;
 
 /// The indexes in their order. Only the last may be missing.
 const INDEXES: [&str; 5] = [
@@ -45,23 +47,24 @@ pub struct Manifest {
 }
 
 impl Manifest {
-    pub fn parse(text: &[u8]) -> Result<Manifest> {
+    #[doc(hidden)]
+    pub fn decode(text: &[u8]) -> Result<Manifest> {
         if with_own_checksum(text.to_vec()) != text {
-            return Err("its checksum does not match its contents".to_owned());
+            return Err(SegmentError::Checksum);
         }
-        let json: Value = serde_json::from_slice(text).map_err(|why| why.to_string())?;
+        let json: Value = serde_json::from_slice(text)?;
         if json["version"] != "1" {
-            return Err("its version is not 1".to_owned());
+            return Err(SegmentError::ManifestVersion);
         }
         if !json["encryption"].is_null() {
-            return Err("the segment is encrypted, which Ringlog cannot read".to_owned());
+            return Err(SegmentError::Encrypted);
         }
         let chunks = &json["chunkIndex"];
         let size_bytes = number(chunks, "originalFileSize")?;
         let chunk_bytes = number(chunks, "originalChunkSize")?.max(1);
         let count = size_bytes.div_ceil(chunk_bytes) as usize;
         let is_compressed = json["compression"].as_bool();
-        let is_compressed = is_compressed.ok_or("compression is missing")?;
+        let is_compressed = is_compressed.ok_or(SegmentError::MissingCompression)?;
         let frame_ends = is_compressed.then(|| frame_ends(chunks, count));
         let mut indexes = [const { 0..0 }; INDEXES.len()];
         for (name, range) in INDEXES.iter().zip(&mut indexes) {
@@ -82,7 +85,8 @@ impl Manifest {
     }
 
     /// As in the plugin, it repeats the segment's record. So the store describes itself.
-    pub fn text(&self, segment: &RemoteSegment) -> Result<Vec<u8>> {
+    #[doc(hidden)]
+    pub fn encode(&self, segment: &RemoteSegment) -> Result<Vec<u8>> {
         let mut chunks = json!({
             "originalChunkSize": self.chunk_bytes,
             "originalFileSize": self.size_bytes,
@@ -160,10 +164,11 @@ fn with_own_checksum(mut text: Vec<u8>) -> Vec<u8> {
 }
 
 /// Completes a segment that is known only by its name, from the text of its manifest.
-pub fn describe(listed: &RemoteSegment, text: &[u8]) -> Result<RemoteSegment> {
-    let manifest = Manifest::parse(text)?;
+#[doc(hidden)]
+pub fn complete_segment(listed: &RemoteSegment, text: &[u8]) -> Result<RemoteSegment> {
+    let manifest = Manifest::decode(text)?;
     let [.., aborted] = &manifest.indexes;
-    let json: Value = serde_json::from_slice(text).map_err(|why| why.to_string())?;
+    let json: Value = serde_json::from_slice(text)?;
     let record = &json[RECORD];
     let described = || {
         let epoch = |(epoch, start): (&String, &Value)| {
@@ -189,13 +194,13 @@ pub fn describe(listed: &RemoteSegment, text: &[u8]) -> Result<RemoteSegment> {
             record["startOffset"] == listed.start.get() && segment.start < segment.end;
         is_possible.then_some(segment)
     };
-    described().ok_or_else(|| "its manifest does not describe it".to_owned())
+    described().ok_or(SegmentError::Undescribed)
 }
 
-fn number(object: &Value, name: &str) -> Result<u32> {
-    let number = object[name].as_i64().and_then(|it| i32::try_from(it).ok());
+fn number(object: &Value, field: &'static str) -> Result<u32> {
+    let number = object[field].as_i64().and_then(|it| i32::try_from(it).ok());
     let number = number.and_then(|it| u32::try_from(it).ok());
-    number.ok_or_else(|| format!("{name} is missing, or is no size"))
+    number.ok_or(SegmentError::MissingSize { field })
 }
 
 fn frame_ends(chunks: &Value, count: usize) -> Result<Vec<u64>> {
@@ -210,7 +215,7 @@ fn frame_ends(chunks: &Value, count: usize) -> Result<Vec<u64>> {
         }
     };
     let sizes = sizes.filter(|it| it.len() == count);
-    let sizes = sizes.ok_or("the sizes of its chunks do not fit the segment")?;
+    let sizes = sizes.ok_or(SegmentError::ChunkSizes)?;
     let ends = sizes.into_iter().scan(0, |end, size| {
         *end += u64::from(size);
         Some(*end)
@@ -234,7 +239,7 @@ fn pack(ends: &[u64]) -> Result<String> {
         }
         bytes.extend(last.to_be_bytes());
     }
-    let compressed = zstd::bulk::compress(&bytes, 0).map_err(|why| why.to_string())?;
+    let compressed = zstd::bulk::compress(&bytes, 0).map_err(SegmentError::Compress)?;
     Ok(BASE64_STANDARD.encode(compressed))
 }
 
@@ -252,6 +257,15 @@ fn unpack(packed: &str, count: usize) -> Option<Vec<u32>> {
     }
     sizes.push(u32::from_be_bytes(*last));
     Some(sizes)
+}
+
+mod compat {
+    use crate::segment::RemoteSegment;
+
+    /// [`complete_segment`](super::complete_segment), with the error as text.
+    pub fn describe(listed: &RemoteSegment, text: &[u8]) -> crate::Result<RemoteSegment> {
+        super::complete_segment(listed, text).map_err(|why| why.to_string())
+    }
 }
 
 #[cfg(test)]

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 
-use crate::Result;
 use crate::base::{Offset, ReadAt};
+use crate::error::{Result, SegmentError};
 use crate::indexes::Indexes;
 use crate::limits::{CHUNK_BYTES_MAX, CHUNK_BYTES_MIN, INDEXES_BYTES_MAX, LOAD_BYTES_MAX};
 use crate::log::files::format_leader_epochs;
@@ -86,10 +86,11 @@ impl<R: ReadAt> Packer<R> {
     }
 
     /// The next part of the object `.log`. Only the last one is shorter.
-    pub fn next_part(&mut self, part_bytes: usize) -> Result<Bytes> {
+    #[doc(hidden)]
+    pub fn pack_part(&mut self, part_bytes: usize) -> Result<Bytes> {
         if self.compression == Compression::OfPlainBatches {
             self.verify_at_least(1)?;
-            let first = BatchHeader::parse(&self.pending).map_err(|why| why.to_string())?;
+            let first = BatchHeader::parse(&self.pending).map_err(SegmentError::FirstBatch)?;
             self.compression = match first.attributes.codec() {
                 Some(Codec::None) => Compression::Always,
                 _ => Compression::Never,
@@ -100,7 +101,7 @@ impl<R: ReadAt> Packer<R> {
         }
         while self.frames.len() < part_bytes && !self.is_read() {
             let chunk = self.take(self.chunk_bytes as usize)?;
-            let frame = zstd::bulk::compress(&chunk, 0).map_err(|why| why.to_string())?;
+            let frame = zstd::bulk::compress(&chunk, 0).map_err(SegmentError::Compress)?;
             let before = self.frame_ends.last().copied().unwrap_or(0);
             self.frame_ends.push(before + frame.len() as u64);
             self.frames.extend_from_slice(&frame);
@@ -142,7 +143,9 @@ impl<R: ReadAt> Packer<R> {
                 if let Some(abort) = self.open.note(&batch)
                     && !abort.is_in(&self.sources.aborted)
                 {
-                    return Err(missing_abort(abort.marker));
+                    return Err(SegmentError::MissingAbort {
+                        marker: abort.marker,
+                    });
                 }
                 let (info, header) = (BatchInfo::from(&batch), batch.header());
                 let now = self.sources.segment.begun;
@@ -168,8 +171,8 @@ impl<R: ReadAt> Packer<R> {
         self.pending.resize(end, 0);
         while filled < end {
             let read = (self.file).read_at(&mut self.pending[filled..], self.read_bytes as u64);
-            match read.map_err(|why| why.to_string())? {
-                0 => return Err("the file is shorter than the segment".to_owned()),
+            match read.map_err(SegmentError::Read)? {
+                0 => return Err(SegmentError::ShortFile),
                 read => (filled, self.read_bytes) = (filled + read, self.read_bytes + read),
             }
         }
@@ -177,7 +180,8 @@ impl<R: ReadAt> Packer<R> {
     }
 
     /// Call it after the last part.
-    pub fn describe(mut self) -> Result<Descriptions> {
+    #[doc(hidden)]
+    pub fn finish(mut self) -> Result<Descriptions> {
         let largest = self.indexed.segment.max_time_entry();
         self.indexed.index.finish(largest);
         let files = index_files(&self.indexed.index, &[]);
@@ -191,9 +195,7 @@ impl<R: ReadAt> Packer<R> {
         }
         .join();
         if indexes.len() as u64 > INDEXES_BYTES_MAX {
-            return Err(format!(
-                "its indexes and producers have more than {INDEXES_BYTES_MAX} bytes"
-            ));
+            return Err(SegmentError::IndexesTooLarge);
         }
         let manifest = Manifest {
             size_bytes: self.sources.segment.size_bytes,
@@ -205,17 +207,9 @@ impl<R: ReadAt> Packer<R> {
         Ok(Descriptions {
             indexes,
             log_bytes: manifest.log_bytes(),
-            manifest: manifest.text(&self.sources.segment)?,
+            manifest: manifest.encode(&self.sources.segment)?,
         })
     }
-}
-
-/// A `.txnindex` file has no checksum, and a copy would make its damage permanent.
-fn missing_abort(marker: Offset) -> String {
-    format!(
-        "its .txnindex file lacks the transaction that was aborted at offset {marker}. Stop the broker, remove this partition's \
-         .txnindex and .snapshot files, and start the broker to rebuild them"
-    )
 }
 
 #[cfg(test)]

@@ -3,10 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::Result;
 use crate::base::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicId, TopicPartition,
 };
+use crate::error::Result;
 use crate::event::{State, encode};
 use crate::log::transactions::AbortedTxn;
 use crate::log::{EpochEntry, LeaderEpochs, Producers};
@@ -134,9 +134,9 @@ pub(crate) fn pack(
             log.len().is_multiple_of(1000),
             "only the last part is short"
         );
-        log.extend(packer.next_part(1000)?);
+        log.extend(packer.pack_part(1000)?);
     }
-    let described = packer.describe()?;
+    let described = packer.finish()?;
     assert_eq!(described.log_bytes, log.len() as u64);
     Ok(Packed {
         segment,

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
-use crate::Result;
 use crate::base::Offset;
+use crate::error::{Result, SegmentError};
 use crate::markers::{OpenTransactions, SeenAbort};
 use crate::protocol::records::{BatchView, HEADER_BYTES};
 
@@ -48,15 +48,16 @@ pub struct Window {
 
 impl Window {
     /// Fails unless every batch is intact and in its place.
-    pub fn verify(extent: &Extent, stored: Bytes) -> Result<Window> {
+    #[doc(hidden)]
+    pub fn from_stored(extent: &Extent, stored: Bytes) -> Result<Window> {
         let whole = match extent.inflated_bytes {
             Some(len) => zstd::bulk::decompress(&stored, len)
-                .map_err(|why| format!("a chunk cannot be decompressed: {why}"))?
+                .map_err(SegmentError::Decompress)?
                 .into(),
             None => stored,
         };
         if whole.len() < extent.batches.end {
-            return Err("it is shorter than its manifest says".to_owned());
+            return Err(SegmentError::ShortObject);
         }
         let mut window = Window {
             bytes: whole.slice(extent.batches.clone()),
@@ -80,7 +81,7 @@ impl Window {
             window.ends.push((next, position as u32));
         }
         if extent.first_offset_max.is_some_and(|it| it < window.start) {
-            return Err("its index does not fit its batches".to_owned());
+            return Err(SegmentError::OffsetIndex);
         }
         Ok(window)
     }
@@ -136,7 +137,7 @@ impl Window {
 /// The first batch of the bytes, if it is intact and within these offsets. No checksum covers its base offset.
 pub(crate) fn next_batch(bytes: &[u8], offsets: Range<Offset>) -> Result<BatchView<'_>> {
     let after = offsets.start;
-    let damaged = |why| format!("the batch after offset {after} is damaged: {why}");
+    let damaged = |why| SegmentError::DamagedBatch { after, why };
     let batch = BatchView::first(bytes).map_err(damaged)?;
     batch.verify_checksum().map_err(damaged)?;
     let header = batch.header();
@@ -144,5 +145,5 @@ pub(crate) fn next_batch(bytes: &[u8], offsets: Range<Offset>) -> Result<BatchVi
         && (header.base_offset..offsets.end).contains(&header.last_offset());
     is_inside
         .then_some(batch)
-        .ok_or_else(|| format!("the batch after offset {after} is out of order"))
+        .ok_or(SegmentError::MisplacedBatch { after })
 }

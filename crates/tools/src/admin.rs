@@ -10,7 +10,7 @@ use ringlog_client::compat::ClientError;
 use ringlog_http::client::{self, Bytes, HttpError, Response, header};
 use ringlog_http::health;
 use ringlog_http::provider;
-use ringlog_security::tls::client_config;
+use ringlog_security::tls::build_client_config;
 
 use crate::metadata::config::{PeerSecurity, PeerTls};
 
@@ -143,7 +143,7 @@ impl Admin {
                 request.headers_mut().insert(header::AUTHORIZATION, value);
             }
             let tls = tls
-                .map(client_config)
+                .map(build_client_config)
                 .transpose()
                 .map_err(HttpError::invalid)?;
             client::request_over(socket, request, tls.map(Arc::new), limit, PAGE_BYTES_MAX)

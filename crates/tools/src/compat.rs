@@ -39,12 +39,17 @@ forward! {
 }
 
 pub mod acl {
-    pub use crate::commands::acl::{AclArgs, pattern};
+    pub use crate::commands::acl::AclArgs;
 
     use super::*;
 
     forward! {
         fn run(args: &AclArgs) -> ExitCode = commands::acl::run;
+    }
+
+    /// Reads a name, which may end with a star.
+    pub fn pattern(text: &str) -> Result<(i8, String), String> {
+        commands::acl::pattern(text).map_err(|why| why.to_string())
     }
 }
 
@@ -231,9 +236,13 @@ pub mod produce {
 
 pub mod redrive {
     pub use crate::commands::dlq::args::RedriveArgs as Order;
-    pub use ringlog_client::admin::redrive::{Progress, REDRIVES_MAX, Report, position};
+    pub use ringlog_client::admin::redrive::{Progress, REDRIVES_MAX, Report};
 
     use super::*;
+
+    pub fn position(text: &str) -> Result<letters::Position, &'static str> {
+        admin::redrive::position(text).map_err(|_| admin::redrive::InvalidPosition::MESSAGE)
+    }
 
     pub fn redrive(
         cluster: &mut Cluster,

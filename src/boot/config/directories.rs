@@ -15,8 +15,17 @@ use crate::net::settings::{DIRECTORIES, Given};
 /// It must name directories in the same words as `log.dirs`.
 const CORDONED: &str = "cordoned.log.dirs";
 
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{place}: the data of {path} is in a directory whose name is in Latin-1: rename it, so that its name is in UTF-8"
+)]
+pub(super) struct Latin1Directory {
+    place: String,
+    path: String,
+}
+
 /// Replaces each path whose other reading has the data. Returns the warnings.
-pub(super) fn find(given: &mut [Given]) -> Result<Vec<String>, String> {
+pub(super) fn find(given: &mut [Given]) -> Result<Vec<String>, Latin1Directory> {
     let mut warnings = BTreeMap::new();
     let names_paths = |it: &&mut Given| DIRECTORIES.contains(&&*it.name) || it.name == CORDONED;
     for it in given
@@ -27,7 +36,7 @@ pub(super) fn find(given: &mut [Given]) -> Result<Vec<String>, String> {
         let mut paths = Vec::new();
         for path in it.value.split(',') {
             let path = path.trim_ascii();
-            let (found, warning) = with_data(path).map_err(|why| format!("{}: {why}", it.place))?;
+            let (found, warning) = with_data(&it.place, path)?;
             warnings.extend(warning.map(|why| (path.to_owned(), format!("{}: {why}", it.place))));
             paths.push(found);
         }
@@ -37,7 +46,7 @@ pub(super) fn find(given: &mut [Given]) -> Result<Vec<String>, String> {
 }
 
 /// The directory to use, and a warning.
-fn with_data(path: &str) -> Result<(String, Option<String>), String> {
+fn with_data(place: &str, path: &str) -> Result<(String, Option<String>), Latin1Directory> {
     let has_data = |path: &Path| path.join(META_PROPERTIES).exists();
     let real = |path: &str| Path::new(path).canonicalize().ok();
     let other = readings::other(path).filter(|it| has_data(it.as_ref()) && real(it) != real(path));
@@ -57,9 +66,10 @@ fn with_data(path: &str) -> Result<(String, Option<String>), String> {
             );
             Ok((other, Some(why)))
         }
-        (false, None) if has_latin1_data => Err(format!(
-            "the data of {path} is in a directory whose name is in Latin-1: rename it, so that its name is in UTF-8"
-        )),
+        (false, None) if has_latin1_data => Err(Latin1Directory {
+            place: place.to_owned(),
+            path: path.to_owned(),
+        }),
         (_, None) => Ok((path.to_owned(), None)),
     }
 }
@@ -84,7 +94,7 @@ mod tests {
             name: "log.dirs".to_owned(),
             value: format!("/other, {home}{written} "),
         }];
-        let warnings = find(&mut given)?;
+        let warnings = find(&mut given).map_err(|why| why.to_string())?;
         let found = given[0].value.replace(&format!("/other,{home}"), "");
         Ok((found, !warnings.is_empty()))
     }

@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::draft::{Draft, protocol};
+use super::error::ImageError;
 use super::{bitnami, mounted};
-use crate::boot::environment::{BITNAMI_PREFIX, OWN_PREFIX, Variable, own_variable};
+use crate::boot::environment::{BITNAMI_PREFIX, OWN_PREFIX, Variable};
 use crate::metadata::config::near_misses::protects;
 use crate::metadata::config::{AUTHORIZER, SecurityProtocol, listener_names};
 
@@ -43,7 +44,7 @@ struct Given {
 }
 
 /// Fails if a variable overrides a protection that the old image may have applied in spite of it.
-pub(super) fn check(draft: &Draft, is_stand_in: bool) -> Result<(), String> {
+pub(super) fn check(draft: &Draft, is_stand_in: bool) -> Result<(), ImageError> {
     let variables = draft.environment().variables.into_iter();
     let (own, of_images): (Vec<_>, Vec<_>) =
         (variables.filter(Variable::overrides)).partition(|it| it.variable.starts_with(OWN_PREFIX));
@@ -62,13 +63,11 @@ pub(super) fn check(draft: &Draft, is_stand_in: bool) -> Result<(), String> {
     for reading in [Reading::of_apache, Reading::of_bitnami] {
         let reading = reading(draft, &given, is_stand_in);
         if let Some(winner) = winners.values().find(|it| reading.loses_by(it)) {
-            return Err(format!(
-                "{} changes {} against {}, and the old image has used only one of them: remove the unused one, or decide with {}",
-                winner.variable,
-                winner.setting,
-                reading.sources.join(" with "),
-                own_variable(&winner.setting)
-            ));
+            return Err(ImageError::ConflictingVariable {
+                variable: winner.variable.clone(),
+                setting: winner.setting.clone(),
+                sources: reading.sources.clone(),
+            });
         }
     }
     Ok(())

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use super::error::ImageError;
 use crate::base::text;
 use crate::boot::environment::{Environment, IMAGE_ROOT, Variable};
 use crate::metadata::config::java::SystemProperties;
@@ -185,20 +186,17 @@ pub(super) fn of_listener(listener: &str, name: &str) -> String {
 }
 
 /// The text of a file that a variable names, without the line ends after it, as in a shell.
-pub(super) fn read_named(variable: &str, path: &Path) -> Result<String, String> {
+pub(super) fn read_named(variable: &str, path: &Path) -> Result<String, ImageError> {
     match File::open(path).and_then(text::read) {
         Ok(read) => Ok(read.text.trim_end_matches('\n').to_owned()),
-        Err(why) => Err(unreadable(variable, path, &why)),
+        Err(why) => Err(unreadable(variable, path, why)),
     }
 }
 
-pub(super) fn unreadable(variable: &str, path: &Path, why: &std::io::Error) -> String {
-    let cure = match why.kind() {
-        std::io::ErrorKind::NotFound => ": mount the file there, or correct the variable",
-        std::io::ErrorKind::PermissionDenied => {
-            ": let the broker's user read it, or start the container as its owner"
-        }
-        _ => "",
-    };
-    format!("{variable}: cannot read {}: {why}{cure}", path.display())
+pub(super) fn unreadable(variable: &str, path: &Path, why: std::io::Error) -> ImageError {
+    ImageError::UnreadableFile {
+        variable: variable.to_owned(),
+        path: path.to_owned(),
+        why,
+    }
 }

@@ -14,6 +14,7 @@
 mod bitnami;
 mod conflicts;
 mod draft;
+mod error;
 mod mounted;
 mod secrets;
 #[cfg(test)]
@@ -30,6 +31,7 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, CLUSTER_ID, is_cluster_id, properties};
 use crate::net::users::NewUser;
 use draft::Draft;
+use error::ImageError;
 pub(crate) use volumes::advice;
 
 /// None of the three images starts with own settings unless it has one of these, and Ringlog needs none of them. They count only
@@ -56,7 +58,7 @@ pub(crate) struct Duties {
 /// Gives the flags their environment, and perhaps another file of settings.
 pub(crate) fn adapt(all: Vec<(String, String)>, flags: &mut Flags) -> Result<Duties, ConfigError> {
     let mut draft = Draft::of(all);
-    let duties = apply(&mut draft, flags).map_err(|why| ConfigError::Wrong(vec![why]))?;
+    let duties = apply(&mut draft, flags).map_err(ConfigError::single)?;
     if let Some(options) = draft.variable(draft::JAVA_OPTIONS) {
         flags.variables.set(draft::JAVA_OPTIONS, options);
     }
@@ -64,7 +66,7 @@ pub(crate) fn adapt(all: Vec<(String, String)>, flags: &mut Flags) -> Result<Dut
     Ok(duties)
 }
 
-fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, String> {
+fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, ImageError> {
     let follows_bitnami = bitnami::is_followed(draft);
     let unreadable = match follows_bitnami {
         true => bitnami::complete_variables(draft),

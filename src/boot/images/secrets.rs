@@ -4,6 +4,7 @@ use std::fs::File;
 use std::path::Path;
 
 use super::draft::{Draft, read_named, unreadable};
+use super::error::ImageError;
 use crate::metadata::config::SecurityProtocol;
 
 const FOLDER: &str = "/etc/kafka/secrets";
@@ -22,7 +23,7 @@ const FILES: [(&str, &str); 5] = [
 
 /// The images read these variables only for an advertised listener whose name ends with SSL, and those of the truststore only
 /// if they ask for certificates. Then the variables override other settings. Otherwise, Ringlog uses them where those are missing.
-pub(super) fn apply(draft: &mut Draft) -> Result<(), String> {
+pub(super) fn apply(draft: &mut Draft) -> Result<(), ImageError> {
     let advertised = draft.variable("KAFKA_ADVERTISED_LISTENERS");
     let has_ssl_name = advertised.is_some_and(|it| it.contains("SSL://"));
     let is_meant = draft.is_in_image() || draft.is_for_apache_or_confluent();
@@ -52,22 +53,22 @@ pub(super) fn apply(draft: &mut Draft) -> Result<(), String> {
             Ok(value) if is_missing => draft.fill(variable, setting, value),
             Ok(_) => {}
             Err(why) if is_missing && (is_of_keystore || any_asks) => return Err(why),
-            Err(why) => draft.warn(why),
+            Err(why) => draft.warn(why.to_string()),
         }
     }
     Ok(())
 }
 
-fn value_of(variable: &str, path: &Path) -> Result<String, String> {
+fn value_of(variable: &str, path: &Path) -> Result<String, ImageError> {
     if variable.ends_with("_CREDENTIALS") {
-        // People put the password itself into the variable, so the error must not repeat it.
         return match path.exists() {
             true => read_named(variable, path),
-            false => Err(format!(
-                "{variable} names no file in {FOLDER}: mount the file with the password there, and give its name"
-            )),
+            false => Err(ImageError::NoPasswordFile {
+                variable: variable.to_owned(),
+                folder: FOLDER,
+            }),
         };
     }
-    File::open(path).map_err(|why| unreadable(variable, path, &why))?;
+    File::open(path).map_err(|why| unreadable(variable, path, why))?;
     Ok(path.display().to_string())
 }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::bitnami;
 use super::draft::{DEFAULT, Draft};
+use super::error::ImageError;
 use super::mounted::SETTINGS;
 use crate::base::mounts::Mount;
 use crate::boot::BootError;
@@ -25,7 +26,7 @@ const OTHERS_DATA: [&str; 4] = [
 ];
 
 /// Without a setting, the data stays where it is. A new cluster goes into the volume that a person has mounted for it.
-pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), String> {
+pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), ImageError> {
     // This is Bitnami's older name.
     if let Some(old) = draft.variable("KAFKA_LOGS_DIRS").filter(|_| is_stand_in) {
         draft.fill("KAFKA_LOGS_DIRS", "log.dirs", old);
@@ -58,7 +59,7 @@ fn warn_if_in_no_volume(draft: &mut Draft, given: &Path) {
 }
 
 /// The directory for a broker whose settings name none.
-fn choose(draft: &mut Draft, is_stand_in: bool) -> Result<PathBuf, String> {
+fn choose(draft: &mut Draft, is_stand_in: bool) -> Result<PathBuf, ImageError> {
     let others = OTHERS_DATA.map(|it| draft.path(it));
     let mounts = mounts(draft);
     let is_mounted = |path: &&PathBuf| mounts.iter().any(|it| path.starts_with(it));
@@ -101,11 +102,10 @@ fn choose(draft: &mut Draft, is_stand_in: bool) -> Result<PathBuf, String> {
             &own
         }
         [first, second, ..] => {
-            return Err(format!(
-                "both {} and {} have the data of a broker: name one in KAFKA_LOG_DIRS",
-                first.display(),
-                second.display()
-            ));
+            return Err(ImageError::TwoDataDirectories {
+                first: first.clone(),
+                second: second.clone(),
+            });
         }
         [only] => only,
         [] if is_stand_in && in_own_volume.is_none() => {
@@ -144,7 +144,11 @@ fn directories(list: &str) -> Vec<PathBuf> {
 }
 
 /// A setting may lead to an empty directory while a known one has data. That is a mistake if the old image has used the latter.
-fn check_beginning(draft: &mut Draft, given: &[PathBuf], is_stand_in: bool) -> Result<(), String> {
+fn check_beginning(
+    draft: &mut Draft,
+    given: &[PathBuf],
+    is_stand_in: bool,
+) -> Result<(), ImageError> {
     if given.iter().any(|it| has_data(it)) {
         return Ok(());
     }
@@ -153,11 +157,10 @@ fn check_beginning(draft: &mut Draft, given: &[PathBuf], is_stand_in: bool) -> R
         .into_iter()
         .filter(|_| is_stand_in);
     if let Some(old) = old.chain(earlier_directory(draft)).find(|it| has_data(it)) {
-        return Err(format!(
-            "the settings name {empty}, which is empty, but the old image has used {0}, which has data: set RINGLOG_LOG_DIRS={0}, \
-             or RINGLOG_LOG_DIRS={empty} for a new cluster",
-            old.display()
-        ));
+        return Err(ImageError::DataElsewhere {
+            empty: given[0].clone(),
+            old,
+        });
     }
     let mut others = OTHERS_DATA.into_iter().map(|it| draft.path(it));
     if let Some(unused) = others

@@ -7,8 +7,11 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use ringlog_http::provider;
-use ringlog_security::tls::{client_config, own_certificate, server_config, shake_hands};
+use ringlog_security::tls::{
+    build_client_config, build_server_config, read_own_certificate, shake_hands,
+};
 
+use super::error::{ConnectionError, LinkError};
 use crate::access::{Access, Client, Principal};
 use crate::base::readings::repaired;
 use crate::boot::address::host_name;
@@ -60,7 +63,7 @@ impl<'a> Link<'a> {
     }
 
     /// Returns the first step at which a connection would fail. SCRAM users and ACLs are checked only with an image.
-    pub(super) fn check(&self, image: Option<&ClusterImage>) -> Result<(), String> {
+    pub(super) fn check(&self, image: Option<&ClusterImage>) -> Result<(), LinkError> {
         let checked = self.check_tls().and_then(|()| {
             let principal = match (&self.client.account, &self.server.logins) {
                 (Some(account), Some(logins)) => self.authenticate(account, logins, image)?,
@@ -72,20 +75,20 @@ impl<'a> Link<'a> {
             })
         });
         checked.map_err(|why| {
-            let listener = &self.advertised.name;
+            let listener = self.advertised.name.clone();
             match self.is_to_controllers {
-                true => format!("nodes cannot connect to the controller listener {listener}, so they would wait forever: {why}"),
-                false => format!("brokers cannot connect to the inter-broker listener {listener}, so no replica would get in sync: {why}"),
+                true => LinkError::Controllers { listener, why },
+                false => LinkError::Brokers { listener, why },
             }
         })
     }
 
-    fn check_tls(&self) -> Result<(), String> {
+    fn check_tls(&self) -> Result<(), ConnectionError> {
         let Some((client, server)) = self.client.tls.as_ref().zip(self.server.tls.as_ref()) else {
             return Ok(());
         };
         // A store that cannot be read prevents the start, with its own error.
-        let (Ok(_), Ok(server)) = (client_config(client), server_config(server)) else {
+        let (Ok(_), Ok(server)) = (build_client_config(client), build_server_config(server)) else {
             return Ok(());
         };
         let host = match &*self.advertised.host {
@@ -94,33 +97,31 @@ impl<'a> Link<'a> {
         };
         shake_hands(client, &host, Arc::new(server)).map_err(|why| {
             match &client.authorities.place {
-                Place::File(path) if path == SYSTEM_AUTHORITIES => format!(
-                    "no truststore is set, and the TLS handshake fails with the default one: set ssl.truststore.location to the \
-                     certificate of your CA ({why})"
-                ),
-                _ => format!("the TLS handshake fails: {why}"),
+                Place::File(path) if path == SYSTEM_AUTHORITIES => {
+                    ConnectionError::NoTruststore(why)
+                }
+                _ => ConnectionError::Handshake(why),
             }
         })
     }
 
     /// The principal of a connection without SASL. `None` if it is unknown.
-    fn certificate_principal(&self) -> Result<Option<Principal>, String> {
+    fn certificate_principal(&self) -> Result<Option<Principal>, ConnectionError> {
         let tls = self.server.tls.as_ref();
         let Some(tls) = tls.filter(|it| it.client_certificates != ClientCertificates::Ignored)
         else {
             return Ok(Some(Principal::anonymous()));
         };
-        let (Ok(certificate), Ok(rules)) =
-            (own_certificate(&tls.identity), Rules::parse(&tls.rules))
-        else {
+        let (Ok(certificate), Ok(rules)) = (
+            read_own_certificate(&tls.identity),
+            tls.rules.parse::<Rules>(),
+        ) else {
             return Ok(None);
         };
         let subject = subject(&certificate).unwrap_or_default();
         match rules.user(&subject) {
             Some(user) => Ok(Some(Principal::user(&user))),
-            None => Err(format!(
-                "no rule of ssl.principal.mapping.rules matches this node's certificate, {subject}: add a rule, such as DEFAULT"
-            )),
+            None => Err(ConnectionError::NoMappingRule { subject }),
         }
     }
 
@@ -130,7 +131,7 @@ impl<'a> Link<'a> {
         account: &Account,
         logins: &Logins,
         image: Option<&ClusterImage>,
-    ) -> Result<Option<Principal>, String> {
+    ) -> Result<Option<Principal>, ConnectionError> {
         self.check_mechanism(account.mechanism, logins)?;
         match account.mechanism {
             Mechanism::Plain => self.check_plain(account, logins)?,
@@ -141,85 +142,75 @@ impl<'a> Link<'a> {
         Ok(Some(Principal::user(&account.user)))
     }
 
-    fn check_mechanism(&self, mechanism: Mechanism, logins: &Logins) -> Result<(), String> {
+    fn check_mechanism(
+        &self,
+        mechanism: Mechanism,
+        logins: &Logins,
+    ) -> Result<(), ConnectionError> {
         let offered = Vec::from_iter(logins.mechanisms.iter().map(|it| it.0.name()));
         if offered.contains(&mechanism.name()) {
             return Ok(());
         }
-        let setting = match self.is_to_controllers {
+        let chosen_by = match self.is_to_controllers {
             true => "sasl.mechanism.controller.protocol",
             false => "sasl.mechanism.inter.broker.protocol",
         };
-        let (offered, enabled) = (offered.join(","), self.setting("sasl.enabled.mechanisms"));
-        Err(format!(
-            "{setting} is {mechanism}, but the listener offers only {offered}: choose one of those, or set \
-             {enabled}={offered},{mechanism}"
-        ))
+        Err(ConnectionError::MechanismNotOffered {
+            mechanism,
+            offered,
+            chosen_by,
+            enabled_by: self.setting("sasl.enabled.mechanisms"),
+        })
     }
 
-    fn check_plain(&self, account: &Account, logins: &Logins) -> Result<(), String> {
-        let (user, setting) = (&account.user, self.setting("plain.sasl.jaas.config"));
+    fn check_plain(&self, account: &Account, logins: &Logins) -> Result<(), ConnectionError> {
+        let (user, setting) = (account.user.clone(), self.setting("plain.sasl.jaas.config"));
         let is_same = |one: &str, other: &str| repaired(one) == repaired(other);
-        match logins.passwords.0.iter().find(|it| is_same(it.0, user)) {
+        match logins.passwords.0.iter().find(|it| is_same(it.0, &user)) {
             Some((_, password)) if is_same(password, &account.password.0) => Ok(()),
-            Some(_) => Err(format!(
-                "the options password and user_{user} of the PLAIN login module differ: give both the same value, in {setting} or \
-                 in the JAAS file"
-            )),
-            None => Err(format!(
-                "the node authenticates as {user} with PLAIN, but the listener has no such user: add the option user_{user} with the \
-                 node's password, in {setting} or in the JAAS file"
-            )),
+            Some(_) => Err(ConnectionError::WrongPlainPassword { user, setting }),
+            None => Err(ConnectionError::UnknownPlainUser { user, setting }),
         }
     }
 
-    fn check_scram(&self, account: &Account, image: &ClusterImage) -> Result<(), String> {
+    fn check_scram(&self, account: &Account, image: &ClusterImage) -> Result<(), ConnectionError> {
         if image.credentials().any(|it| accepts(it, account)) {
             return Ok(());
         }
-        let Account {
-            user, mechanism, ..
-        } = account;
+        let (user, mechanism) = (account.user.clone(), account.mechanism);
         let is_users = |code: i8, name: &str| {
             name == user && matches!(mechanism, Mechanism::Scram(hash) if hash.code() == code)
         };
-        let problem = match image
+        let exists = image
             .credentials()
-            .any(|it| is_users(it.mechanism, &it.name))
-        {
-            true => "that user has another password",
-            false => "that user does not exist",
-        };
-        let advice = match image.features().is_empty() {
-            true => format!(
-                " in a new cluster: put the output of `ringlog user hash {user} --password-file FILE` into the settings of each controller, or let \
-                 the nodes authenticate with mTLS or PLAIN"
-            ),
-            false => format!(
-                ": correct the node's login module, or set the password with `ringlog user add {user} --password-file FILE`"
-            ),
-        };
-        Err(format!(
-            "the node authenticates as {user} with {mechanism}, but {problem}{advice}"
-        ))
+            .any(|it| is_users(it.mechanism, &it.name));
+        let is_new_cluster = image.features().is_empty();
+        Err(match exists {
+            true => ConnectionError::WrongScramPassword {
+                user,
+                mechanism,
+                is_new_cluster,
+            },
+            false => ConnectionError::UnknownScramUser {
+                user,
+                mechanism,
+                is_new_cluster,
+            },
+        })
     }
 
-    fn token_principal(&self, logins: &Logins) -> Result<Option<Principal>, String> {
+    fn token_principal(&self, logins: &Logins) -> Result<Option<Principal>, ConnectionError> {
         let Some((tokens, token)) = logins.tokens.as_ref().zip(provider::token(self.client)) else {
             return Ok(None);
         };
-        let identity = provider::verify(tokens, &token.0).map_err(|why| {
-            format!(
-                "the listener rejects the node's own OAuth token: {why}. Compare the settings sasl.oauthbearer.* with the client \
-                 at your identity provider"
-            )
-        })?;
+        let identity =
+            provider::validate(tokens, &token.0).map_err(ConnectionError::InvalidToken)?;
         Ok(Some(
             Principal::user(&identity.user).in_groups(identity.groups),
         ))
     }
 
-    fn authorize(&self, principal: Principal, image: &ClusterImage) -> Result<(), String> {
+    fn authorize(&self, principal: Principal, image: &ClusterImage) -> Result<(), ConnectionError> {
         let Some(mut authorizer) = self.config.authorizer.as_deref().cloned() else {
             return Ok(());
         };
@@ -238,14 +229,9 @@ impl<'a> Link<'a> {
         if client.is_broker() || Access::new(Some(client), ApiKey::Fetch).depends_on_host() {
             return Ok(());
         }
-        // To make User:ANONYMOUS a super user would open the cluster to everyone.
         Err(match is_anonymous {
-            true => "nodes do not authenticate there, and the authorizer denies ClusterAction to anonymous clients: require SASL \
-                     or mTLS on that listener, and make the user of the nodes a super user. See docs/security/cluster.md"
-                .to_owned(),
-            false => format!(
-                "the authorizer denies ClusterAction to this node's principal: add {name} to super.users on all nodes"
-            ),
+            true => ConnectionError::AnonymousDenied,
+            false => ConnectionError::PrincipalDenied { principal: name },
         })
     }
 

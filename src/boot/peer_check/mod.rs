@@ -10,9 +10,11 @@
 
 mod addresses;
 mod controllers;
+mod error;
 mod link;
 mod problems;
 
+use std::fmt::Display;
 use std::sync::Arc;
 
 use super::data_dir::read_meta;
@@ -41,7 +43,7 @@ pub(crate) fn check(
     let Some(own) = OwnAddress::of(config) else {
         // A broker has read its image from the controllers, so it can reach them.
         if let Some(Err(why)) = Link::to_brokers(config).map(|it| it.check(image)) {
-            problems.add(has_other_brokers(config, image), why);
+            problems.add(has_other_brokers(config, image), why.to_string());
         }
         return problems;
     };
@@ -72,7 +74,7 @@ pub(crate) fn check(
         // A separate controller with metadata does not call itself, and the others may have different settings.
         let is_needed =
             !config.listeners.is_empty() || node.is_empty || !has_log && has_other_voters(config);
-        problems.add(is_needed, why);
+        problems.add(is_needed, why.to_string());
     }
     if let Some(link) = Link::to_brokers(config)
         && let Err(why) = link.check(image)
@@ -80,11 +82,14 @@ pub(crate) fn check(
         let is_needed =
             cluster.is_some() || has_other_voters(config) || has_other_brokers(config, image);
         match cluster.filter(|_| link.check(None).is_ok()) {
-            None => problems.add(is_needed, why),
+            None => problems.add(is_needed, why.to_string()),
             // The cluster may have users and ACLs that this node's disk lacks.
             Some(cluster) => match read_cluster(config, &cluster) {
-                Some(current) => problems.obstacles.extend(link.check(Some(&current)).err()),
-                None => problems.warnings.push(why),
+                Some(current) => {
+                    let obstacle = link.check(Some(&current)).err();
+                    problems.obstacles.extend(obstacle.map(|it| it.to_string()));
+                }
+                None => problems.warnings.push(why.to_string()),
             },
         }
     }
@@ -125,7 +130,7 @@ pub(super) fn log_replication_obstacle(image: &ClusterImage) {
     log(link.and_then(|it| it.check(Some(image)).err()));
 }
 
-fn log(obstacles: impl IntoIterator<Item = String>) {
+fn log(obstacles: impl IntoIterator<Item = impl Display>) {
     for obstacle in obstacles {
         tracing::error!(target: "ringlog::boot", "{obstacle}");
     }

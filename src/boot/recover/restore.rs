@@ -9,6 +9,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use thiserror::Error;
+
 use super::directory::Directory;
 use super::places::{PlaceError, was_moved};
 use super::segment::Opened;
@@ -22,8 +24,18 @@ use crate::node::log_dirs::{LogDir, LogDirs};
 use crate::shard::storage::files::{has_records, owner};
 use crate::shard::storage::stray::{self, StrayDirectory, StrayReason};
 
-const HAS_OTHER_DIRECTORY: &str = "the partition has another directory";
-const IS_ASSIGNED_ELSEWHERE: &str = "the metadata does not have the replica in this data directory";
+/// The reasons why a stray directory is not restored.
+#[derive(Clone, Copy, Debug, Error)]
+enum Rejection {
+    #[error("the partition has another directory")]
+    HasOtherDirectory,
+    #[error("the partition may have changed since it was set aside")]
+    NotRestorable,
+    #[error("the metadata does not have the replica in this data directory")]
+    AssignedElsewhere,
+    #[error("the partition had more records later")]
+    Outdated,
+}
 
 /// A stray directory of a partition that this node has.
 struct Candidate<'a> {
@@ -45,8 +57,8 @@ pub(super) fn restore_all(log_dirs: &LogDirs, image: &ClusterImage) -> Result<()
         for (index, candidate) in candidates.into_iter().enumerate() {
             match choice {
                 Ok(best) if best == index => chosen.push(candidate),
-                Ok(_) => candidate.reject(HAS_OTHER_DIRECTORY)?,
-                Err(IS_ASSIGNED_ELSEWHERE)
+                Ok(_) => candidate.reject(Rejection::HasOtherDirectory)?,
+                Err(Rejection::AssignedElsewhere)
                     if candidate.is_restorable && candidate.is_only_replica() =>
                 {
                     candidate.hold_offline(log_dirs)
@@ -99,11 +111,11 @@ fn choose(
     log_dirs: &LogDirs,
     image: &ClusterImage,
     candidates: &[Candidate<'_>],
-) -> Result<Result<usize, &'static str>, PlaceError> {
+) -> Result<Result<usize, Rejection>, PlaceError> {
     let has_directory =
         |stray: &Candidate<'_>| log_dirs.iter().any(|it| stray.has_own_directory(it));
     if candidates.first().is_some_and(has_directory) {
-        return Ok(Err(HAS_OTHER_DIRECTORY));
+        return Ok(Err(Rejection::HasOtherDirectory));
     }
     // An interrupted move leaves a restorable directory on each of its two disks.
     let restorable = || {
@@ -120,16 +132,16 @@ fn choose(
     let best = measured.into_iter();
     let Some((end, index, best)) = best.max_by_key(|(end, _, it)| (*end, !was_moved(&it.path)))
     else {
-        return Ok(Err("the partition may have changed since it was set aside"));
+        return Ok(Err(Rejection::NotRestorable));
     };
     if !restorable().any(|it| it.1.is_in_assigned_directory(image)) {
-        return Ok(Err(IS_ASSIGNED_ELSEWHERE));
+        return Ok(Err(Rejection::AssignedElsewhere));
     }
     if log_dirs
         .iter()
         .any(|it| best.recovery_point(it) > Some(end))
     {
-        return Ok(Err("the partition had more records later"));
+        return Ok(Err(Rejection::Outdated));
     }
     Ok(Ok(index))
 }
@@ -146,7 +158,7 @@ impl Candidate<'_> {
     }
 
     /// Keeps the directory, and makes sure that no later start serves it. That start may no longer see the reason.
-    fn reject(self, reason: &str) -> Result<(), PlaceError> {
+    fn reject(self, reason: Rejection) -> Result<(), PlaceError> {
         let mut path = self.path.clone();
         if self.is_restorable {
             let renamed = stray::rename_to_stray(
@@ -158,7 +170,7 @@ impl Candidate<'_> {
             path = renamed.map_err(|why| PlaceError::OutdatedStray { path, why })?;
         }
         tracing::warn!(
-            stray = %path.display(), reason,
+            stray = %path.display(), reason = reason.to_string(),
             "a stray directory is not served: copy its records if you need them, then delete it"
         );
         Ok(())

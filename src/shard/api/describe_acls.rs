@@ -15,6 +15,7 @@ use crate::shard::api::response::{Handled, Response};
 pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let asked: DescribeAclsRequest<'_> = request.decode()?;
     let image = shard.image();
-    let response = acls::describe(&image, &request.access, &asked).map_err(Response::close)?;
+    let response = acls::response(&image, &request.access, &asked);
+    let response = response.map_err(|why| Response::close(why.to_string()))?;
     Ok(Response::encode(&request.header, &response))
 }

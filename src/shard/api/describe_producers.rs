@@ -77,7 +77,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
 /// The error for all partitions of a topic that does not exist, or which the client may not read.
 fn refusal(image: &ClusterImage, access: &Access, topic: &str) -> Option<(ErrorCode, String)> {
     if let Err(why) = topic_name::validate(topic) {
-        return Some((ErrorCode::InvalidTopicException, why));
+        return Some((ErrorCode::InvalidTopicException, why.to_string()));
     }
     if !access.shows(Operation::Read, ResourceType::Topic, topic) {
         let text = ResourceType::Topic.refusal_text();

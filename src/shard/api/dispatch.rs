@@ -31,9 +31,9 @@ pub(crate) fn start(
     }
     match read_header(shard, peer, frame, held) {
         Ok(request) => {
-            if let Err(reason) = peer.session.admit(request.header.api, shard.mono()) {
+            if let Err(why) = peer.session.check_request(request.header.api, shard.mono()) {
                 peer.fault.set(Cause::Login);
-                return BoxedFuture::new(ready(Response::Close(reason)));
+                return BoxedFuture::new(ready(Response::Close(why.to_string())));
             }
             let Header {
                 api, api_version, ..

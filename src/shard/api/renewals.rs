@@ -8,7 +8,7 @@ use std::rc::Rc;
 use crate::io::blocking;
 use crate::metadata::config::store_def;
 use crate::metadata::controller::{AlterResource, ApiError, altered_settings};
-use crate::net::listeners::check_renewal;
+use crate::net::listeners::validate_renewal;
 use crate::protocol::ErrorCode;
 use crate::shard::Shard;
 
@@ -30,7 +30,8 @@ pub(super) async fn check(
         return Ok(());
     };
     let loaded = shard.clients.certificates.borrow().clone();
-    let check = move || check_renewal(&loaded, image.settings(), &after).map_err(io::Error::other);
+    let check =
+        move || validate_renewal(&loaded, image.settings(), &after).map_err(io::Error::other);
     blocking::read(check).await.map_err(|why| {
         let why = format!("Invalid dynamic configuration: {why}");
         ApiError::new(ErrorCode::InvalidRequest, why)

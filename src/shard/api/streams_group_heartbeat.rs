@@ -45,7 +45,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         && let Err(why) = topology.check_within(|it| request.may_have(it, STREAMS_TOPICS_MAX))
     {
         let error = ErrorCode::StreamsInvalidTopology;
-        return Ok(refuse(&request, error, Some(&why)));
+        return Ok(refuse(&request, error, Some(&why.to_string())));
     }
     let heartbeat = Paid(request.peer.principal().into(), heartbeat);
     Ok(match ask(&shard, asked.group_id, heartbeat).await {

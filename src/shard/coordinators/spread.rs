@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
 use crate::access::{Access, Operation};
-use crate::group::GroupRequest;
+use crate::group::{Descriptions, GroupRequest};
 use crate::metadata::Route;
 use crate::protocol::ErrorCode;
 use crate::shard::calls::oneshot::join_all;
@@ -54,7 +54,7 @@ pub(crate) async fn describe<R, G>(
     request: fn(Vec<String>) -> R,
 ) -> Vec<(String, Described<G>)>
 where
-    R: GroupRequest<Response = Vec<(String, Result<G, String>)>>,
+    R: GroupRequest<Response = Descriptions<G>>,
 {
     let empty = group_ids.extract_if(.., |id| id.is_empty());
     let invalid = |id| (id, Err((ErrorCode::InvalidGroupId, None)));

@@ -11,7 +11,7 @@ use ringlog_security::audit::{Audit, Decisions};
 use crate::access::{self, Access, Principal};
 use crate::audit::{Actor, Event};
 use crate::base::MonoMs;
-use crate::certificates::{Rules, subject};
+use crate::certificates::{Rules, UnmappedCertificate, subject};
 use crate::io::tls::Channel;
 use crate::limits::{CLIENT_NAME_CHARS_MAX, KEPT_CLIENT_ID_BYTES_MAX, NOTICE_REST_MS};
 use crate::metadata::ClusterImage;
@@ -236,16 +236,16 @@ pub(crate) fn identify(
     rules: &mut Option<Arc<Rules>>,
     socket: &Channel,
     peer: &Peer,
-) -> Result<(), String> {
+) -> Result<(), UnmappedCertificate> {
     let (Some(rules), Some(certificate)) = (rules.take(), socket.certificate()) else {
         return Ok(());
     };
     let subject = subject(certificate).unwrap_or_default();
-    let user = rules.user(&subject).ok_or_else(|| {
-        let why = format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}");
-        peer.audit_login("TLS", Some(&why));
-        why
-    })?;
+    let Some(user) = rules.user(&subject) else {
+        let why = UnmappedCertificate { subject };
+        peer.audit_login("TLS", Some(&why.to_string()));
+        return Err(why);
+    };
     peer.principal.replace(Arc::new(Principal::user(&user)));
     peer.audit_login("TLS", None);
     Ok(())

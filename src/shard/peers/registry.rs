@@ -19,6 +19,12 @@ use crate::shard::active_set::BusyConnection;
 use crate::shard::hub::Hub;
 use crate::shard::peers::peer::Peer;
 
+#[derive(Debug, thiserror::Error)]
+#[error("{principal} has too many connections: raise the limit of open files")]
+pub(crate) struct TooManyConnections {
+    principal: String,
+}
+
 /// All connections of a shard.
 #[derive(Default)]
 pub struct Connections {
@@ -163,14 +169,14 @@ impl Registered {
     /// # Errors
     /// The connection must be closed, because its principal has too many. It stays a stranger until then, so that it can be
     /// crowded out.
-    pub(crate) fn count_for(&mut self, payer: &Payer) -> Result<(), String> {
+    pub(crate) fn count_for(&mut self, payer: &Payer) -> Result<(), TooManyConnections> {
         let connections = &self.connections;
         let budget = &connections.by_principal;
         if !budget.has_room(payer, 1) {
             (self.hub.refusals).count(Limit::Connections, payer.to_string());
-            return Err(format!(
-                "{payer} has too many connections: raise the limit of open files"
-            ));
+            return Err(TooManyConnections {
+                principal: payer.to_string(),
+            });
         }
         self._place = Some(budget.charge(payer, 1));
         self.end_login();

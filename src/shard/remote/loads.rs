@@ -14,6 +14,7 @@ use crate::protocol::ErrorCode;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::store::{Failure, explained};
+use crate::tier::SegmentError;
 use crate::tier::event::State;
 use crate::tier::layout::Layout;
 use crate::tier::segment::RemoteSegment;
@@ -32,7 +33,7 @@ struct Load {
     segment: Arc<RemoteSegment>,
     key: Key,
     /// That of a window.
-    extent: Option<Result<Extent, String>>,
+    extent: Option<Result<Extent, Failure>>,
     has_memory: bool,
 }
 
@@ -87,11 +88,15 @@ impl Remote {
             }
             None => cache.begin_load(key, now),
         }
+        let damaged = |why: SegmentError| Failure::Damaged {
+            key: segment.id.0.to_string(),
+            why: why.to_string(),
+        };
         let mut load = Load {
             hosted: hosted.clone(),
             segment: segment.clone(),
             key,
-            extent: window.map(|(layout, window)| layout.extent(window)),
+            extent: window.map(|(layout, window)| layout.locate(window).map_err(damaged)),
             has_memory: false,
         };
         load.has_memory = cache.reserve(key, load.memory_bytes(), need);
@@ -197,8 +202,7 @@ impl Remote {
             let layout = self.errands.run(|reply| store.layout(segment, reply));
             return Ok(Content::Layout(Arc::new(layout.await?)));
         };
-        let key = segment.id.0.to_string();
-        let extent = extent.map_err(|why| Failure::Damaged { key, why })?;
+        let extent = extent?;
         let window = self
             .errands
             .run(|reply| store.window(segment, extent, reply));

@@ -21,6 +21,7 @@ use crate::shard::hub::creation::Creator;
 use crate::shard::hub::produce::error_of;
 use crate::shard::shares::Shares;
 use crate::shard::shares::destination::Destination;
+use crate::shard::shares::error::DeadLetterError;
 use crate::shard::shares::originals;
 use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
@@ -34,15 +35,15 @@ const CREATE_TOPICS_VERSION: i16 = 7;
 /// The reasons why dead letters were not written.
 enum Failure {
     /// The records wait for the next attempt.
-    Passing(String),
+    Passing(DeadLetterError),
     /// The records up to this offset are archived without a letter, as in Kafka, if [`may_drop`] agrees. They would stop the
     /// group for good.
-    Lasting(Offset, String),
+    Lasting(Offset, DeadLetterError),
 }
 
 impl Failure {
     fn of(error: ErrorCode, topic: &str, last: Offset) -> Failure {
-        let why = refusal(error, topic);
+        let why = DeadLetterError::refused(error, topic);
         match error {
             ErrorCode::MessageTooLarge
             | ErrorCode::RecordListTooLarge
@@ -56,14 +57,9 @@ impl Failure {
     }
 }
 
-pub(super) fn refusal(error: ErrorCode, topic: &str) -> String {
-    let error = error.name();
-    format!("the request for topic {topic} has failed with {error}")
-}
-
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Failure {
-        Failure::Passing(error.to_string())
+        Failure::Passing(error.into())
     }
 }
 
@@ -148,7 +144,7 @@ async fn write_some(
     let name = settings.group.dead_letter_topic.as_deref();
     let topic = destination(shares, name.unwrap_or_default(), last).await?;
     let to = Destination::of(&shares.hub, topic, served.key.partition.partition);
-    let to = to.ok_or_else(|| Failure::Passing("the topic has no partitions yet".into()))?;
+    let to = to.ok_or(Failure::Passing(DeadLetterError::NoPartitions))?;
     if !outbox.is_ready(&to) {
         let named = outbox.catch_up(&shares.hub, &to).await?;
         return Ok(named.into_iter().map(|it| Span::new(it, it)).collect());
@@ -173,7 +169,7 @@ async fn write_some(
     let built = blocking::open(move || Ok(dead_letters(&origin, &records, &log, bytes_max, now)));
     let (batch, last) = built.await?;
     if served.is_closed() {
-        return Err(Failure::Passing("the partition has a new leader".into()));
+        return Err(Failure::Passing(DeadLetterError::NewLeader));
     }
     match outbox.send(&shares.hub, &to, batch).await? {
         Sent::Written => Ok(up_to(waiting, last)),
@@ -230,9 +226,9 @@ fn up_to(waiting: &[Undeliverable], last: Offset) -> Vec<Span> {
 pub(crate) async fn check_destination(
     shares: &Rc<Shares>,
     group: &Arc<str>,
-) -> Result<Arc<Topic>, String> {
+) -> Result<Arc<Topic>, DeadLetterError> {
     if shares.hub.image().share_version() < 2 {
-        return Err("dead-letter queues need the feature share.version=2".to_owned());
+        return Err(DeadLetterError::ShareVersion);
     }
     let name = shares.settings(group).group.dead_letter_topic.clone();
     match destination(shares, &name.unwrap_or_default(), Offset(-1)).await {
@@ -248,18 +244,17 @@ async fn destination(shares: &Rc<Shares>, name: &str, last: Offset) -> Result<Ar
     let refused = |why| Err(Failure::Lasting(last, why));
     let prefix = image.settings().dead_letter_topic_prefix();
     if name.is_empty() || name.starts_with("__") || !name.starts_with(prefix) {
-        return refused(format!(
-            "the group's errors.deadletterqueue.topic.name is {name:?}: it must begin with {prefix:?}, and not with \"__\""
-        ));
+        return refused(DeadLetterError::TopicName {
+            name: name.to_owned(),
+            prefix: prefix.to_owned(),
+        });
     }
     match image.topic(name) {
         Some(topic) if topic.config.accepts_dead_letters => Ok(topic.clone()),
-        Some(_) => refused(format!(
-            "topic {name} lacks the setting errors.deadletterqueue.group.enable=true"
-        )),
-        None if !image.settings().creates_dead_letter_topics() => refused(format!(
-            "topic {name} does not exist: create it, or set errors.deadletterqueue.auto.create.topics.enable=true"
-        )),
+        Some(_) => refused(DeadLetterError::TopicNotEnabled(name.to_owned())),
+        None if !image.settings().creates_dead_letter_topics() => {
+            refused(DeadLetterError::UnknownTopic(name.to_owned()))
+        }
         None => {
             let error = create(shares, name).await?;
             let topic = shares.hub.image().topic(name).cloned();

@@ -20,6 +20,7 @@ pub(crate) mod acquire;
 pub(crate) mod dead_letters;
 mod delays;
 mod destination;
+mod error;
 pub(crate) mod expiry;
 mod handover;
 pub(crate) mod keeper;

@@ -22,6 +22,7 @@ use crate::protocol::records::{BatchBuilder, Batches};
 use crate::shard::hosted::Hosted;
 use crate::shard::shares::Shares;
 use crate::shard::shares::destination::Destination;
+use crate::shard::shares::error::DeadLetterError;
 use crate::shard::shares::offsets::{self, Offsets};
 use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::{dead_letters, keeper, originals};
@@ -59,13 +60,13 @@ impl Overdue {
     }
 
     /// Writes the letters for all overdue records. Each round has one batch for each partition.
-    pub(crate) async fn visit(&mut self, shares: &Rc<Shares>) -> Result<(), String> {
+    pub(crate) async fn visit(&mut self, shares: &Rc<Shares>) -> Result<(), DeadLetterError> {
         // No response could name such a group, so ListGroups would fail for everybody.
         if self.ledger.len() > STRING_BYTES_MAX {
-            return Err("the name of the group is too long".to_owned());
+            return Err(DeadLetterError::GroupName);
         }
         if shares.hub.image().share_version() < 2 {
-            return Err("the feature share.version is not 2".to_owned());
+            return Err(DeadLetterError::OverdueShareVersion);
         }
         let began = shares.hub.now().mono;
         loop {
@@ -77,7 +78,7 @@ impl Overdue {
             let committed = match offsets::fetch(&shares.hub, &self.group, false).await {
                 Ok(committed) => committed,
                 Err(ErrorCode::GroupAuthorizationFailed) => {
-                    return Err("the brokers may not read the offsets of the group".to_owned());
+                    return Err(DeadLetterError::OffsetsDenied);
                 }
                 Err(_) => return Ok(()),
             };
@@ -86,9 +87,10 @@ impl Overdue {
                 return Ok(());
             }
             let topic = dead_letters::check_destination(shares, &self.group).await?;
-            self.store(shares).await.map_err(|error| {
-                let (ledger, error) = (&self.ledger, error.name());
-                format!("the offsets of the group {ledger:?} are unavailable with {error}")
+            let stored = self.store(shares).await;
+            stored.map_err(|code| DeadLetterError::Progress {
+                group: self.ledger.clone(),
+                code,
             })?;
             let mut result = match settings.group.skips_overdue {
                 true => self.skip(shares).await,
@@ -100,7 +102,7 @@ impl Overdue {
                 // Records that become old meanwhile are left to the next visit, or this one would never end.
                 let age_ms = after_ms.saturating_add_unsigned(shares.hub.now().mono.0 - began.0);
                 let advanced = watched.advance(shares, &key, &topic, age_ms).await;
-                result = result.and(advanced.map_err(|error| error.to_string()));
+                result = result.and(advanced.map_err(DeadLetterError::Io));
                 has_advanced |= watched.progress != before;
                 yield_to_io().await;
             }
@@ -146,7 +148,7 @@ impl Overdue {
     }
 
     /// Moves the committed offsets past the records with letters, unless the group has members.
-    async fn skip(&self, shares: &Rc<Shares>) -> Result<(), String> {
+    async fn skip(&self, shares: &Rc<Shares>) -> Result<(), DeadLetterError> {
         let target = |it: &Watched, committed| it.progress?.skip_from(committed);
         let mut all = self.partitions.values();
         if !all.any(|it| target(it, it.committed).is_some()) {
@@ -162,10 +164,7 @@ impl Overdue {
         };
         match skipped.await {
             Ok(()) | Err(ErrorCode::UnknownMemberId) => Ok(()),
-            Err(error) => Err(format!(
-                "the commit that skips records has failed with {}",
-                error.name()
-            )),
+            Err(error) => Err(DeadLetterError::Skip(error)),
         }
     }
 }
@@ -221,7 +220,7 @@ impl Watched {
                 Sent::Written => next,
                 Sent::InDoubt => self.catch_up(shares, hosted, to).await?.last.next(),
                 Sent::Failed(error) => {
-                    return Err(io::Error::other(dead_letters::refusal(
+                    return Err(io::Error::other(DeadLetterError::refused(
                         error,
                         &to.topic.name,
                     )));

@@ -41,6 +41,18 @@ struct Located {
     directory: DirectoryIdentity,
 }
 
+/// The record names another data directory as the owner of the objects.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error(
+    "this data directory was copied or moved, so it deletes no objects in remote storage: {OWNER_FILE} names {path:?} on the host \
+     {host:?} as their owner. If the original will never run again, take over with {confirmation}. If it is still in use, leave this as it is"
+)]
+pub(crate) struct NotOwner {
+    path: PathBuf,
+    host: String,
+    confirmation: String,
+}
+
 struct State {
     /// The contents of the file.
     saved: Record,
@@ -118,7 +130,7 @@ impl Ownership {
     }
 
     /// Fails with advice if this data directory may be a clone, unless the settings confirm it as the owner.
-    pub(crate) fn check_owner(&self, config: &BrokerConfig) -> Result<(), String> {
+    pub(crate) fn check_owner(&self, config: &BrokerConfig) -> Result<(), NotOwner> {
         let mut state = self.state();
         if state.current.owner == self.here {
             return Ok(());
@@ -135,13 +147,11 @@ impl Ownership {
             return Ok(());
         }
         let owner = &state.current.owner;
-        Err(format!(
-            "this data directory was copied or moved, so it deletes no objects in remote storage: {OWNER_FILE} names {:?} on the host \
-             {:?} as their owner. If the original will never run again, take over with {}. If it is still in use, leave this as it is",
-            owner.directory.path,
-            owner.address,
-            confirmation(config, &code),
-        ))
+        Err(NotOwner {
+            path: owner.directory.path.clone(),
+            host: owner.address.clone(),
+            confirmation: confirmation(config, &code),
+        })
     }
 
     fn store(&self, found: Option<&DirectoryIdentity>) -> Located {

@@ -26,7 +26,7 @@ impl Tiering {
             return Ok(());
         }
         let checked = self.remote.node.ownership.check_owner(&self.hub.config());
-        checked.map_err(Trouble::Local)
+        checked.map_err(Trouble::NotOwner)
     }
 
     /// Reports whether the recovered logs of this shard depend on an earlier store. The log of an offline partition is unknown.

@@ -145,7 +145,7 @@ impl Tiering {
                 }
                 continue;
             };
-            let page = blocking::read(move || Ok(Page::read(from, &records))).await;
+            let page = blocking::read(move || Ok(Page::decode(from, &records))).await;
             let page = page.map_err(failed)?.map_err(failed)?;
             if page.end == from {
                 return Err(failed(format!(

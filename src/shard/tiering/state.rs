@@ -15,6 +15,7 @@ use crate::shard::calls::oneshot::Sender;
 use crate::shard::hosted::Hosted;
 use crate::shard::hub::Hub;
 use crate::shard::remote::Remote;
+use crate::shard::tiered::ownership::NotOwner;
 use crate::store::{Failure, explained};
 
 /// The [number](Hub::number) with which a read began, and its result.
@@ -45,6 +46,8 @@ pub(super) enum Trouble {
     Store(#[from] Failure),
     #[error("{0}")]
     Local(String),
+    #[error(transparent)]
+    NotOwner(NotOwner),
     #[error(
         "{store} is not the store that this broker has used, or it has lost the earlier copies: mount it, or correct its name. \
          If it is the right store and those copies are lost for good, confirm that with {confirmation}"

@@ -14,7 +14,7 @@ fn fragment() -> Option<String> {
     listed(objects.keys().map(String::as_str))
         .iter()
         .find_map(|it| {
-            let keys = Keys::of(&it.segment, "").expect("it has no record");
+            let keys = Keys::for_segment(&it.segment, "").expect("it has no record");
             let is_whole = [&keys.log, &keys.indexes, &keys.manifest]
                 .iter()
                 .all(|it| objects.contains_key(*it));

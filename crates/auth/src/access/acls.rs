@@ -256,7 +256,7 @@ impl Hosts {
         let is_none = rights == Rights::default();
         if host == WILDCARD {
             self.all = rights;
-        } else if let Ok(range) = Range::parse(host) {
+        } else if let Ok(range) = host.parse::<Range>() {
             match is_none {
                 true => drop(self.ranges.remove(host)),
                 false => drop(self.ranges.insert(host.to_owned(), (range, rights))),

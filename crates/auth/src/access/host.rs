@@ -1,6 +1,9 @@
 //! The hosts of ACLs: an address as Java writes it, or a range of addresses (KIP-1276).
 
 use core::net::IpAddr;
+use core::str::FromStr;
+
+use thiserror::Error;
 
 /// Addresses with the same first bits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -11,13 +14,22 @@ pub struct Range {
     is_v6: bool,
 }
 
-impl Range {
+/// The reasons why a text is not a range in CIDR notation.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum RangeError {
+    #[error("Could not parse [{text}]")]
+    Malformed { text: String },
+    #[error("Value [{bits}] not in range [0,{bits_max}]")]
+    PrefixTooLong { bits: u32, bits_max: u32 },
+}
+
+#[doc(hidden)]
+impl FromStr for Range {
+    type Err = RangeError;
+
     /// Reads a range such as `10.1.0.0/16`.
-    ///
-    /// # Errors
-    /// The reason why it is none.
-    pub fn parse(text: &str) -> Result<Range, String> {
-        let invalid = || format!("Could not parse [{text}]");
+    fn from_str(text: &str) -> Result<Range, RangeError> {
+        let invalid = || RangeError::Malformed { text: text.into() };
         let (address, bits) = text.split_once('/').ok_or_else(invalid)?;
         let address: IpAddr = address.parse().map_err(|_| invalid())?;
         if bits.len() > 3 || !bits.bytes().all(|it| it.is_ascii_digit()) {
@@ -26,7 +38,10 @@ impl Range {
         let prefix_bits: u32 = bits.parse().map_err(|_| invalid())?;
         let (is_v6, address, len) = numeric(address);
         if prefix_bits > len {
-            return Err(format!("Value [{prefix_bits}] not in range [0,{len}]"));
+            return Err(RangeError::PrefixTooLong {
+                bits: prefix_bits,
+                bits_max: len,
+            });
         }
         let all = u128::MAX >> (128 - len);
         let mask = all & !all.checked_shr(prefix_bits).unwrap_or(0);
@@ -36,7 +51,9 @@ impl Range {
             is_v6,
         })
     }
+}
 
+impl Range {
     /// True if the address is in the range. Ranges of IPv4 addresses have no IPv6 addresses, and the reverse.
     pub fn contains(&self, address: IpAddr) -> bool {
         let (is_v6, address, _) = numeric(address);
@@ -60,6 +77,21 @@ pub(crate) fn java_text(address: IpAddr) -> String {
     }
 }
 
+/// Released functions whose errors are text.
+mod compat {
+    use super::Range;
+
+    impl Range {
+        /// Reads a range such as `10.1.0.0/16`.
+        ///
+        /// # Errors
+        /// The reason why it is none.
+        pub fn parse(text: &str) -> Result<Range, String> {
+            text.parse::<Range>().map_err(|why| why.to_string())
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -79,7 +111,7 @@ mod tests {
             ("::/0", "::1", true),
         ];
         for (range, address, expected) in cases {
-            let range = Range::parse(range).unwrap();
+            let range = Range::from_str(range).unwrap();
             assert_eq!(
                 range.contains(address.parse().unwrap()),
                 expected,
@@ -95,7 +127,7 @@ mod tests {
             "::/129",
             "10.0.0.0/+8",
         ] {
-            assert!(Range::parse(wrong).is_err(), "{wrong}");
+            assert!(Range::from_str(wrong).is_err(), "{wrong}");
         }
     }
 

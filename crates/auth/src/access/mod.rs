@@ -21,5 +21,7 @@ pub use acls::Acls;
 pub use audit::{LOGGER, Line, Witness};
 pub use client::{Access, Authorizer, Client};
 pub use host::Range;
+#[doc(hidden)]
+pub use host::RangeError;
 pub use principal::Principal;
 pub use resource::{CLUSTER, OPERATIONS_NOT_ASKED, Operation, Operations, ResourceType};

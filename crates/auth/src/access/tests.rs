@@ -236,7 +236,7 @@ fn naive(
             _ => false,
         };
         let is_operation = [ALL, number].contains(&acl.operation);
-        let range = Range::parse(&acl.host);
+        let range = acl.host.parse::<Range>();
         (acl.principal == user || acl.principal == "User:*")
             && (acl.host == WILDCARD
                 || acl.host == host

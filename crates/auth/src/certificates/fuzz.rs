@@ -9,7 +9,7 @@ use super::{Rules, alternative_names, ber, constraints, contents, is_authority, 
 
 static RULES: LazyLock<Rules> = LazyLock::new(|| {
     let rules = "RULE:^CN=(.*?),OU=(.*?),.*$/$1@$2/L,RULE:^O=(.*)$/$1/U,DEFAULT";
-    Rules::parse(rules).expect("valid rules")
+    rules.parse::<Rules>().expect("valid rules")
 });
 
 /// A certificate of a client, from its bytes to the name of its user.

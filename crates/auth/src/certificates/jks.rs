@@ -2,12 +2,11 @@
 
 use ring::digest::SHA1_OUTPUT_LEN;
 
+use super::error::KeystoreError;
 use super::java_objects::Fields;
 use super::passwords::{Passwords, Reading, readings};
 use super::pbe;
 use super::store::{Contents, KeyEntry, count_keys};
-
-const MALFORMED: &str = "it is no complete JKS or JCEKS store: copy it again, as a binary file";
 
 /// The kinds of entries.
 const KEY: u32 = 1;
@@ -20,11 +19,11 @@ struct Entry<'a> {
     chain: Vec<Vec<u8>>,
 }
 
-pub(super) fn read(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, String> {
+pub(super) fn read(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, KeystoreError> {
     let (bytes, digest) = bytes
         .split_last_chunk::<SHA1_OUTPUT_LEN>()
-        .ok_or(MALFORMED)?;
-    let entries = entries(Fields(bytes)).ok_or(MALFORMED)?;
+        .ok_or(KeystoreError::MalformedJks)?;
+    let entries = entries(Fields(bytes)).ok_or(KeystoreError::MalformedJks)?;
     let fits =
         |it: &Reading| pbe::sha1(&[&it.utf16()[..], b"Mighty Aphrodite", bytes].concat()) == digest;
     // As in Java, a store without a password is not checked.

@@ -10,9 +10,11 @@
 
 mod authority;
 mod ber;
+mod compat;
 #[doc(hidden)]
 pub mod constraints;
 mod ec;
+mod error;
 pub mod fuzz;
 mod java_objects;
 mod jks;
@@ -33,11 +35,16 @@ pub mod x509;
 
 #[doc(hidden)]
 pub use authority::is_authority;
+pub use compat::read;
 #[doc(hidden)]
 pub use ec::p521_key;
+#[doc(hidden)]
+pub use error::KeystoreError;
 pub use key::{KeyFormat, PrivateKey};
 pub use rules::Rules;
 pub(crate) use rules::expand;
+#[doc(hidden)]
+pub use rules::{MappingRuleError, UnmappedCertificate};
 pub use store::Store;
 pub use subject::{alternative_names, subject};
 
@@ -50,7 +57,12 @@ const PEM_START: &[u8] = b"-----BEGIN ";
 
 /// Reads a keystore. Its format shows in its first bytes, so a setting with another one does no harm. The password of the
 /// key is that of the store, unless it is given.
-pub fn read(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<Store, String> {
+#[doc(hidden)]
+pub fn read_keystore(
+    bytes: &[u8],
+    password: &str,
+    key_password: Option<&str>,
+) -> Result<Store, KeystoreError> {
     let contents = contents(bytes, &mut Passwords::of_keystore(password, key_password))?;
     let mut store = contents
         .identities()?
@@ -71,29 +83,25 @@ pub fn read_identities(
     bytes: &[u8],
     password: &str,
     key_password: Option<&str>,
-) -> Result<Vec<Store>, String> {
+) -> Result<Vec<Store>, KeystoreError> {
     contents(bytes, &mut Passwords::of_keystore(password, key_password))?.identities()
 }
 
 /// Reads the certificates that a truststore vouches for, as Java does. A private key gives only its own certificate: its chain
 /// says who has signed the key, not whom its owner trusts. PEM has no entries, so all its certificates count, as in Kafka.
 #[doc(hidden)]
-pub fn read_trusted(bytes: &[u8], password: &str) -> Result<Vec<Vec<u8>>, String> {
+pub fn read_trusted(bytes: &[u8], password: &str) -> Result<Vec<Vec<u8>>, KeystoreError> {
     Ok(contents(bytes, &mut Passwords::of_truststore(password))?.trusted)
 }
 
-fn contents(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, String> {
+fn contents(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, KeystoreError> {
     match bytes {
-        [] => Err("it is empty: check the step that writes or mounts it".to_owned()),
-        _ if bytes.len() > KEYSTORE_BYTES_MAX => Err(format!(
-            "it has more than {} MiB: name a file with only keys and certificates",
-            KEYSTORE_BYTES_MAX >> 20
-        )),
+        [] => Err(KeystoreError::Empty),
+        _ if bytes.len() > KEYSTORE_BYTES_MAX => Err(KeystoreError::TooLarge),
         [0xfe, 0xed, 0xfe, 0xed, ..] | [0xce, 0xce, 0xce, 0xce, ..] => jks::read(bytes, passwords),
-        [0x30, ..] if x509::Certificate::parse(bytes).is_some() => Err(
-            "it is a single certificate in DER: convert it to PEM with openssl x509 -inform DER"
-                .to_owned(),
-        ),
+        [0x30, ..] if x509::Certificate::parse(bytes).is_some() => {
+            Err(KeystoreError::DerCertificate)
+        }
         // Text may begin with a 0, too, but not with a length after it.
         [0x30, 0x80..=0x84, ..] | [0x30, _, 0x02, ..] => pkcs12::read(bytes, passwords),
         _ => match text::decode(bytes) {
@@ -102,8 +110,8 @@ fn contents(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, Str
             Err(_) if bytes.windows(PEM_START.len()).any(|it| it == PEM_START) => {
                 pem::read(&String::from_utf8_lossy(bytes), passwords)
             }
-            Err(NotText::Binary { .. } | NotText::TooLarge) => Err(pem::NO_SECTIONS.to_owned()),
-            Err(why) => Err(why.to_string()),
+            Err(NotText::Binary { .. } | NotText::TooLarge) => Err(KeystoreError::UnknownFormat),
+            Err(why) => Err(KeystoreError::NotText(why)),
         },
     }
 }

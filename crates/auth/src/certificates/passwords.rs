@@ -1,5 +1,6 @@
 //! The passwords of one store, and the work that they may still cause.
 
+use super::error::KeystoreError;
 use crate::base::readings::repaired;
 use crate::base::text::as_java_reads;
 use crate::limits::KEYSTORE_ITERATIONS_MAX;
@@ -38,34 +39,35 @@ impl<'a> Passwords<'a> {
     }
 
     /// The error if the password of the store does not fit.
-    pub(super) fn wrong(&self) -> String {
+    pub(super) fn wrong(&self) -> KeystoreError {
         let setting = match self.of_keys {
             Some(_) => "ssl.keystore.password",
             None => "ssl.truststore.password",
         };
         match self.of_store {
-            "" => format!("it needs a password: set {setting}"),
-            _ => format!("the password is wrong, or the file is damaged: check {setting}"),
+            "" => KeystoreError::MissingPassword { setting },
+            _ => KeystoreError::WrongPassword { setting },
         }
     }
 }
 
 /// The error if the password of a key does not fit.
-pub(super) fn wrong_for_key(password: &str) -> String {
+pub(super) fn wrong_for_key(password: &str) -> KeystoreError {
     match password {
-        "" => "the private key is encrypted: set ssl.key.password".to_owned(),
-        _ => "the password of the private key is wrong: check ssl.key.password".to_owned(),
+        "" => KeystoreError::MissingKeyPassword,
+        _ => KeystoreError::WrongKeyPassword,
     }
 }
 
 impl Budget {
     /// Takes the iterations of one derivation, before it runs.
-    pub(super) fn spend(&mut self, iterations: i32) -> Result<u32, String> {
+    pub(super) fn spend(&mut self, iterations: i32) -> Result<u32, KeystoreError> {
         let iterations = u32::try_from(iterations).ok().filter(|it| *it > 0);
-        let iterations = iterations.ok_or("its number of iterations is below 1: write it again")?;
-        self.0 = self.0.checked_sub(iterations).ok_or_else(|| {
-            format!("its passwords need more than {KEYSTORE_ITERATIONS_MAX} iterations in all: write it again with fewer")
-        })?;
+        let iterations = iterations.ok_or(KeystoreError::NoIterations)?;
+        self.0 = self
+            .0
+            .checked_sub(iterations)
+            .ok_or(KeystoreError::TooManyIterations)?;
         Ok(iterations)
     }
 }

@@ -7,7 +7,7 @@ use std::num::NonZeroU32;
 use aes::cipher::block_padding::Pkcs7;
 use aes::cipher::{BlockCipherDecrypt, BlockModeDecrypt, InnerIvInit, KeyInit};
 use aes::{Aes128, Aes192, Aes256};
-use der::asn1::{AnyRef, ObjectIdentifier, OctetString};
+use der::asn1::{AnyRef, OctetString};
 use der::{Decode, DecodeValue, FixedTag, Sequence, Tag, Tagged};
 use des::{Des, TdesEde2, TdesEde3};
 use md5::{Digest, Md5};
@@ -19,10 +19,9 @@ use ring::pbkdf2;
 use x509_cert::spki::AlgorithmIdentifierOwned as Algorithm;
 
 use super::ber;
+use super::error::KeystoreError;
 use super::key::{KeyFormat, PrivateKey};
 use super::passwords::{Budget, Reading, readings, wrong_for_key};
-
-const MALFORMED: &str = "its encryption is malformed: write it again";
 
 /// A cipher, always in the mode CBC.
 #[derive(Clone, Copy)]
@@ -69,8 +68,9 @@ pub(super) fn decrypt_key(
     bytes: &[u8],
     password: &str,
     budget: &mut Budget,
-) -> Result<PrivateKey, String> {
-    let key = EncryptedPrivateKeyInfo::from_der(bytes).map_err(|_| MALFORMED)?;
+) -> Result<PrivateKey, KeystoreError> {
+    let key =
+        EncryptedPrivateKeyInfo::from_der(bytes).map_err(|_| KeystoreError::MalformedEncryption)?;
     let encrypted = key.encrypted_data.as_bytes();
     let der = decrypt(&key.encryption_algorithm, encrypted, password, budget)?;
     Ok(PrivateKey {
@@ -85,7 +85,7 @@ pub(super) fn decrypt(
     encrypted: &[u8],
     password: &str,
     budget: &mut Budget,
-) -> Result<Option<Vec<u8>>, String> {
+) -> Result<Option<Vec<u8>>, KeystoreError> {
     Scheme::of(algorithm)?.decrypt(encrypted, password, budget)
 }
 
@@ -96,14 +96,14 @@ pub(super) fn decrypt_old_pem(
     encrypted: &[u8],
     password: &str,
     budget: &mut Budget,
-) -> Result<Vec<u8>, String> {
+) -> Result<Vec<u8>, KeystoreError> {
     let cipher = match cipher {
         "AES-128-CBC" => Cipher::Aes(16),
         "AES-192-CBC" => Cipher::Aes(24),
         "AES-256-CBC" => Cipher::Aes(32),
         "DES-CBC" => Cipher::Des,
         "DES-EDE3-CBC" => Cipher::TripleDes(24),
-        _ => return Err(unknown("a cipher")),
+        _ => return Err(KeystoreError::UnsupportedCipher),
     };
     let scheme = Scheme::Block {
         derivation: Derivation::OldPem,
@@ -116,7 +116,7 @@ pub(super) fn decrypt_old_pem(
 }
 
 impl Scheme {
-    fn of(algorithm: &Algorithm) -> Result<Scheme, String> {
+    fn of(algorithm: &Algorithm) -> Result<Scheme, KeystoreError> {
         let (derivation, cipher) = match &*algorithm.oid.to_string() {
             "1.2.840.113549.1.5.3" => (Derivation::Pbkdf1(md5), Cipher::Des),
             "1.2.840.113549.1.5.10" => (Derivation::Pbkdf1(sha1), Cipher::Des),
@@ -127,7 +127,7 @@ impl Scheme {
             "1.2.840.113549.1.12.1.6" => (Derivation::Pkcs12, Cipher::Rc2(5)),
             "1.3.6.1.4.1.42.2.17.1.1" => return Ok(Scheme::Jks),
             "1.3.6.1.4.1.42.2.19.1" => (Derivation::Jceks, Cipher::TripleDes(24)),
-            _ => return Err(unknown_id(algorithm.oid)),
+            _ => return Err(KeystoreError::UnsupportedAlgorithm { id: algorithm.oid }),
         };
         let Pkcs12PbeParams { salt, iterations } = parameters(algorithm)?;
         Ok(Scheme::Block {
@@ -138,17 +138,20 @@ impl Scheme {
         })
     }
 
-    fn pbes2(Pbes2Params { kdf, encryption }: &Pbes2Params) -> Result<Scheme, String> {
+    fn pbes2(Pbes2Params { kdf, encryption }: &Pbes2Params) -> Result<Scheme, KeystoreError> {
         if kdf.oid.to_string() != "1.2.840.113549.1.5.12" {
-            return Err(unknown_id(kdf.oid));
+            return Err(KeystoreError::UnsupportedAlgorithm { id: kdf.oid });
         }
         let derivation: Pbkdf2Params = parameters(kdf)?;
-        let hash = match derivation.hash.map(|it| it.oid.to_string()).as_deref() {
-            None | Some("1.2.840.113549.2.7") => pbkdf2::PBKDF2_HMAC_SHA1,
-            Some("1.2.840.113549.2.9") => pbkdf2::PBKDF2_HMAC_SHA256,
-            Some("1.2.840.113549.2.10") => pbkdf2::PBKDF2_HMAC_SHA384,
-            Some("1.2.840.113549.2.11") => pbkdf2::PBKDF2_HMAC_SHA512,
-            Some(other) => return Err(unknown(&format!("the hash {other}"))),
+        let hash = match derivation.hash.map(|it| it.oid) {
+            None => pbkdf2::PBKDF2_HMAC_SHA1,
+            Some(id) => match &*id.to_string() {
+                "1.2.840.113549.2.7" => pbkdf2::PBKDF2_HMAC_SHA1,
+                "1.2.840.113549.2.9" => pbkdf2::PBKDF2_HMAC_SHA256,
+                "1.2.840.113549.2.10" => pbkdf2::PBKDF2_HMAC_SHA384,
+                "1.2.840.113549.2.11" => pbkdf2::PBKDF2_HMAC_SHA512,
+                _ => return Err(KeystoreError::UnsupportedHash { id }),
+            },
         };
         let cipher = match &*encryption.oid.to_string() {
             "2.16.840.1.101.3.4.1.2" => Cipher::Aes(16),
@@ -156,7 +159,7 @@ impl Scheme {
             "2.16.840.1.101.3.4.1.42" => Cipher::Aes(32),
             "1.2.840.113549.3.7" => Cipher::TripleDes(24),
             "1.3.14.3.2.7" => Cipher::Des,
-            _ => return Err(unknown_id(encryption.oid)),
+            _ => return Err(KeystoreError::UnsupportedAlgorithm { id: encryption.oid }),
         };
         let vector: OctetString = parameters(encryption)?;
         Ok(Scheme::Block {
@@ -172,7 +175,7 @@ impl Scheme {
         encrypted: &[u8],
         password: &str,
         budget: &mut Budget,
-    ) -> Result<Option<Vec<u8>>, String> {
+    ) -> Result<Option<Vec<u8>>, KeystoreError> {
         for password in readings(password) {
             let plain = match self {
                 Scheme::Jks => unmask(encrypted, &password.utf16()),
@@ -304,20 +307,10 @@ fn md5(bytes: &[u8]) -> Vec<u8> {
 
 fn parameters<'a, T: DecodeValue<'a> + FixedTag + 'a>(
     algorithm: &'a Algorithm,
-) -> Result<T, String> {
+) -> Result<T, KeystoreError> {
     let parameters = algorithm
         .parameters
         .as_ref()
         .and_then(|it| it.decode_as().ok());
-    parameters.ok_or_else(|| MALFORMED.to_owned())
-}
-
-fn unknown_id(id: ObjectIdentifier) -> String {
-    unknown(&format!("the algorithm {id}"))
-}
-
-fn unknown(what: &str) -> String {
-    format!(
-        "it is encrypted with {what} that Ringlog lacks: write it again with the defaults of keytool or openssl"
-    )
+    parameters.ok_or(KeystoreError::MalformedEncryption)
 }

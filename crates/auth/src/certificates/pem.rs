@@ -4,14 +4,12 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
+use super::error::KeystoreError;
 use super::key::{KeyFormat, PrivateKey};
 use super::passwords::{Budget, Passwords};
 use super::pbe;
 use super::store::{Contents, KeyEntry};
 use super::x509::values;
-
-pub(super) const NO_SECTIONS: &str =
-    "it has neither a certificate nor a private key: use PEM, PKCS12, JKS or JCEKS";
 
 struct Section<'a> {
     label: &'a str,
@@ -20,7 +18,7 @@ struct Section<'a> {
     base64: String,
 }
 
-pub(super) fn read(text: &str, passwords: &mut Passwords<'_>) -> Result<Contents, String> {
+pub(super) fn read(text: &str, passwords: &mut Passwords<'_>) -> Result<Contents, KeystoreError> {
     let (mut certificates, mut key) = (Vec::new(), None);
     for section in text.split("-----BEGIN ").skip(1) {
         let section = Section::parse(section)?;
@@ -35,7 +33,7 @@ pub(super) fn read(text: &str, passwords: &mut Passwords<'_>) -> Result<Contents
         }
     }
     if key.is_none() && certificates.is_empty() {
-        return Err(NO_SECTIONS.to_owned());
+        return Err(KeystoreError::UnknownFormat);
     }
     let entry = key.zip(passwords.of_keys).map(|(key, password)| KeyEntry {
         key: key.key(password, &mut passwords.budget),
@@ -50,11 +48,11 @@ pub(super) fn read(text: &str, passwords: &mut Passwords<'_>) -> Result<Contents
 
 impl<'a> Section<'a> {
     /// Reads the text after `-----BEGIN `.
-    fn parse(text: &'a str) -> Result<Section<'a>, String> {
+    fn parse(text: &'a str) -> Result<Section<'a>, KeystoreError> {
         let (label, rest) = text.split_once("-----").unwrap_or_default();
         let (body, _) = rest
             .split_once(&format!("-----END {label}-----"))
-            .ok_or("a section of PEM lacks its line -----END: copy it again, with all its lines")?;
+            .ok_or(KeystoreError::UnterminatedSection)?;
         let (mut words, mut encryption, mut base64) =
             (body.split_whitespace(), None, String::new());
         while let Some(word) = words.next() {
@@ -71,26 +69,27 @@ impl<'a> Section<'a> {
         })
     }
 
-    fn bytes(&self) -> Result<Vec<u8>, String> {
-        BASE64_STANDARD.decode(&self.base64).map_err(|_| {
-            format!(
-                "the section {:.40} is not base 64: copy it again, with all its lines",
-                self.label
-            )
+    fn bytes(&self) -> Result<Vec<u8>, KeystoreError> {
+        let bytes = BASE64_STANDARD.decode(&self.base64);
+        bytes.map_err(|_| KeystoreError::NotBase64 {
+            label: self.short_label(),
         })
     }
 
-    fn key(&self, password: &str, budget: &mut Budget) -> Result<PrivateKey, String> {
+    /// The label for an error. In a damaged file, it can have any length.
+    fn short_label(&self) -> String {
+        self.label.chars().take(40).collect()
+    }
+
+    fn key(&self, password: &str, budget: &mut Budget) -> Result<PrivateKey, KeystoreError> {
         let format = match self.label {
             "ENCRYPTED PRIVATE KEY" => return pbe::decrypt_key(&self.bytes()?, password, budget),
             "PRIVATE KEY" => KeyFormat::Pkcs8,
             "RSA PRIVATE KEY" => KeyFormat::Pkcs1,
             "EC PRIVATE KEY" => KeyFormat::Sec1,
-            other => {
-                return Err(format!(
-                    "Ringlog cannot use its {:.40}: make a key of RSA or EC with openssl",
-                    other
-                ));
+            _ => {
+                let label = self.short_label();
+                return Err(KeystoreError::UnsupportedKey { label });
             }
         };
         let mut der = self.bytes()?;
@@ -98,7 +97,7 @@ impl<'a> Section<'a> {
             let both = encryption
                 .split_once(',')
                 .and_then(|(cipher, hex)| Some((cipher, from_hex(hex)?)));
-            let (cipher, vector) = both.ok_or("its line DEK-Info is malformed: copy it again")?;
+            let (cipher, vector) = both.ok_or(KeystoreError::MalformedDekInfo)?;
             der = pbe::decrypt_old_pem(cipher, vector, &der, password, budget)?;
         }
         Ok(PrivateKey { format, der })

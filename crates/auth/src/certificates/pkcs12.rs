@@ -17,6 +17,7 @@ use pkcs12::{
 use sha1::Sha1;
 use sha2::{Digest, Sha224, Sha256, Sha384, Sha512, Sha512_224, Sha512_256};
 
+use super::error::KeystoreError;
 use super::key::{KeyFormat, PrivateKey};
 use super::passwords::{Passwords, readings};
 use super::store::{Contents, KeyEntry, count_keys};
@@ -31,9 +32,7 @@ const TRUSTED: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.11389
 const ID_SHA_512_224: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.5");
 const ID_SHA_512_256: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.6");
 
-const MALFORMED: &str = "it is no complete PKCS12 store: copy it again, as a binary file";
-
-pub(super) fn read(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, String> {
+pub(super) fn read(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Contents, KeystoreError> {
     let bags = bags(bytes, passwords)?;
     let of_kinds = |kinds: &[ObjectIdentifier]| -> Vec<&SafeBag> {
         bags.iter()
@@ -80,7 +79,7 @@ pub(super) fn read(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Conten
 }
 
 /// The keys, certificates and secrets of a file. The keys are still encrypted.
-fn bags(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Vec<SafeBag>, String> {
+fn bags(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Vec<SafeBag>, KeystoreError> {
     let file: Pfx = decoded(bytes)?;
     let contents = plain(&file.auth_safe)?;
     // As in Java, a store without a password is not checked. Its certificates may be readable.
@@ -98,22 +97,25 @@ fn bags(bytes: &[u8], passwords: &mut Passwords<'_>) -> Result<Vec<SafeBag>, Str
     Ok(bags)
 }
 
-fn plain(part: &ContentInfo) -> Result<Vec<u8>, String> {
+fn plain(part: &ContentInfo) -> Result<Vec<u8>, KeystoreError> {
     if part.content_type != ID_DATA {
-        return Err("a certificate protects it: write it again with a password".to_owned());
+        return Err(KeystoreError::ProtectedByCertificate);
     }
     let bytes = part.content.decode_as::<OctetString>();
-    Ok(bytes.map_err(|_| MALFORMED)?.into())
+    Ok(bytes.map_err(|_| KeystoreError::MalformedPkcs12)?.into())
 }
 
-fn decrypted(part: &ContentInfo, passwords: &mut Passwords<'_>) -> Result<Vec<u8>, String> {
-    let data: EncryptedData = part.content.decode_as().map_err(|_| MALFORMED)?;
+fn decrypted(part: &ContentInfo, passwords: &mut Passwords<'_>) -> Result<Vec<u8>, KeystoreError> {
+    let data: EncryptedData = part
+        .content
+        .decode_as()
+        .map_err(|_| KeystoreError::MalformedPkcs12)?;
     let algorithm = &data.enc_content_info.content_enc_alg;
     let bytes = data
         .enc_content_info
         .encrypted_content
         .as_ref()
-        .ok_or(MALFORMED)?;
+        .ok_or(KeystoreError::MalformedPkcs12)?;
     let plain = pbe::decrypt(
         algorithm,
         bytes.as_bytes(),
@@ -124,7 +126,11 @@ fn decrypted(part: &ContentInfo, passwords: &mut Passwords<'_>) -> Result<Vec<u8
 }
 
 /// Checks the digest of the contents, which depends on the password.
-fn check(mac: &MacData, contents: &[u8], passwords: &mut Passwords<'_>) -> Result<(), String> {
+fn check(
+    mac: &MacData,
+    contents: &[u8],
+    passwords: &mut Passwords<'_>,
+) -> Result<(), KeystoreError> {
     let fits = match mac.mac.algorithm.oid {
         ID_SHA_1 => fits::<Sha1>,
         ID_SHA_224 => fits::<Sha224>,
@@ -133,11 +139,7 @@ fn check(mac: &MacData, contents: &[u8], passwords: &mut Passwords<'_>) -> Resul
         ID_SHA_512 => fits::<Sha512>,
         ID_SHA_512_224 => fits::<Sha512_224>,
         ID_SHA_512_256 => fits::<Sha512_256>,
-        other => {
-            return Err(format!(
-                "its checksum has the algorithm {other}, which Ringlog lacks: write it again with the defaults of keytool or openssl"
-            ));
-        }
+        id => return Err(KeystoreError::UnsupportedChecksum { id }),
     };
     for password in readings(passwords.of_store) {
         passwords.budget.spend(mac.iterations)?;
@@ -164,13 +166,13 @@ where
     })
 }
 
-fn decoded<T: DecodeOwned>(bytes: &[u8]) -> Result<T, String> {
+fn decoded<T: DecodeOwned>(bytes: &[u8]) -> Result<T, KeystoreError> {
     let value = ber::to_der(bytes).and_then(|der| <T as Decode>::from_der(&der).ok());
-    value.ok_or_else(|| MALFORMED.to_owned())
+    value.ok_or(KeystoreError::MalformedPkcs12)
 }
 
-fn value(bag: &SafeBag) -> Result<&[u8], String> {
-    inside(&bag.bag_value).ok_or_else(|| MALFORMED.to_owned())
+fn value(bag: &SafeBag) -> Result<&[u8], KeystoreError> {
+    inside(&bag.bag_value).ok_or(KeystoreError::MalformedPkcs12)
 }
 
 /// The first value of the attribute with this identifier.

@@ -1,6 +1,9 @@
 //! `ssl.principal.mapping.rules`: which user the subject of a client's certificate stands for.
 
+use std::str::FromStr;
+
 use regex::{Captures, Regex};
+use thiserror::Error;
 
 /// The rules, of which the first one that fits counts.
 #[derive(Clone, Debug)]
@@ -25,9 +28,30 @@ enum Case {
     Upper,
 }
 
-impl Rules {
+/// The reasons why mapping rules are invalid. `rest` is the setting's value from the position of the mistake on.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum MappingRuleError {
+    #[error("a rule is DEFAULT or RULE:pattern/replacement/, not {rest}")]
+    Malformed { rest: String },
+    #[error("Ringlog cannot use the pattern {rest}")]
+    UnsupportedPattern { rest: String },
+    #[error("a comma is missing before {rest}")]
+    MissingComma { rest: String },
+}
+
+/// A client's certificate is trusted, but stands for no user.
+#[derive(Debug, Error)]
+#[error("no rule of ssl.principal.mapping.rules fits its certificate, {subject}")]
+pub struct UnmappedCertificate {
+    pub subject: String,
+}
+
+#[doc(hidden)]
+impl FromStr for Rules {
+    type Err = MappingRuleError;
+
     /// Parses rules such as `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`.
-    pub fn parse(text: &str) -> Result<Rules, String> {
+    fn from_str(text: &str) -> Result<Rules, MappingRuleError> {
         let mut rules = Vec::new();
         let mut rest = text.trim();
         while !rest.is_empty() {
@@ -41,12 +65,14 @@ impl Rules {
             rest = match rest.strip_prefix(',') {
                 Some(rest) => rest.trim_start(),
                 None if rest.is_empty() => rest,
-                None => return Err(format!("a comma is missing before {rest}")),
+                None => return Err(MappingRuleError::MissingComma { rest: rest.into() }),
             };
         }
         Ok(Rules(rules))
     }
+}
 
+impl Rules {
     /// The name of the user with this subject, or `None` if no rule fits.
     pub fn user(&self, subject: &str) -> Option<String> {
         self.0.iter().find_map(|rule| rule.apply(subject))
@@ -54,14 +80,14 @@ impl Rules {
 }
 
 /// Parses the first rule: `RULE:pattern/replacement/`, and L or U for another case. Returns the rest.
-fn replacement(text: &str) -> Result<(Rule, &str), String> {
-    let wrong = || format!("a rule is DEFAULT or RULE:pattern/replacement/, not {text}");
+fn replacement(text: &str) -> Result<(Rule, &str), MappingRuleError> {
+    let wrong = || MappingRuleError::Malformed { rest: text.into() };
     let rest = text.strip_prefix("RULE:").ok_or_else(wrong)?;
     let (pattern, rest) = until_slash(rest).ok_or_else(wrong)?;
     let (replacement, rest) = until_slash(rest).ok_or_else(wrong)?;
     let compile = |pattern: &str| {
         let pattern = Regex::new(pattern);
-        pattern.map_err(|_| format!("Ringlog cannot use the pattern {text}"))
+        pattern.map_err(|_| MappingRuleError::UnsupportedPattern { rest: text.into() })
     };
     let (case, rest) = match rest.split_at_checked(1) {
         Some(("L", rest)) => (Case::Lower, rest),
@@ -162,11 +188,11 @@ mod tests {
             ("RULE:^UID=(.*)$/$1/", None),
             ("", None),
         ] {
-            let user = Rules::parse(rules).unwrap().user(SUBJECT);
+            let user = Rules::from_str(rules).unwrap().user(SUBJECT);
             assert_eq!(user.as_deref(), expected, "{rules}");
         }
         for wrong in ["RULE:a/b", "RULE:(/b/", "default", "DEFAULT DEFAULT"] {
-            assert!(Rules::parse(wrong).is_err(), "{wrong}");
+            assert!(Rules::from_str(wrong).is_err(), "{wrong}");
         }
     }
 }

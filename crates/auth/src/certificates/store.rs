@@ -2,6 +2,7 @@
 
 use super::authority::is_authority;
 use super::ec;
+use super::error::KeystoreError;
 use super::key::PrivateKey;
 use super::x509::Certificate;
 use crate::limits::{CHAIN_CERTIFICATES_MAX, KEYSTORE_KEYS_MAX};
@@ -26,24 +27,22 @@ pub(super) struct Contents {
 
 pub(super) struct KeyEntry {
     /// The key, or the reason why it cannot be decrypted.
-    pub key: Result<PrivateKey, String>,
+    pub key: Result<PrivateKey, KeystoreError>,
     /// Its own certificate, and as much of its chain as the file ties to it.
     pub chain: Vec<Vec<u8>>,
 }
 
 /// Fails if a store has more keys than a limit allows.
-pub(super) fn count_keys(keys: usize) -> Result<(), String> {
+pub(super) fn count_keys(keys: usize) -> Result<(), KeystoreError> {
     match keys > KEYSTORE_KEYS_MAX {
-        true => Err(format!(
-            "it has more than {KEYSTORE_KEYS_MAX} private keys: remove those that are not in use"
-        )),
+        true => Err(KeystoreError::TooManyKeys),
         false => Ok(()),
     }
 }
 
 impl Contents {
     /// The keys with their chains. A key with another password is an error only if no key is left.
-    pub(super) fn identities(&self) -> Result<Vec<Store>, String> {
+    pub(super) fn identities(&self) -> Result<Vec<Store>, KeystoreError> {
         if let Some(KeyEntry { key: Err(why), .. }) = self.keys.first()
             && self.keys.iter().all(|it| it.key.is_err())
         {

@@ -24,44 +24,55 @@ const OLD: [&[u8]; 4] = [
 fn pem_may_be_saved_as_any_text() {
     let text = format!("\u{feff}{}", str::from_utf8(BROKER).unwrap());
     let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let clean = read(BROKER, "", None).unwrap().certificates;
+    let clean = read_keystore(BROKER, "", None).unwrap().certificates;
     for saved in [
         &utf16,
         text.replace('\n', "\r").as_bytes(),
         &[b"\0\x01\n", BROKER].concat(),
     ] {
-        assert_eq!(read(saved, "", None).unwrap().certificates, clean);
+        assert_eq!(read_keystore(saved, "", None).unwrap().certificates, clean);
     }
-    let cut = read(&utf16[..utf16.len() - 1], "", None).err().unwrap();
+    let cut = read_keystore(&utf16[..utf16.len() - 1], "", None)
+        .unwrap_err()
+        .to_string();
     assert!(cut.contains("UTF-16"), "{cut}");
 }
 
 #[test]
 fn every_format_has_the_same_key_and_chain() {
-    let plain = read(BROKER, "", None).unwrap();
-    let authority = read(AUTHORITY, "", None).unwrap().certificates;
+    let plain = read_keystore(BROKER, "", None).unwrap();
+    let authority = read_keystore(AUTHORITY, "", None).unwrap().certificates;
     assert_eq!((plain.certificates.len(), authority.len()), (1, 1));
     for (bytes, format) in [(ENCRYPTED, "PEM"), (PKCS12, "PKCS12"), (JKS, "JKS")] {
-        let store = read(bytes, "secret", None).unwrap();
+        let store = read_keystore(bytes, "secret", None).unwrap();
         assert_eq!(
             store.certificates,
             [&plain.certificates[..], &authority].concat(),
             "{format}"
         );
         assert!(store.key.is_some(), "{format}");
-        assert!(read(bytes, "guess", None).is_err(), "{format}");
-        assert!(read(bytes, "secret", Some("guess")).is_err(), "{format}");
+        assert!(read_keystore(bytes, "guess", None).is_err(), "{format}");
+        assert!(
+            read_keystore(bytes, "secret", Some("guess")).is_err(),
+            "{format}"
+        );
         for len in (0..bytes.len()).step_by(7) {
-            let _ = read(&bytes[..len], "secret", None); // It must not panic.
+            let _ = read_keystore(&bytes[..len], "secret", None); // It must not panic.
         }
     }
-    assert_eq!(read(TRUST, "secret", None).unwrap().certificates, authority);
+    assert_eq!(
+        read_keystore(TRUST, "secret", None).unwrap().certificates,
+        authority
+    );
 }
 
 #[test]
 fn settings_may_have_pem_in_one_line() {
     let text = std::str::from_utf8(BROKER).unwrap().replace('\n', " ");
-    assert_eq!(read(text.as_bytes(), "", None), read(BROKER, "", None));
+    assert_eq!(
+        read_keystore(text.as_bytes(), "", None),
+        read_keystore(BROKER, "", None)
+    );
 }
 
 #[test]
@@ -72,13 +83,13 @@ fn what_is_no_keystore_is_refused() {
         &[0xff, 0xfe],
         b"-----BEGIN PRIVATE KEY-----\nAAAA",
     ] {
-        assert!(read(bytes, "", None).is_err(), "{bytes:?}");
+        assert!(read_keystore(bytes, "", None).is_err(), "{bytes:?}");
     }
 }
 
 #[test]
 fn subjects_are_written_as_in_java() {
-    let certificate = &read(CLIENT, "", None).unwrap().certificates[0];
+    let certificate = &read_keystore(CLIENT, "", None).unwrap().certificates[0];
     let expected = "CN=alice,OU=Clients,O=Ringlog\\, Tests,DC=example,DC=org";
     assert_eq!(subject(certificate).as_deref(), Some(expected));
     assert_eq!(subject(&certificate[..certificate.len() / 3]), None);
@@ -120,24 +131,28 @@ fn a_digest_with_endless_iterations_is_not_computed() {
     let data = value(6, &[der::oid::db::rfc5911::ID_DATA.as_bytes()]);
     let contents = value(0x30, &[&data, &value(0xa0, &[&value(4, &[])])]);
     let file = value(0x30, &[&value(2, &[&[3]]), &contents, &mac]);
-    let error = read(&file, "secret", None).unwrap_err();
-    assert!(error.contains("iterations"), "{error}");
+    let error = read_keystore(&file, "secret", None).unwrap_err();
+    assert_eq!(error, KeystoreError::TooManyIterations);
+    assert!(error.to_string().contains("iterations"), "{error}");
 }
 
 #[test]
 fn a_key_vouches_for_its_own_certificate_only() {
-    let own = read(BROKER, "", None).unwrap().certificates;
+    let own = read_keystore(BROKER, "", None).unwrap().certificates;
     for bytes in [PKCS12, JKS] {
         assert_eq!(read_trusted(bytes, "secret").unwrap(), own);
     }
     // As in Kafka, all certificates of PEM count, and its key needs no password.
-    let chain = read(ENCRYPTED, "secret", None).unwrap().certificates;
+    let chain = read_keystore(ENCRYPTED, "secret", None)
+        .unwrap()
+        .certificates;
     assert_eq!(read_trusted(ENCRYPTED, "").unwrap(), chain);
 }
 
 #[test]
 fn the_hosts_of_a_certificate_are_found() {
-    let [broker, client] = [BROKER, CLIENT].map(|it| read(it, "", None).unwrap().certificates);
+    let [broker, client] =
+        [BROKER, CLIENT].map(|it| read_keystore(it, "", None).unwrap().certificates);
     let hosts = [(0x82, &b"localhost"[..]), (0x87, &[127, 0, 0, 1])];
     assert_eq!(alternative_names(&broker[0]), hosts);
     assert_eq!(alternative_names(&client[0]), []);
@@ -146,7 +161,7 @@ fn the_hosts_of_a_certificate_are_found() {
 #[test]
 fn fuzz_seeds() {
     for pem in [BROKER, CLIENT] {
-        let seed = read(pem, "", None).unwrap().certificates.remove(0);
+        let seed = read_keystore(pem, "", None).unwrap().certificates.remove(0);
         for at in 0..seed.len() {
             for byte in [0, 0x1e, 0x30, 0x84, 0xff] {
                 let mut bytes = seed.clone();
@@ -159,14 +174,14 @@ fn fuzz_seeds() {
 
 #[test]
 fn old_formats_have_the_same_chain() {
-    let expected = read(PKCS12, "secret", None).unwrap().certificates;
+    let expected = read_keystore(PKCS12, "secret", None).unwrap().certificates;
     for (at, bytes) in OLD.iter().enumerate() {
-        let store = read(bytes, "secret", None).unwrap();
+        let store = read_keystore(bytes, "secret", None).unwrap();
         assert!(
             store.key.is_some() && store.certificates == expected,
             "{at}"
         );
-        let error = read(bytes, "guess", None).unwrap_err();
+        let error = read_keystore(bytes, "guess", None).unwrap_err().to_string();
         assert!(
             error.contains("password") && error.contains("check ssl."),
             "{at}: {error}"
@@ -193,8 +208,11 @@ fn loosened(value: &[u8]) -> Vec<u8> {
 
 #[test]
 fn a_keystore_may_have_open_lengths() {
-    let strict = read(OLD[1], "secret", None).unwrap();
-    assert_eq!(read(&loosened(OLD[1]), "secret", None).unwrap(), strict);
+    let strict = read_keystore(OLD[1], "secret", None).unwrap();
+    assert_eq!(
+        read_keystore(&loosened(OLD[1]), "secret", None).unwrap(),
+        strict
+    );
     assert_eq!(ber::to_der(&[0x30, 0x80].repeat(100_000)), None);
 }
 

@@ -4,8 +4,9 @@ use std::num::NonZeroU32;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use thiserror::Error;
 
-use super::kerberos::{self, Caller, Initiator};
+use super::kerberos::{self, Caller, Initiator, NegotiationError};
 use super::scram::{Hash, is_legal};
 use super::{Mechanism, Secret};
 use crate::limits::LOGIN_INTERVAL_MS_MIN;
@@ -24,6 +25,20 @@ pub struct Account {
 /// The time after which the broker logs in again on a connection, if the other node has limited the login (KIP-368).
 pub fn renewal_ms(lifetime_ms: i64) -> Option<i64> {
     (lifetime_ms > 0).then(|| (lifetime_ms / 10 * 9).max(LOGIN_INTERVAL_MS_MIN))
+}
+
+/// The reasons why the client's side of a login fails.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum VisitError {
+    #[error("it refuses the broker's token: its log has the reason")]
+    TokenRejected,
+    #[error("the server's SCRAM message is malformed")]
+    MalformedChallenge,
+    #[error("the server does not know the password")]
+    WrongServerProof,
+    #[error(transparent)]
+    Kerberos(#[from] NegotiationError),
 }
 
 /// A login at another node.
@@ -63,9 +78,10 @@ impl Visit {
     ///
     /// With SCRAM, the second call derives a key from the password, which takes milliseconds. With GSSAPI, the first call
     /// may wait for the KDC.
-    pub fn step(&mut self, heard: &[u8]) -> Result<Option<Vec<u8>>, String> {
+    #[doc(hidden)]
+    pub fn advance(&mut self, heard: &[u8]) -> Result<Option<Vec<u8>>, VisitError> {
         if let State::Kerberos(visit) = &mut self.state {
-            return visit.step(heard);
+            return Ok(visit.step(heard)?);
         }
         let (state, message) = match (&self.state, self.account.mechanism) {
             (State::New { .. }, Mechanism::Plain) => {
@@ -78,7 +94,7 @@ impl Visit {
                 (State::Proven { expected: None }, message)
             }
             (State::Proven { .. }, Mechanism::OAuthBearer) if !heard.is_empty() => {
-                return Err("it refuses the broker's token: its log has the reason".to_owned());
+                return Err(VisitError::TokenRejected);
             }
             (State::New { nonce }, Mechanism::Scram(_)) => {
                 let user = self.account.user.replace('=', "=3D").replace(',', "=2C");
@@ -89,8 +105,7 @@ impl Visit {
             (State::Asked { nonce, bare }, Mechanism::Scram(hash)) => {
                 let challenge = std::str::from_utf8(heard).ok();
                 let proven = challenge.and_then(|it| self.prove(hash, nonce, bare, it));
-                let (message, expected) =
-                    proven.ok_or("the server's SCRAM message is malformed")?;
+                let (message, expected) = proven.ok_or(VisitError::MalformedChallenge)?;
                 let expected = Some(expected);
                 (State::Proven { expected }, message)
             }
@@ -100,7 +115,7 @@ impl Visit {
                 },
                 _,
             ) if heard != expected.as_bytes() => {
-                return Err("the server does not know the password".to_owned());
+                return Err(VisitError::WrongServerProof);
             }
             _ => return Ok(None),
         };
@@ -138,5 +153,17 @@ impl Visit {
             format!("{unsigned},p={}", BASE64_STANDARD.encode(proof)),
             format!("v={}", BASE64_STANDARD.encode(expected)),
         ))
+    }
+}
+
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::Visit;
+
+    impl Visit {
+        /// Returns the next message after the server's answer, which is empty at first. `None` when the login is complete.
+        pub fn step(&mut self, heard: &[u8]) -> Result<Option<Vec<u8>>, String> {
+            self.advance(heard).map_err(|why| why.to_string())
+        }
     }
 }

@@ -77,16 +77,17 @@ impl Users for Everyone {
                 "RULE:[1:$1$0](x.*)L",
                 "DEFAULT",
             ];
-            Rules::parse(rules.map(str::to_owned).to_vec()).expect("the rules are valid")
+            Rules::compile(rules.map(str::to_owned).to_vec()).expect("the rules are valid")
         });
         let (reply, principal) = match token {
             [b'+', principal @ ..] => (b"proof".to_vec(), principal),
             [b'-', principal @ ..] => (Vec::new(), principal),
             _ => return Err("no ticket".to_owned()),
         };
+        let user = RULES.user_of(&String::from_utf8_lossy(principal), "HOME");
         Ok(Accepted {
             context: Box::new(Signed),
-            user: RULES.user(&String::from_utf8_lossy(principal), "HOME")?,
+            user: user.map_err(|why| why.to_string())?,
             reply,
         })
     }

@@ -1,12 +1,16 @@
 //! The setting `sasl.jaas.config`: `org...PlainLoginModule required username="admin" user_alice="secret";`.
 
+mod error;
 mod file;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;
 
 use std::collections::BTreeMap;
+use std::str::FromStr;
 
+#[doc(hidden)]
+pub use error::JaasError;
 #[doc(hidden)]
 pub use file::File;
 
@@ -28,38 +32,42 @@ pub struct Entry {
     pub options: BTreeMap<String, String>,
 }
 
-impl Entry {
-    /// Parses the only entry of a setting. Errors name no value, because values are secrets.
-    pub fn parse(text: &str) -> Result<Entry, &'static str> {
+impl FromStr for Entry {
+    type Err = JaasError;
+
+    /// Parses the only entry of a setting.
+    fn from_str(text: &str) -> Result<Entry, JaasError> {
         let mut words = Words::of(text);
         let entry = match words.next()? {
-            None | Some(Word::End) => return Err("it is empty"),
+            None | Some(Word::End) => return Err(JaasError::Empty),
             Some(Word::Text(module)) => Entry::read(module, &mut words)?,
-            Some(_) => return Err("it must begin with the class of a login module"),
+            Some(_) => return Err(JaasError::NoModule),
         };
         match words.next()? {
             None => Ok(entry),
-            Some(_) => Err("it must have only one login module"),
+            Some(_) => Err(JaasError::SeveralModules),
         }
     }
+}
 
+impl Entry {
     /// Reads the words after the class, up to the semicolon.
-    fn read(module: String, words: &mut Words<'_>) -> Result<Entry, &'static str> {
+    fn read(module: String, words: &mut Words<'_>) -> Result<Entry, JaasError> {
         let flags = ["required", "requisite", "sufficient", "optional"];
         match words.next()? {
             Some(Word::Text(flag)) if flags.contains(&flag.to_ascii_lowercase().as_str()) => {}
-            _ => return Err("the word 'required' must follow the login module"),
+            _ => return Err(JaasError::NoFlag),
         }
         let mut options = BTreeMap::new();
         loop {
             let name = match words.next()? {
                 Some(Word::Text(name)) => name,
                 Some(Word::End) => return Ok(Entry { module, options }),
-                _ => return Err("the options of a login module must end with a semicolon"),
+                _ => return Err(JaasError::NoSemicolon),
             };
             match (words.next()?, words.next()?) {
                 (Some(Word::Equals), Some(Word::Text(value))) => options.insert(name, value),
-                _ => return Err("options are written name=\"value\""),
+                _ => return Err(JaasError::MalformedOption),
             };
         }
     }
@@ -137,7 +145,7 @@ impl Words<'_> {
         }
     }
 
-    fn next(&mut self) -> Result<Option<Word>, &'static str> {
+    fn next(&mut self) -> Result<Option<Word>, JaasError> {
         self.skip_comments();
         let Some(first) = self.rest.chars().next() else {
             return Ok(None);
@@ -150,7 +158,7 @@ impl Words<'_> {
             '}' if self.is_file => (Word::Close, after),
             '"' | '\'' => {
                 let found = quoted(after, first, self.is_file);
-                let (text, rest) = found.ok_or("a quote is missing")?;
+                let (text, rest) = found.ok_or(JaasError::UnclosedQuote)?;
                 (Word::Text(text), rest)
             }
             _ => {
@@ -211,6 +219,18 @@ fn escape(text: &str) -> Option<(char, &str)> {
     Some((letter, &text[first.len_utf8()..]))
 }
 
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::{Entry, JaasError};
+
+    impl Entry {
+        /// Parses the only entry of a setting. Errors name no value, because values are secrets.
+        pub fn parse(text: &str) -> Result<Entry, &'static str> {
+            text.parse().map_err(JaasError::message)
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -219,7 +239,7 @@ mod tests {
     fn the_users_of_a_server_are_read() {
         let text = "org.apache.kafka.common.security.plain.PlainLoginModule required\n username=\"admin\" \
                     password='a=b;c' user_admin=\"a=b;c\"\tuser_alice=\"say \\\"hi\\\"\" user_bob=plain;";
-        let entry = Entry::parse(text).ok().unwrap();
+        let entry = Entry::from_str(text).ok().unwrap();
         assert!(entry.module.ends_with(".PlainLoginModule"));
         assert_eq!(entry.options["password"], "a=b;c");
         let users: Vec<_> = entry.users().into_iter().collect();
@@ -241,7 +261,7 @@ mod tests {
             ("a.B required a=/etc//key;", "/etc//key"),
             ("a.B required a=https://host/*;", "https://host/*"),
         ] {
-            let entry = Entry::parse(text).unwrap_or_else(|why| panic!("{text}: {why}"));
+            let entry = Entry::from_str(text).unwrap_or_else(|why| panic!("{text}: {why}"));
             assert_eq!(entry.module, "a.B", "{text}");
             assert_eq!(entry.options, [("a".into(), value.into())].into(), "{text}");
         }
@@ -258,7 +278,7 @@ mod tests {
             ("a.B required user_a secret;", "name="),
             ("a.B required; a.C required;", "only one"),
         ] {
-            let why = Entry::parse(text).err().unwrap();
+            let why = Entry::from_str(text).err().unwrap().to_string();
             assert!(
                 why.contains(part) && !why.contains("secret"),
                 "{text}: {why}"

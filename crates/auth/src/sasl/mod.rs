@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::base::TimestampMs;
+use crate::base::gss::LoginResult;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 use oauth::token::Identity;
 use scram::{Exchange, Hash};
@@ -101,7 +102,7 @@ pub trait Users {
     fn passwords(&self) -> &Passwords;
 
     /// The client that a token of OAUTHBEARER stands for, or the reason why it is not valid.
-    fn bearer(&self, _token: &str) -> Result<Identity, String> {
+    fn bearer(&self, _token: &str) -> LoginResult<Identity> {
         Err("no tokens are accepted".to_owned())
     }
 
@@ -117,7 +118,7 @@ pub trait Users {
     }
 
     /// Verifies a client's first token of Kerberos. An error is the reason for the log.
-    fn accept_ticket(&self, _token: &[u8]) -> Result<kerberos::Accepted, String> {
+    fn accept_ticket(&self, _token: &[u8]) -> LoginResult<kerberos::Accepted> {
         Err("the listener has no keytab".to_owned())
     }
 }
@@ -212,7 +213,7 @@ impl Login {
             }
             Login::Scram(exchange) => exchange.step(message, users),
             Login::Gssapi(exchange) => exchange.step(message, users),
-            Login::Bearer(exchange) => exchange.step(message, |token| users.bearer(token)),
+            Login::Bearer(exchange) => exchange.respond(message, |token| users.bearer(token)),
         }
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use thiserror::Error;
 
 use super::Mechanism;
 use super::scram::{Hash, is_legal};
@@ -14,6 +15,34 @@ use crate::limits::{SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
 
 const MECHANISM_PREFIX: &str = ":SCRAM-";
+
+/// An invalid entry. It never quotes the text, because a mistaken entry may be a password.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+#[error("entry {number} {why}")]
+pub struct VerifierError {
+    /// The entry's position in the list, counted from 1.
+    pub number: usize,
+    pub why: EntryError,
+}
+
+/// The reasons why an entry is invalid.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
+pub enum EntryError {
+    #[error("is not a user name followed by a SCRAM password hash")]
+    Malformed,
+    #[error("has a mechanism other than SCRAM-SHA-256 and SCRAM-SHA-512")]
+    UnknownMechanism,
+    #[error(
+        "must have {} to {} iterations",
+        SCRAM_ITERATIONS_MIN,
+        SCRAM_ITERATIONS_MAX
+    )]
+    Iterations,
+    #[error("is incomplete or damaged")]
+    Damaged,
+    #[error("repeats the user and the mechanism of an earlier entry")]
+    Duplicate,
+}
 
 /// True if an entry can contain this user name.
 pub fn can_name(user: &str) -> bool {
@@ -37,17 +66,16 @@ pub fn format(credential: &UserScramCredentialRecord) -> String {
     )
 }
 
-/// Parses a list of entries. An error never quotes the text, because a mistaken entry may be a password.
-pub fn parse(text: &str) -> Result<Vec<UserScramCredentialRecord>, String> {
+/// Parses a list of entries.
+pub fn parse(text: &str) -> Result<Vec<UserScramCredentialRecord>, VerifierError> {
     let mut seen = BTreeSet::new();
     let entries = text.split(is_separator).filter(|entry| !entry.is_empty());
     let parsed = entries.zip(1..).map(|(entry, number)| {
-        let credential = parse_entry(entry).map_err(|why| format!("entry {number} {why}"))?;
+        let invalid = |why| VerifierError { number, why };
+        let credential = parse_entry(entry).map_err(invalid)?;
         match seen.insert((credential.name.clone(), credential.mechanism)) {
             true => Ok(credential),
-            false => Err(format!(
-                "entry {number} repeats the user and the mechanism of an earlier entry"
-            )),
+            false => Err(invalid(EntryError::Duplicate)),
         }
     });
     parsed.collect()
@@ -57,23 +85,21 @@ fn is_separator(c: char) -> bool {
     c == ',' || c.is_whitespace()
 }
 
-fn parse_entry(entry: &str) -> Result<UserScramCredentialRecord, String> {
+fn parse_entry(entry: &str) -> Result<UserScramCredentialRecord, EntryError> {
     let [user, mechanism, iterations, salt, stored_key, server_key] =
-        fields(entry).ok_or("is not a user name followed by a SCRAM password hash")?;
+        fields(entry).ok_or(EntryError::Malformed)?;
     let mut hashes = [Hash::Sha256, Hash::Sha512].into_iter();
     let hash = hashes
         .find(|hash| Mechanism::Scram(*hash).name() == mechanism)
-        .ok_or("has a mechanism other than SCRAM-SHA-256 and SCRAM-SHA-512")?;
+        .ok_or(EntryError::UnknownMechanism)?;
     let iterations = iterations.parse().ok().filter(|it| is_legal(*it));
-    let iterations = iterations.ok_or_else(|| {
-        format!("must have {SCRAM_ITERATIONS_MIN} to {SCRAM_ITERATIONS_MAX} iterations")
-    })?;
+    let iterations = iterations.ok_or(EntryError::Iterations)?;
     let key_len = hash.hmac(&[], &[]).len();
     let decode = |text: &str, len: Option<usize>| {
         let bytes = BASE64_STANDARD.decode(text).ok();
         bytes
             .filter(|it| !it.is_empty() && len.is_none_or(|len| it.len() == len))
-            .ok_or("is incomplete or damaged")
+            .ok_or(EntryError::Damaged)
     };
     Ok(UserScramCredentialRecord {
         name: user.to_owned(),
@@ -127,7 +153,7 @@ mod tests {
             (PENCIL[..PENCIL.len() - 4].to_owned(), "incomplete"),
             (format!("{PENCIL},{PENCIL}"), "entry 2 repeats"),
         ] {
-            let error = parse(&text).unwrap_err();
+            let error = parse(&text).unwrap_err().to_string();
             assert!(error.contains(cause), "{text}: {error}");
             assert!(!error.contains("hunter2") && !error.contains("W22Z"));
         }

@@ -8,6 +8,8 @@ use std::ops::Range;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use thiserror::Error;
+
 use crate::admin::letters::{Extent, Letter, Position, Selection, Stored, leader_of, read};
 use crate::admin::originals::Originals;
 use crate::admin::redriven::{Redriven, Scope};
@@ -49,10 +51,19 @@ pub struct Order {
     pub yes: bool,
 }
 
-pub fn position(text: &str) -> Result<Position, &'static str> {
+/// A text that is not `PARTITION:OFFSET`.
+#[derive(Debug, Error)]
+#[error("{}", InvalidPosition::MESSAGE)]
+pub struct InvalidPosition;
+
+impl InvalidPosition {
+    pub const MESSAGE: &str = "write a position as `ringlog dlq show` does, such as 0:17";
+}
+
+pub fn position(text: &str) -> Result<Position, InvalidPosition> {
     let parts = text.split_once(':');
     let position = parts.and_then(|it| it.0.parse().ok().zip(it.1.parse().ok()));
-    position.ok_or("write a position as `ringlog dlq show` does, such as 0:17")
+    position.ok_or(InvalidPosition)
 }
 
 /// The work of a run.

@@ -230,12 +230,12 @@ impl Session {
         heard: &[u8],
         renewal: Option<MonoMs>,
     ) -> Result<(Stage, Option<Vec<u8>>), Fault> {
-        let message = visit.step(heard).map_err(|why| {
+        let message = visit.advance(heard).map_err(|why| {
             self.login_failure = Some(match account.mechanism {
                 Mechanism::OAuthBearer => LoginFailure::Token,
                 _ => LoginFailure::Negotiation,
             });
-            let what = login_as(&account);
+            let (what, why) = (login_as(&account), why.to_string());
             Fault::Refused { what, why }
         })?;
         let Some(auth_bytes) = &message else {

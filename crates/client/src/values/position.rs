@@ -1,9 +1,13 @@
 //! Reads a position in a partition: an offset or a time.
 
+use std::str::FromStr;
+
+use thiserror::Error;
+
 use super::calendar::{date, now_ms};
-use super::durations::span;
-use super::number::{Decimal, integer, normalize};
-use super::times::timestamp;
+use super::durations::{DurationError, span};
+use super::number::{Decimal, NumberError, integer, normalize};
+use super::times::{TimeError, timestamp};
 
 const FORMS: &str =
     "give earliest, latest, an offset, or a time such as 2h-ago or 2026-12-24T18:00";
@@ -23,13 +27,46 @@ pub enum Position {
     Time(i64),
 }
 
-impl Position {
+/// The reasons why a text is not a valid position.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum PositionError {
+    #[error(transparent)]
+    Duration(#[from] DurationError),
+    #[error(transparent)]
+    Time(#[from] TimeError),
+    #[error("this is not an offset: {why}. For a Unix time, write @{text}")]
+    InvalidOffset { text: String, why: NumberError },
+    #[error("an offset cannot be negative: {FORMS}")]
+    NegativeOffset,
+    #[error("{FORMS}")]
+    UnknownWord,
+    #[error("this is a duration: for a time in the past, add -ago, as in 2h-ago")]
+    DurationWithoutAgo,
+}
+
+/// An offset that was probably meant as a time.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+#[error(
+    "the offset {offset} is far beyond the last offset, and looks like the time {}: write {spelling} for that time, or latest for the end",
+    date(*ms)
+)]
+pub(crate) struct TimeAsOffset {
+    offset: i64,
+    spelling: String,
+    ms: i64,
+}
+
+impl FromStr for Position {
+    type Err = PositionError;
+
     /// Reads `earliest`, `latest`, an offset, or a time such as `2h-ago` or `2026-12-24T18:00`.
-    pub fn parse(text: &str) -> Result<Position, String> {
+    fn from_str(text: &str) -> Result<Position, PositionError> {
         Position::parse_at(text, now_ms())
     }
+}
 
-    pub(super) fn parse_at(text: &str, now_ms: i64) -> Result<Position, String> {
+impl Position {
+    pub(super) fn parse_at(text: &str, now_ms: i64) -> Result<Position, PositionError> {
         let text = normalize(text);
         if let Some(ago) = duration_before_now(&text) {
             let ago_ms = i64::try_from(span(ago)?.as_millis()).unwrap_or(i64::MAX);
@@ -40,16 +77,19 @@ impl Position {
             "earliest" | "beginning" | "start" => Ok(Position::Earliest),
             "latest" | "end" => Ok(Position::Latest),
             "now" => Ok(Position::Time(now_ms)),
-            _ if is_number => integer(&text).map(Position::Offset).map_err(|why| {
-                format!("this is not an offset: {why}. For a Unix time, write @{text}")
-            }),
-            _ if integer(&text) == Ok(0) => Ok(Position::Offset(0)),
-            _ if integer(&text).is_ok() => Err(format!("an offset cannot be negative: {FORMS}")),
-            _ if !text.contains(|it: char| it.is_ascii_digit()) => Err(FORMS.to_owned()),
-            _ if span(&text).is_ok() => {
-                Err("this is a duration: for a time in the past, add -ago, as in 2h-ago".to_owned())
+            _ if is_number => {
+                integer(&text)
+                    .map(Position::Offset)
+                    .map_err(|why| PositionError::InvalidOffset {
+                        text: text.clone(),
+                        why,
+                    })
             }
-            _ => timestamp(&text).map(Position::Time),
+            _ if integer(&text) == Ok(0) => Ok(Position::Offset(0)),
+            _ if integer(&text).is_ok() => Err(PositionError::NegativeOffset),
+            _ if !text.contains(|it: char| it.is_ascii_digit()) => Err(PositionError::UnknownWord),
+            _ if span(&text).is_ok() => Err(PositionError::DurationWithoutAgo),
+            _ => Ok(Position::Time(timestamp(&text)?)),
         }
     }
 }
@@ -71,7 +111,7 @@ fn duration_before_now(text: &str) -> Option<&str> {
 
 /// Rejects an offset that is far beyond the `end` of a topic, and is also a recent Unix time or a date such as 20261224 or
 /// 20261224180000. It would mean the end, so `topic trim` would delete all records, and a group would skip them.
-pub(crate) fn check_offset(offset: i64, end: i64, now_ms: i64) -> Result<(), String> {
+pub(crate) fn check_offset(offset: i64, end: i64, now_ms: i64) -> Result<(), TimeAsOffset> {
     let recent = KAFKA_FIRST_RELEASE_MS..=now_ms + YEAR_MS;
     let digits = offset.to_string();
     let (day, clock) = digits.split_at(digits.len().min(8));
@@ -88,9 +128,10 @@ pub(crate) fn check_offset(offset: i64, end: i64, now_ms: i64) -> Result<(), Str
     });
     match as_time.filter(|_| end < offset / 2) {
         None => Ok(()),
-        Some((spelling, ms)) => Err(format!(
-            "the offset {offset} is far beyond the last offset, and looks like the time {}: write {spelling} for that time, or latest for the end",
-            date(ms)
-        )),
+        Some((spelling, ms)) => Err(TimeAsOffset {
+            offset,
+            spelling,
+            ms,
+        }),
     }
 }

@@ -1,8 +1,12 @@
 //! Reads `name=value`, with short names and units.
 
-use super::durations::{HOUR, MICROSECOND, MILLISECOND, MINUTE, SECOND, Unit, count_of};
+use thiserror::Error;
+
+use super::durations::{
+    DurationError, HOUR, MICROSECOND, MILLISECOND, MINUTE, SECOND, Unit, count_of,
+};
 use super::number::{is_bare_number, normalize};
-use super::sizes::{byte_count, byte_rate};
+use super::sizes::{SizeError, byte_count, byte_rate};
 use crate::ClientError;
 use crate::metadata::config::{ConfigType, broker_config_def, topic_config_def};
 
@@ -22,6 +26,14 @@ enum Quantity {
     Time(Unit),
     Size,
     Rate,
+}
+
+#[derive(Debug, Error)]
+enum QuantityError {
+    #[error(transparent)]
+    Duration(#[from] DurationError),
+    #[error(transparent)]
+    Size(#[from] SizeError),
 }
 
 /// Kafka's settings have their unit at the end of their name.
@@ -61,7 +73,7 @@ pub fn setting(text: &str) -> Result<(String, String), ClientError> {
     }
     let value = match SUFFIXES.iter().find(|(suffix, _)| name.ends_with(suffix)) {
         Some((_, quantity)) if !is_kafka_value(name, value) => convert(name, *quantity, value)
-            .map_err(|why| invalid(&why))?
+            .map_err(|why| invalid(&why.to_string()))?
             .to_string(),
         _ => value.to_owned(),
     };
@@ -80,12 +92,12 @@ fn is_kafka_value(name: &str, value: &str) -> bool {
     value.is_empty() || number.parse::<i64>().is_ok() || is_double && number.parse::<f64>().is_ok()
 }
 
-fn convert(name: &str, quantity: Quantity, value: &str) -> Result<i64, String> {
+fn convert(name: &str, quantity: Quantity, value: &str) -> Result<i64, QuantityError> {
     let word = normalize(value).to_ascii_lowercase();
     match quantity {
         _ if RETENTION_LIMITS.contains(&name) && NO_LIMIT.contains(&&*word) => Ok(-1),
-        Quantity::Time(unit) => count_of(unit, value),
-        Quantity::Size => byte_count(value),
-        Quantity::Rate => byte_rate(value),
+        Quantity::Time(unit) => Ok(count_of(unit, value)?),
+        Quantity::Size => Ok(byte_count(value)?),
+        Quantity::Rate => Ok(byte_rate(value)?),
     }
 }

@@ -1,4 +1,5 @@
-use std::fmt::Debug;
+use std::fmt::{Debug, Display};
+use std::str::FromStr;
 
 use super::*;
 use crate::base::testing::Random;
@@ -9,7 +10,10 @@ const HOUR: i64 = 3_600_000;
 
 /// Each row has spellings, separated by `|`, and their value.
 #[track_caller]
-fn check<T: PartialEq + Debug>(parse: impl Fn(&str) -> Result<T, String>, rows: &[(&str, T)]) {
+fn check<T: PartialEq + Debug, E: PartialEq + Debug>(
+    parse: impl Fn(&str) -> Result<T, E>,
+    rows: &[(&str, T)],
+) {
     for (spellings, expected) in rows {
         for text in spellings.split('|') {
             assert_eq!(parse(text).as_ref(), Ok(expected), "{text:?}");
@@ -19,10 +23,10 @@ fn check<T: PartialEq + Debug>(parse: impl Fn(&str) -> Result<T, String>, rows: 
 
 /// Each row has spellings, and the words that name the cause in their error.
 #[track_caller]
-fn check_errors<T: Debug>(parse: impl Fn(&str) -> Result<T, String>, rows: &[(&str, &str)]) {
+fn check_errors<T: Debug, E: Display>(parse: impl Fn(&str) -> Result<T, E>, rows: &[(&str, &str)]) {
     for (spellings, cause) in rows {
         for text in spellings.split('|') {
-            let result = parse(text);
+            let result = parse(text).map_err(|it| it.to_string());
             assert!(
                 result.as_ref().is_err_and(|it| it.contains(cause)),
                 "{text:?}: {result:?}"
@@ -31,7 +35,7 @@ fn check_errors<T: Debug>(parse: impl Fn(&str) -> Result<T, String>, rows: &[(&s
     }
 }
 
-fn span_ms(text: &str) -> Result<i64, String> {
+fn span_ms(text: &str) -> Result<i64, DurationError> {
     span(text).map(|it| it.as_millis() as i64)
 }
 
@@ -318,7 +322,7 @@ fn relative_times_and_offsets() {
 #[test]
 fn a_time_is_not_mistaken_for_an_offset() {
     for offset in [EVENING, EVENING / 1000, EVENING * 1000, 20_261_224] {
-        let why = check_offset(offset, 500, EVENING).unwrap_err();
+        let why = check_offset(offset, 500, EVENING).unwrap_err().to_string();
         assert!(why.contains(&format!("write @{offset}")), "{why}");
         assert_eq!(check_offset(offset, offset - 10, EVENING), Ok(()));
     }
@@ -328,9 +332,9 @@ fn a_time_is_not_mistaken_for_an_offset() {
         (20_261_224_180_000, "20261224T180000"),
         (20_261_224_180_000_000, "20261224T180000.000"),
     ] {
-        let why = check_offset(offset, 500, EVENING).unwrap_err();
+        let why = check_offset(offset, 500, EVENING).unwrap_err().to_string();
         assert!(why.contains(&format!("write {spelling} ")), "{why}");
-        assert_eq!(Position::parse(spelling), Ok(Position::Time(EVENING)));
+        assert_eq!(Position::from_str(spelling), Ok(Position::Time(EVENING)));
     }
     for offset in [
         0,
@@ -487,7 +491,7 @@ fn a_stray_character_is_never_ignored() {
             bytes(text).is_ok(),
             event_rate(text).is_ok(),
             span_or_seconds(text).is_ok(),
-            Position::parse(text).is_ok(),
+            Position::from_str(text).is_ok(),
         ];
         parsed.contains(&true)
     };
@@ -543,11 +547,11 @@ fn positions_are_offsets_or_times() {
         ("2024-02-29T12:00", Position::Time(1_709_208_000_000)),
         ("2000-03-01", Position::Time(951_868_800_000)),
     ] {
-        assert_eq!(Position::parse(text), Ok(expected));
+        assert_eq!(Position::from_str(text), Ok(expected));
     }
     let hour = now_ms() - 3_600_000;
     assert!(
-        matches!(Position::parse("1h-ago"), Ok(Position::Time(at)) if (hour..hour + 60_000).contains(&at))
+        matches!(Position::from_str("1h-ago"), Ok(Position::Time(at)) if (hour..hour + 60_000).contains(&at))
     );
     for wrong in [
         "-1",
@@ -557,7 +561,7 @@ fn positions_are_offsets_or_times() {
         "tomorrow",
         "9223372036854775807-03-01",
     ] {
-        assert!(Position::parse(wrong).is_err(), "{wrong}");
+        assert!(Position::from_str(wrong).is_err(), "{wrong}");
     }
 }
 

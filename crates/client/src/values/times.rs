@@ -3,6 +3,8 @@
 //! These formats have the same fields in different orders. So the parser recognizes each field by its form, and requires that it
 //! appears once. It rejects the formats in which the order matters, such as `01/02/2026`.
 
+use thiserror::Error;
+
 use super::calendar::{days_of_date, days_of_month};
 use super::number::{normalize, split_digits, split_while};
 
@@ -62,8 +64,47 @@ const ZONES: [(&str, i64); 24] = [
     ("PDT", -7),
 ];
 
+/// The reasons why a text is not a valid point in time.
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum TimeError {
+    #[error("unexpected {0:?}: {EXAMPLE}")]
+    Unexpected(String),
+    #[error("the {0} is missing: {EXAMPLE}")]
+    MissingField(&'static str),
+    #[error("the {0} is given twice: {EXAMPLE}")]
+    RepeatedField(&'static str),
+    #[error("the order of the day and the month is ambiguous: {EXAMPLE}")]
+    AmbiguousOrder,
+    #[error("the date {year:04}-{month:02}-{day:02} does not exist")]
+    NoSuchDate { year: i64, month: i64, day: i64 },
+    #[error("the weekday does not match the date")]
+    WrongWeekday,
+    #[error("the time is before 1970")]
+    Before1970,
+    #[error("the time of day must be between 00:00:00 and 23:59:59")]
+    TimeOutOfRange,
+    #[error("AM and PM need an hour from 1 to 12")]
+    NotTwelveHourClock,
+    #[error("a time zone offset needs a time of day before it: {EXAMPLE}")]
+    OffsetWithoutTime,
+    #[error("the time zone offset is out of range")]
+    OffsetOutOfRange,
+    #[error("the offset does not match the time zone {0}")]
+    ZoneMismatch(String),
+    #[error(
+        "the time zone {0} is ambiguous or unknown: give an offset such as -08:00, as `date -Iseconds` does"
+    )]
+    UnknownZone(String),
+    #[error("for a Unix time, write @{0}")]
+    UnmarkedUnixTime(String),
+    #[error(
+        "the unit of this Unix time is unclear: give 10 digits for seconds, or 13 for milliseconds"
+    )]
+    UnclearUnixUnit,
+}
+
 /// Reads a point in time, and returns milliseconds since 1970. A time without a zone is in UTC, and a date without a time is midnight.
-pub fn timestamp(text: &str) -> Result<i64, String> {
+pub fn timestamp(text: &str) -> Result<i64, TimeError> {
     let text = normalize(text);
     // Kafka's log has its times in brackets.
     let unbracketed = text.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
@@ -86,7 +127,7 @@ pub fn timestamp(text: &str) -> Result<i64, String> {
 }
 
 /// The number of digits tells the unit. Returns `None` if the text is not a number, or has the eight digits of a date.
-fn unix_time(text: &str) -> Option<Result<i64, String>> {
+fn unix_time(text: &str) -> Option<Result<i64, TimeError>> {
     let (digits, rest) = split_digits(text);
     let (fraction, rest) = rest.strip_prefix('.').map_or(("", rest), split_digits);
     let number: i128 = digits.parse().ok().filter(|_| rest.is_empty())?;
@@ -97,7 +138,7 @@ fn unix_time(text: &str) -> Option<Result<i64, String>> {
         13 => Ok(number as i64),
         16 => Ok((number / 1_000) as i64),
         19 => Ok((number / 1_000_000) as i64),
-        _ => Err("the unit of this Unix time is unclear: give 10 digits for seconds, or 13 for milliseconds".to_owned()),
+        _ => Err(TimeError::UnclearUnixUnit),
     })
 }
 
@@ -126,7 +167,7 @@ struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     /// Reads the field at the start of the text, and returns the rest.
-    fn read(&mut self, text: &'a str) -> Result<&'a str, String> {
+    fn read(&mut self, text: &'a str) -> Result<&'a str, TimeError> {
         match text.as_bytes()[0] {
             b'0'..=b'9' => self.read_number(text),
             b'A'..=b'Z' | b'a'..=b'z' => self.read_word(text),
@@ -143,7 +184,7 @@ impl<'a> Fields<'a> {
         self.offset_minutes.is_some() || self.zone.is_some()
     }
 
-    fn read_number(&mut self, text: &'a str) -> Result<&'a str, String> {
+    fn read_number(&mut self, text: &'a str) -> Result<&'a str, TimeError> {
         let (digits, rest) = split_digits(text);
         match (digits.len(), rest.chars().next()) {
             (1 | 2, Some(':')) => return self.read_clock(text),
@@ -151,32 +192,30 @@ impl<'a> Fields<'a> {
                 let (month, rest) =
                     short_number_after(separator, rest).ok_or_else(|| unexpected(rest))?;
                 let (day, rest) =
-                    short_number_after(separator, rest).ok_or_else(|| missing("day"))?;
+                    short_number_after(separator, rest).ok_or(TimeError::MissingField("day"))?;
                 self.set_date([value(digits), month, day])?;
                 return Ok(rest);
             }
             (1 | 2, Some('-' | '/' | '.')) if self.day.is_none() => {
-                return Err(format!(
-                    "the order of the day and the month is ambiguous: {EXAMPLE}"
-                ));
+                return Err(TimeError::AmbiguousOrder);
             }
             (8, _) => self.set_date([&digits[..4], &digits[4..6], &digits[6..]].map(value))?,
             (4, _) => set(&mut self.year, value(digits), "year")?,
             (1 | 2, _) if self.day.is_none() => self.day = Some(value(digits)),
-            (9.., _) => return Err(format!("for a Unix time, write @{digits}")),
+            (9.., _) => return Err(TimeError::UnmarkedUnixTime(digits.to_owned())),
             _ => return Err(unexpected(text)),
         }
         Ok(rest)
     }
 
-    fn set_date(&mut self, [year, month, day]: [i64; 3]) -> Result<(), String> {
+    fn set_date(&mut self, [year, month, day]: [i64; 3]) -> Result<(), TimeError> {
         set(&mut self.year, year, "year")?;
         set(&mut self.month, month, "month")?;
         set(&mut self.day, day, "day")
     }
 
     /// Reads `18:00:05.123` or `180005.123`. The parts from the minute on are optional.
-    fn read_clock(&mut self, text: &'a str) -> Result<&'a str, String> {
+    fn read_clock(&mut self, text: &'a str) -> Result<&'a str, TimeError> {
         let (digits, mut rest) = split_digits(text);
         let mut parts = match digits.len() {
             1 | 2 => vec![value(digits)],
@@ -205,7 +244,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads `+01:00`, `+0100` or `+01`.
-    fn read_offset(&mut self, text: &'a str) -> Result<&'a str, String> {
+    fn read_offset(&mut self, text: &'a str) -> Result<&'a str, TimeError> {
         let sign = if text.starts_with('-') { -1 } else { 1 };
         let (digits, rest) = split_digits(&text[1..]);
         let (hours, (minutes, rest)) = match digits.len() {
@@ -218,12 +257,10 @@ impl<'a> Fields<'a> {
         };
         // In `2026-12-24-10:00`, the last part is more likely a time of day than an offset.
         if self.clock.is_none() {
-            return Err(format!(
-                "a time zone offset needs a time of day before it: {EXAMPLE}"
-            ));
+            return Err(TimeError::OffsetWithoutTime);
         }
         if hours > 14 || minutes > 59 {
-            return Err("the time zone offset is out of range".to_owned());
+            return Err(TimeError::OffsetOutOfRange);
         }
         // Go prints the offset twice for a zone that has no abbreviation.
         let offset = sign * (hours * 60 + minutes);
@@ -233,7 +270,7 @@ impl<'a> Fields<'a> {
         Ok(rest)
     }
 
-    fn read_word(&mut self, text: &'a str) -> Result<&'a str, String> {
+    fn read_word(&mut self, text: &'a str) -> Result<&'a str, TimeError> {
         let (word, rest) = split_while(text, |it| it.is_ascii_alphabetic());
         let lowercase = word.to_ascii_lowercase();
         let is_name = |name: &&str| lowercase.len() >= 3 && name.starts_with(&lowercase);
@@ -257,23 +294,21 @@ impl<'a> Fields<'a> {
         Ok(rest)
     }
 
-    fn timestamp(&self) -> Result<i64, String> {
+    fn timestamp(&self) -> Result<i64, TimeError> {
         let ms = self.days()? * 86_400_000 + self.time_of_day_ms()?
             - self.zone_offset_minutes()? * 60_000;
         match ms {
             0.. => Ok(ms),
-            _ => Err("the time is before 1970".to_owned()),
+            _ => Err(TimeError::Before1970),
         }
     }
 
-    fn days(&self) -> Result<i64, String> {
-        let month = self.month.ok_or_else(|| missing("date"))?;
-        let day = self.day.ok_or_else(|| missing("day"))?;
-        let year = self.year.ok_or_else(|| missing("year"))?;
+    fn days(&self) -> Result<i64, TimeError> {
+        let month = self.month.ok_or(TimeError::MissingField("date"))?;
+        let day = self.day.ok_or(TimeError::MissingField("day"))?;
+        let year = self.year.ok_or(TimeError::MissingField("year"))?;
         if !(1..=12).contains(&month) || !(1..=days_of_month(year, month)).contains(&day) {
-            return Err(format!(
-                "the date {year:04}-{month:02}-{day:02} does not exist"
-            ));
+            return Err(TimeError::NoSuchDate { year, month, day });
         }
         let days = days_of_date(year, month, day);
         match self
@@ -281,35 +316,33 @@ impl<'a> Fields<'a> {
             .is_none_or(|it| it as i64 == days.rem_euclid(7))
         {
             true => Ok(days),
-            false => Err("the weekday does not match the date".to_owned()),
+            false => Err(TimeError::WrongWeekday),
         }
     }
 
-    fn time_of_day_ms(&self) -> Result<i64, String> {
+    fn time_of_day_ms(&self) -> Result<i64, TimeError> {
         let [hour, minute, second, ms] = self.clock.unwrap_or_default();
         let hour = match self.is_pm {
             None => hour,
             Some(is_pm) if (1..=12).contains(&hour) => hour % 12 + if is_pm { 12 } else { 0 },
-            Some(_) => return Err("AM and PM need an hour from 1 to 12".to_owned()),
+            Some(_) => return Err(TimeError::NotTwelveHourClock),
         };
         match hour < 24 && minute < 60 && second < 60 {
             true => Ok(((hour * 60 + minute) * 60 + second) * 1000 + ms),
-            false => Err("the time of day must be between 00:00:00 and 23:59:59".to_owned()),
+            false => Err(TimeError::TimeOutOfRange),
         }
     }
 
-    fn zone_offset_minutes(&self) -> Result<i64, String> {
+    fn zone_offset_minutes(&self) -> Result<i64, TimeError> {
         let Some(zone) = self.zone else {
             return Ok(self.offset_minutes.unwrap_or(0));
         };
         match (self.offset_minutes, zone_minutes(zone)) {
             (Some(offset), Some(named)) if offset != named => {
-                Err(format!("the offset does not match the time zone {zone}"))
+                Err(TimeError::ZoneMismatch(zone.to_owned()))
             }
             (Some(minutes), _) | (None, Some(minutes)) => Ok(minutes),
-            (None, None) => Err(format!(
-                "the time zone {zone} is ambiguous or unknown: give an offset such as -08:00, as `date -Iseconds` does"
-            )),
+            (None, None) => Err(TimeError::UnknownZone(zone.to_owned())),
         }
     }
 }
@@ -327,17 +360,13 @@ fn short_number_after(separator: char, text: &str) -> Option<(i64, &str)> {
         .then(|| (value(digits), rest))
 }
 
-fn set<T>(field: &mut Option<T>, value: T, name: &str) -> Result<(), String> {
+fn set<T>(field: &mut Option<T>, value: T, name: &'static str) -> Result<(), TimeError> {
     match field.replace(value) {
         None => Ok(()),
-        Some(_) => Err(format!("the {name} is given twice: {EXAMPLE}")),
+        Some(_) => Err(TimeError::RepeatedField(name)),
     }
 }
 
-fn missing(name: &str) -> String {
-    format!("the {name} is missing: {EXAMPLE}")
-}
-
-fn unexpected(text: &str) -> String {
-    format!("unexpected {text:?}: {EXAMPLE}")
+fn unexpected(text: &str) -> TimeError {
+    TimeError::Unexpected(text.to_owned())
 }

@@ -143,7 +143,8 @@ fn guarded_settings_are_neither_stored_nor_taken_from_the_cluster() {
         let (config, wrong) = file.with_stored(stored);
         assert!(wrong.keys().eq([name]));
         assert_eq!(config.number("log.retention.ms"), Some(-1));
-        assert!(config.check_stored_protection().unwrap_err().contains(name));
+        let error = config.check_stored_settings().unwrap_err().to_string();
+        assert!(error.contains(name));
     }
 }
 

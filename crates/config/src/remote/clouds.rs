@@ -83,20 +83,43 @@ impl Location {
     }
 }
 
+/// The message follows the name of the setting.
+#[derive(Debug, thiserror::Error)]
+enum EndpointError {
+    #[error("must begin with http:// or https://")]
+    NoScheme,
+    #[error("must have no user, no password and no query: the keys have settings of their own")]
+    MayHaveSecret,
+    #[error("must end before the container's name")]
+    HasPath,
+}
+
+/// The message follows the name of the setting.
+#[derive(Debug, thiserror::Error)]
+enum ConnectionStringError {
+    #[error("needs AccountName or BlobEndpoint")]
+    NoEndpoint,
+    #[error("has an endpoint, which {0}")]
+    InvalidEndpoint(EndpointError),
+    #[error("needs AccountName and AccountKey, or SharedAccessSignature")]
+    NoKey,
+}
+
 /// What is wrong with an endpoint. The log shows it, so it must have no secret.
-fn fault_of(endpoint: &str) -> Option<&'static str> {
+fn fault_of(endpoint: &str) -> Option<EndpointError> {
     if !endpoint.starts_with("http://") && !endpoint.starts_with("https://") {
-        return Some("must begin with http:// or https://");
+        return Some(EndpointError::NoScheme);
     }
-    let why = "must have no user, no password and no query: the keys have settings of their own";
-    endpoint.contains(['@', '?']).then_some(why)
+    endpoint
+        .contains(['@', '?'])
+        .then_some(EndpointError::MayHaveSecret)
 }
 
 /// The same for Azure. Its library for Java drops a path, except the account after an emulator's port. Ours would put objects there.
-fn fault_of_azure(endpoint: &str) -> Option<&'static str> {
+fn fault_of_azure(endpoint: &str) -> Option<EndpointError> {
     let mut parts = endpoint.trim_end_matches('/').split('/').skip(2);
     let has_port = parts.next().is_some_and(|it| it.contains(':'));
-    let why = "must end before the container's name";
+    let why = EndpointError::HasPath;
     fault_of(endpoint).or((parts.count() > usize::from(has_port)).then_some(why))
 }
 
@@ -113,11 +136,11 @@ impl Lines<'_> {
     fn endpoint(
         &mut self,
         name: &str,
-        fault_of: fn(&str) -> Option<&'static str>,
+        fault_of: fn(&str) -> Option<EndpointError>,
     ) -> Result<Option<String>, ConfigProblem> {
         let endpoint = self.text(name);
         match endpoint.and_then(fault_of) {
-            Some(why) => Err(self.problem(name, why)),
+            Some(why) => Err(self.problem(name, &why.to_string())),
             None => Ok(endpoint.map(|it| it.trim_end_matches('/').to_owned())),
         }
     }
@@ -182,7 +205,7 @@ impl Lines<'_> {
         const ENDPOINT: &str = "storage.azure.endpoint.url";
         self.alone(JOINED, &[ACCOUNT, KEY, TOKEN, ENDPOINT])?;
         if let Some(joined) = self.text(JOINED) {
-            return connected(name, joined).map_err(|why| self.problem(JOINED, &why));
+            return connected(name, joined).map_err(|why| self.problem(JOINED, &why.to_string()));
         }
         Ok(Container {
             name,
@@ -195,7 +218,7 @@ impl Lines<'_> {
 }
 
 /// Reads a connection string of Azure, such as `AccountName=NAME;AccountKey=KEY;EndpointSuffix=core.windows.net`.
-fn connected(name: String, joined: &str) -> Result<Container, String> {
+fn connected(name: String, joined: &str) -> Result<Container, ConnectionStringError> {
     let part = |wanted: &str| {
         let mut parts = joined.split(';').filter_map(|it| it.split_once('='));
         let found = parts.find(|it| it.0.trim().eq_ignore_ascii_case(wanted));
@@ -208,13 +231,13 @@ fn connected(name: String, joined: &str) -> Result<Container, String> {
         format!("{}://{account}.blob.{suffix}", scheme.to_ascii_lowercase())
     });
     let endpoint = part("BlobEndpoint").or(of_account);
-    let endpoint = endpoint.ok_or("needs AccountName or BlobEndpoint")?;
+    let endpoint = endpoint.ok_or(ConnectionStringError::NoEndpoint)?;
     if let Some(why) = fault_of_azure(&endpoint) {
-        return Err(format!("has an endpoint, which {why}"));
+        return Err(ConnectionStringError::InvalidEndpoint(why));
     }
     let (key, sas_token) = (part("AccountKey"), part("SharedAccessSignature"));
     if sas_token.is_none() && (key.is_none() || account.is_none()) {
-        return Err("needs AccountName and AccountKey, or SharedAccessSignature".to_owned());
+        return Err(ConnectionStringError::NoKey);
     }
     Ok(Container {
         name,

@@ -117,7 +117,7 @@ fn stored_listeners_take_no_protection_away() {
         let (config, _) = file.with_stored(stored(&[(name, text)]));
         assert_eq!(config.security("SSL"), file.security("SSL"));
         assert_eq!(
-            config.check_stored_protection().is_ok(),
+            config.check_stored_settings().is_ok(),
             is_accepted,
             "{name}={text}"
         );
@@ -133,7 +133,7 @@ fn a_listener_gets_another_keystore_at_run_time() {
     let (config, _) = file.with_stored(stored(&[(location, "new"), (password, "hidden")]));
     let tls = config.security("SSL").unwrap().tls.as_ref().unwrap();
     assert_eq!(tls.identity.place, Place::File("new".to_owned()));
-    assert_eq!(config.check_stored_protection(), Ok(()));
+    assert_eq!(config.check_stored_settings(), Ok(()));
     let described = describe_broker_config(&config, Some(&[location, password]));
     assert_eq!(described[0].value.as_deref(), Some("new"));
     assert!(described[1].is_sensitive && !format!("{described:?}").contains("hidden"));

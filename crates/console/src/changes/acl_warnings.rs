@@ -172,7 +172,7 @@ impl Comparison<'_> {
                 "An existing Deny ACL takes precedence, so {principal} still lacks {operation} on {resource}."
             ));
         }
-        if host != WILDCARD && host.parse::<IpAddr>().is_err() && Range::parse(host).is_err() {
+        if host != WILDCARD && host.parse::<IpAddr>().is_err() && host.parse::<Range>().is_err() {
             warnings.push(format!(
                 "The host {host} is not an IP address or a CIDR range, so the ACL will never match a client."
             ));

@@ -48,7 +48,11 @@ pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying
         (ResourceType::Topic, &name),
     )?;
     let settings = brokers.visitor.caller.image.settings();
-    let audit_topic = settings.audit().ok().flatten().and_then(|it| it.topic);
+    let audit_topic = settings
+        .audit_settings()
+        .ok()
+        .flatten()
+        .and_then(|it| it.topic);
     if topic_name::is_internal(&name)
         || name == topic_name::REMOTE_LOG_METADATA
         || name == settings.registry().topic

@@ -163,7 +163,7 @@ fn parse_throttle(text: &str) -> Outcome<i64> {
     match values::bytes(text) {
         Ok(rate @ 1..) => Ok(rate),
         Ok(_) => Err(wrong("give a rate above 0")),
-        Err(why) => Err(wrong(&why)),
+        Err(why) => Err(wrong(&why.to_string())),
     }
 }
 

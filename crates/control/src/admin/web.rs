@@ -89,7 +89,7 @@ pub fn spawn(
     image: watch::Receiver<Arc<ClusterImage>>,
     audit: Option<Arc<Audit>>,
 ) -> io::Result<()> {
-    let gate = Arc::new(Gate::new(image.clone(), audit).map_err(io::Error::other)?);
+    let gate = Arc::new(Gate::of_admin_port(image.clone(), audit).map_err(io::Error::other)?);
     listener.set_nonblocking(true)?;
     let runtime = runtime()?;
     pages.surveyor.vitals().follow(image.clone());
@@ -119,7 +119,7 @@ pub fn answer_probes(
     audit: Option<Arc<Audit>>,
 ) -> io::Result<oneshot::Sender<()>> {
     let image = watch::channel(Arc::new(ClusterImage::empty(Arc::new(config.clone())))).1;
-    let gate = Arc::new(Gate::new(image, audit).map_err(io::Error::other)?);
+    let gate = Arc::new(Gate::of_admin_port(image, audit).map_err(io::Error::other)?);
     let (listener, runtime, (needed, is_needless)) =
         (listener.try_clone()?, runtime()?, oneshot::channel());
     listener.set_nonblocking(true)?;

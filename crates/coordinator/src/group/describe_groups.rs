@@ -11,6 +11,8 @@ use crate::coordinator::{Effect, ReplyToken};
 use crate::metadata::ClusterImage;
 use crate::protocol::ErrorCode;
 
+pub use compat::Descriptions;
+
 /// The first version in which an unknown group is an error.
 const VERSION_GROUP_ID_NOT_FOUND: i16 = 6;
 const STATE_DEAD: &str = "Dead";
@@ -40,7 +42,7 @@ impl Coordinator {
         &mut self,
         group_ids: Vec<String>,
         describe: fn(&ModernGroup<K>, &ClusterImage) -> D,
-    ) -> Vec<(String, Result<D, String>)> {
+    ) -> Descriptions<D> {
         let described = group_ids.into_iter().map(|id| {
             let described = match self.groups.get_mut(id.as_str()).map(K::of) {
                 Some(Some(group)) => Ok(describe(group, &self.image)),
@@ -73,4 +75,9 @@ impl Coordinator {
             members: Vec::new(),
         }
     }
+}
+
+mod compat {
+    /// The released form of a response: each group's id with its description, or with the message of `GROUP_ID_NOT_FOUND`.
+    pub type Descriptions<D> = Vec<(String, Result<D, String>)>;
 }

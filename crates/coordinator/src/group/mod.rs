@@ -55,6 +55,8 @@ pub use consumer::requests::{
 pub use coordinator::{Coordinator, partition_for};
 pub use delete_groups::{DeleteGroups, HAS_SHARE_PARTITIONS};
 pub use describe_groups::DescribeGroups;
+#[doc(hidden)]
+pub use describe_groups::Descriptions;
 pub use groups::{DescribedGroup, DescribedMember, ListedGroup};
 pub use list_groups::ListGroups;
 pub use memory::Memory;
@@ -72,6 +74,8 @@ pub use streams::describe::{
 pub use streams::requests::{
     Endpoint as StreamsEndpoint, StreamsHeard, StreamsHeartbeat, StreamsHeartbeatResponse,
 };
+#[doc(hidden)]
+pub use streams::topology::TopologyError;
 pub use streams::topology::{InternalTopic, Subtopology, Topology};
 pub use txn_offset_commit::{EndOffsets, TxnOffsetCommit};
 
@@ -98,10 +102,10 @@ requests! {
     ConsumerHeartbeat => consumer_heartbeat -> ConsumerHeartbeatResponse;
     StreamsHeartbeat => streams_heartbeat -> StreamsHeartbeatResponse;
     StoreDescription => store_description -> Result<(), Refusal>;
-    DescribeStreamsGroups => describe_streams_groups -> Vec<(String, Result<DescribedStreamsGroup, String>)>;
-    DescribeConsumerGroups => describe_consumer_groups -> Vec<(String, Result<DescribedConsumerGroup, String>)>;
+    DescribeStreamsGroups => describe_streams_groups -> Descriptions<DescribedStreamsGroup>;
+    DescribeConsumerGroups => describe_consumer_groups -> Descriptions<DescribedConsumerGroup>;
     ShareHeartbeat => share_heartbeat -> ShareHeartbeatResponse;
-    DescribeShareGroups => describe_share_groups -> Vec<(String, Result<DescribedConsumerGroup, String>)>;
+    DescribeShareGroups => describe_share_groups -> Descriptions<DescribedConsumerGroup>;
     ChangeShares => change_shares -> Result<ShareWork, Refusal>;
     ShareWorkDone => share_work_done -> ();
     ListShares => list_shares -> consumer::member::Assignment;

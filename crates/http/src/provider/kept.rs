@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::fetch::{Failure, is_exposed};
+use super::error::{FetchError, ProviderError};
+use super::fetch::is_exposed;
 use crate::base::lock;
 use crate::io::backoff::Backoff;
 use crate::limits::{PROVIDER_ASKED_MS_MIN, PROVIDER_PAUSE_MS_MIN, PROVIDER_SOURCES_MAX};
@@ -19,7 +20,7 @@ pub(crate) trait Source: Clone + PartialEq + Send + Sync + 'static {
 
     fn endpoint(&self) -> &Endpoint;
 
-    fn fetch(&self) -> Result<Fetched<Self::Value>, Failure>;
+    fn fetch(&self) -> Result<Fetched<Self::Value>, FetchError>;
 }
 
 pub(crate) struct Fetched<V> {
@@ -52,7 +53,7 @@ impl<S: Source> Store<S> {
     }
 
     /// Waits for the first value. As in Kafka, passing failures are retried for as long as the longest backoff.
-    pub(crate) fn load(&self, source: &S) -> Result<Arc<S::Value>, String> {
+    pub(crate) fn load(&self, source: &S) -> Result<Arc<S::Value>, ProviderError> {
         let known = find(&lock(&self.0), source).and_then(|kept| kept.value());
         if let Some(value) = known {
             return Ok(value);
@@ -67,11 +68,12 @@ impl<S: Source> Store<S> {
             };
             let pause = backoff.advance();
             let is_late = begun.elapsed() + pause > Duration::from_millis(endpoint.backoff_ms_max);
-            if is_late || !failure.is_passing {
-                return Err(format!(
-                    "cannot get {name} from {location}: {}",
-                    failure.why
-                ));
+            if is_late || !failure.is_retriable() {
+                return Err(ProviderError::Fetch {
+                    what: name,
+                    location: location.clone(),
+                    why: Box::new(failure),
+                });
             }
             thread::sleep(pause);
         };
@@ -145,7 +147,7 @@ impl<S: Source> Kept<S> {
     }
 
     /// Fetches the value, and returns the time for which it is fresh.
-    fn renew(&self) -> Result<u64, Failure> {
+    fn renew(&self) -> Result<u64, FetchError> {
         lock(&self.state).begun += 1;
         let fetched = self.source.fetch();
         let mut state = lock(&self.state);
@@ -179,7 +181,7 @@ fn keep_fresh<S: Source>(kept: &Weak<Kept<S>>, wishes: &Receiver<()>, mut next: 
                 }
                 next = pause(fresh_ms);
             }
-            Err(Failure { why, .. }) => {
+            Err(why) => {
                 if failing.is_none() {
                     tracing::warn!(
                         target: "ringlog::control::provider::kept",

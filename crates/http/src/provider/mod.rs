@@ -8,9 +8,14 @@
 //! | when something is fetched | [`kept`] |
 //! | how it is fetched | [`fetch`](mod@fetch), [`redirect`] |
 
+mod error;
 mod fetch;
 mod kept;
 mod redirect;
+
+pub use compat::{start, verify};
+#[doc(hidden)]
+pub use error::{FetchError, ProviderError};
 
 use std::future::Future;
 use std::io;
@@ -25,11 +30,12 @@ use crate::metadata::config::provider::{Endpoint, Grant, KeySource, Location, To
 use crate::metadata::config::{BrokerConfig, PeerSecurity};
 use crate::sasl::Secret;
 use crate::sasl::client::Account;
+use crate::sasl::oauth::TokenError;
 use crate::sasl::oauth::exchange::opening;
 use crate::sasl::oauth::grant::Issued;
 use crate::sasl::oauth::keys::Keys;
 use crate::sasl::oauth::token::{self, Identity};
-use fetch::{Failure, fetch};
+use fetch::fetch;
 use kept::{Fetched, Source, Store};
 
 // Listeners and connections with equal settings share one thread, and one stream of requests to the provider.
@@ -37,7 +43,8 @@ static KEYS: Store<KeySource> = Store::new();
 static TOKENS: Store<Grant> = Store::new();
 
 /// Fetches everything that the settings name. As in Kafka, the broker does not start without it.
-pub fn start(config: &BrokerConfig) -> Result<(), String> {
+#[doc(hidden)]
+pub fn fetch_all(config: &BrokerConfig) -> Result<(), ProviderError> {
     for listener in config.all_listeners() {
         let security = config.security(&listener.name);
         let Some(tokens) = security.and_then(|it| it.logins.as_ref()?.tokens.as_ref()) else {
@@ -45,10 +52,8 @@ pub fn start(config: &BrokerConfig) -> Result<(), String> {
         };
         let (endpoint, rules) = (&tokens.keys.endpoint, &tokens.rules);
         if KEYS.load(&tokens.keys)?.is_empty() {
-            return Err(format!(
-                "{} has no key that verifies tokens: Ringlog needs one of RSA, P-256, P-384, P-521 or Ed25519",
-                endpoint.location
-            ));
+            let location = endpoint.location.clone();
+            return Err(ProviderError::NoUsableKey { location });
         }
         if rules.audiences.is_empty() || rules.issuer.is_none() {
             tracing::warn!(
@@ -64,7 +69,7 @@ pub fn start(config: &BrokerConfig) -> Result<(), String> {
 
 /// Fetches the first token for these logins, if they need one.
 #[doc(hidden)]
-pub fn await_token(security: &PeerSecurity) -> Result<(), String> {
+pub fn await_token(security: &PeerSecurity) -> Result<(), ProviderError> {
     let mut grant = security.grant.iter();
     grant.try_for_each(|grant| TOKENS.load(grant).map(drop))
 }
@@ -76,10 +81,11 @@ pub fn token(security: &PeerSecurity) -> Option<Secret> {
 }
 
 /// Checks a token with the keys that the broker has now.
-pub fn verify(tokens: &Tokens, token: &str) -> Result<Identity, String> {
+#[doc(hidden)]
+pub fn validate(tokens: &Tokens, token: &str) -> Result<Identity, TokenError> {
     let keys = KEYS.get(&tokens.keys).value();
-    let keys = keys.ok_or("the provider's keys have not arrived yet")?;
-    token::verify(token, &tokens.rules, &keys, clock::now().wall)
+    let keys = keys.ok_or(TokenError::KeysPending)?;
+    token::validate(token, &tokens.rules, &keys, clock::now().wall)
 }
 
 /// Waits for the next refresh of the keys if the token names an unknown one. So the first client with a new key gets in.
@@ -122,8 +128,8 @@ impl Source for KeySource {
         &self.endpoint
     }
 
-    fn fetch(&self) -> Result<Fetched<Keys>, Failure> {
-        let value = Keys::parse(&fetch(&self.endpoint, None)?).map_err(Failure::lasting)?;
+    fn fetch(&self) -> Result<Fetched<Keys>, FetchError> {
+        let value = Keys::from_json(&fetch(&self.endpoint, None)?)?;
         let fresh_ms = match self.endpoint.location {
             Location::File(_) => self.refresh_ms.min(PROVIDER_FILE_CHECK_MS),
             Location::Web(_) => self.refresh_ms,
@@ -140,14 +146,13 @@ impl Source for Grant {
         &self.endpoint
     }
 
-    fn fetch(&self) -> Result<Fetched<Issued>, Failure> {
+    fn fetch(&self) -> Result<Fetched<Issued>, FetchError> {
         let answer = fetch(&self.endpoint, self.credentials.as_ref())?;
         let now = clock::now().wall;
         let value = match self.endpoint.location {
-            Location::File(_) => Issued::from_text(&String::from_utf8_lossy(&answer), now),
-            Location::Web(_) => Issued::from_answer(&answer, now),
-        };
-        let value = value.map_err(Failure::lasting)?;
+            Location::File(_) => Issued::parse_text(&String::from_utf8_lossy(&answer), now),
+            Location::Web(_) => Issued::parse_answer(&answer, now),
+        }?;
         let renewal = |left_ms: i64| (left_ms.max(0) / 100 * self.renewal_percent).unsigned_abs();
         let fresh_ms = value.left_ms.map_or(PROVIDER_FILE_CHECK_MS, renewal);
         let fresh_ms = match self.endpoint.location {
@@ -156,5 +161,20 @@ impl Source for Grant {
         };
         let fresh_ms = fresh_ms.max(PROVIDER_TOKEN_MS_MIN);
         Ok(Fetched { value, fresh_ms })
+    }
+}
+
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::{BrokerConfig, Identity, Tokens, fetch_all, validate};
+
+    /// Fetches everything that the settings name.
+    pub fn start(config: &BrokerConfig) -> Result<(), String> {
+        fetch_all(config).map_err(|why| why.to_string())
+    }
+
+    /// Checks a token with the keys that the broker has now.
+    pub fn verify(tokens: &Tokens, token: &str) -> Result<Identity, String> {
+        validate(tokens, token).map_err(|why| why.to_string())
     }
 }

@@ -2,20 +2,19 @@
 
 use hyper::{Response, Uri, header};
 
+use super::error::FetchError;
+
 /// The next URL, if the response to a request for `from` is a redirect. It never leads from https to http.
-pub(super) fn target<T>(from: &Uri, response: &Response<T>) -> Result<Option<Uri>, String> {
+pub(super) fn target<T>(from: &Uri, response: &Response<T>) -> Result<Option<Uri>, FetchError> {
     if !matches!(response.status().as_u16(), 301..=303 | 307 | 308) {
         return Ok(None);
     }
     let location = response.headers().get(header::LOCATION);
     let target = location.and_then(|it| resolved(from, it.to_str().ok()?));
-    let target =
-        target.ok_or("it redirects, but to no URL with https or http: set the final URL")?;
+    let target = target.ok_or(FetchError::InvalidRedirect)?;
     if is_encrypted(from) && !is_encrypted(&target) {
-        return Err(format!(
-            "it redirects from https to {}, where anyone on the way could replace the keys: set a URL that stays with https",
-            shown(&target)
-        ));
+        let target = shown(&target);
+        return Err(FetchError::UnencryptedRedirect { target });
     }
     Ok(Some(target))
 }

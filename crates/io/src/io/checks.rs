@@ -10,6 +10,9 @@ use crate::limits::{PROCESS_DESCRIPTORS, SHARD_DESCRIPTORS_MIN};
 /// The size of the largest segment (`log.segment.bytes`).
 const FILE_BYTES_MIN: u64 = i32::MAX as u64;
 
+/// glommio does not start with a lower limit of locked memory.
+pub(super) const MEMLOCK_BYTES_MIN: u64 = 512 * 1024;
+
 /// A missing requirement of the host, with the remedy.
 #[derive(Debug, Error)]
 pub enum HostError {
@@ -17,7 +20,7 @@ pub enum HostError {
     #[error("cannot use io_uring: {why}. With ringlog.io=auto, the broker uses epoll instead")]
     IoUring {
         /// The reason and the remedy.
-        why: String,
+        why: &'static RingRefusal,
     },
     /// The limit of open files is too low.
     #[error(
@@ -42,6 +45,20 @@ pub enum HostError {
     /// A limit cannot be read or changed.
     #[error("cannot read or raise a resource limit: {0}")]
     Limit(io::Error),
+}
+
+/// Why this host does not allow io_uring, with the remedy.
+#[derive(Debug, Error)]
+pub enum RingRefusal {
+    #[error("{}", explain(.0))]
+    Kernel(io::Error),
+    #[error(
+        "the limit of locked memory is {have} bytes, and io_uring needs {MEMLOCK_BYTES_MIN}: raise it (ulimit -l, \
+         LimitMEMLOCK= in systemd, --ulimit memlock in docker)"
+    )]
+    Memlock { have: u64 },
+    #[error(transparent)]
+    Limit(HostError),
 }
 
 /// Checks that the host can run this number of shards, and raises the soft limits. Returns the limit of open files.
@@ -82,6 +99,36 @@ pub(super) fn raise(resource: Resource) -> Result<u64, HostError> {
     Ok(hard)
 }
 
+/// The probable reason for an error of io_uring.
+pub(super) fn explain(error: &io::Error) -> String {
+    let hint = match error.raw_os_error() {
+        // Podman's default profile answers as if the kernel lacked the call.
+        Some(libc::ENOSYS) => {
+            "a seccomp profile hides it, or this kernel lacks it: in a container, use --security-opt \
+             seccomp=FILE with the profile that `ringlog generate seccomp` prints, otherwise a newer kernel"
+        }
+        Some(libc::EINVAL) => {
+            "this kernel's io_uring is older than in Linux 6.1: use a newer kernel"
+        }
+        Some(libc::EPERM) => {
+            "a seccomp profile or the sysctl kernel.io_uring_disabled forbids it: allow \
+             io_uring_setup, io_uring_enter and io_uring_register (docker: --security-opt \
+             seccomp=FILE, with the profile that `ringlog generate seccomp` prints), or set kernel.io_uring_disabled=0"
+        }
+        Some(libc::EACCES) => {
+            "SELinux or AppArmor forbids it: allow io_uring in the broker's policy"
+        }
+        Some(libc::ENOMEM) => {
+            "the limit of locked memory is too low: raise it (ulimit -l, LimitMEMLOCK=)"
+        }
+        Some(libc::EMFILE | libc::ENFILE) => {
+            "too many files are open: raise the limit (ulimit -n, LimitNOFILE=)"
+        }
+        _ => return error.to_string(),
+    };
+    format!("{hint} ({error})")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -95,5 +142,22 @@ mod tests {
         assert!(have == nofile && least > nofile);
         let faults = host_faults(usize::MAX / 1000);
         assert!(matches!(faults[..], [HostError::Nofile { .. }]));
+    }
+
+    #[test]
+    fn refusals_say_what_to_do() {
+        for (code, part) in [
+            (libc::ENOSYS, "newer"),
+            (libc::ENOSYS, "seccomp"),
+            (libc::EINVAL, "newer"),
+            (libc::EPERM, "seccomp"),
+            (libc::EACCES, "SELinux"),
+            (libc::ENOMEM, "ulimit -l"),
+            (libc::EMFILE, "ulimit -n"),
+            (libc::EIO, "os error 5"),
+        ] {
+            let why = explain(&io::Error::from_raw_os_error(code));
+            assert!(why.contains(part) && !why.contains('\n'), "{why}");
+        }
     }
 }

@@ -3,10 +3,16 @@
 //! The library is loaded at its first use. So a build needs no headers, and the process starts where the library is missing.
 //! Every function here may read files or wait for a KDC: call none of them on a shard's core.
 
-use std::ffi::{CStr, CString, c_char, c_int, c_void};
+mod compat;
+
+pub use compat::{accept, check_keytab, default_realm};
+
+use std::ffi::{CStr, CString, NulError, c_char, c_int, c_void};
 use std::ptr::{null, null_mut};
 use std::sync::LazyLock;
 use std::{env, fs};
+
+use thiserror::Error;
 
 use crate::base::gss;
 
@@ -31,6 +37,29 @@ const SEQUENCE_FLAG: u32 = 8;
 const INTEGRITY_FLAG: u32 = 32;
 const ANONYMOUS_FLAG: u32 = 64;
 
+/// The reasons why a call of the library fails.
+#[doc(hidden)]
+#[derive(Clone, Debug, Error)]
+pub enum GssError {
+    /// The library or one of its functions is missing. `message` is from `dlerror`.
+    #[error(
+        "cannot load MIT Kerberos ({message}): install libgssapi-krb5-2 or krb5-libs, and use a binary that is not static"
+    )]
+    NotLoaded { message: String },
+    /// A function has failed. `message` is the library's text for the status.
+    #[error("{message}")]
+    Status { message: String },
+    /// The name of a keytab or a ticket cache contains a zero byte.
+    #[error(transparent)]
+    InvalidName(#[from] NulError),
+    #[error("the token has no ticket")]
+    NoTicket,
+    #[error("the ticket is anonymous")]
+    AnonymousTicket,
+    #[error("a principal is not UTF-8")]
+    PrincipalNotUtf8,
+}
+
 /// A client whose ticket is valid.
 pub struct Client {
     pub context: Context,
@@ -53,14 +82,16 @@ pub fn set_default_configuration(path: &str) {
 }
 
 /// Checks that the library can be loaded, and that the keytab has a key of this principal.
-pub fn check_keytab(principal: &str, keytab: &str) -> Result<(), String> {
+#[doc(hidden)]
+pub fn verify_keytab(principal: &str, keytab: &str) -> Result<(), GssError> {
     credential(library()?, principal, ACCEPT, &[(c"keytab", keytab)]).map(drop)
 }
 
 /// Verifies a client's ticket for this principal. The library's replay cache refuses a token that it has seen before.
 ///
 /// The keytab is read each time, so new keys need no restart.
-pub fn accept(principal: &str, keytab: &str, token: &[u8]) -> Result<Client, String> {
+#[doc(hidden)]
+pub fn accept_ticket(principal: &str, keytab: &str, token: &[u8]) -> Result<Client, GssError> {
     let gss = library()?;
     let own = credential(gss, principal, ACCEPT, &[(c"keytab", keytab)])?;
     let (mut context, mut name) = (Context::new(gss), Object::new(gss.release_name));
@@ -82,10 +113,10 @@ pub fn accept(principal: &str, keytab: &str, token: &[u8]) -> Result<Client, Str
         )
     })?;
     if status != COMPLETE {
-        return Err("the token has no ticket".to_owned());
+        return Err(GssError::NoTicket);
     }
     if flags & ANONYMOUS_FLAG != 0 {
-        return Err("the ticket is anonymous".to_owned());
+        return Err(GssError::AnonymousTicket);
     }
     Ok(Client {
         context,
@@ -95,7 +126,8 @@ pub fn accept(principal: &str, keytab: &str, token: &[u8]) -> Result<Client, Str
 }
 
 /// The default realm of the system's Kerberos configuration.
-pub fn default_realm() -> Result<String, String> {
+#[doc(hidden)]
+pub fn configured_realm() -> Result<String, GssError> {
     let gss = library()?;
     let short = import(gss, "any", &PRINCIPAL)?;
     let mut whole = Object::new(gss.release_name);
@@ -117,7 +149,8 @@ pub struct Initiator {
 impl Initiator {
     /// Prepares a login at `service@host`. The library gets tickets with the keytab, keeps them in the memory of the
     /// process, and replaces them before they expire. Instead of a keytab, a command may name a cache of tickets.
-    pub fn new(principal: &str, keytab: &str, server: &str) -> Result<Initiator, String> {
+    #[doc(hidden)]
+    pub fn for_server(principal: &str, keytab: &str, server: &str) -> Result<Initiator, GssError> {
         let gss = library()?;
         let tickets = format!("MEMORY:{principal}");
         let store = match keytab.strip_prefix(gss::TICKETS) {
@@ -134,7 +167,7 @@ impl Initiator {
 
     /// Takes the server's token, which is empty at first. Returns the next one, and true once the server has proven its
     /// identity.
-    pub fn advance(&mut self, token: &[u8]) -> Result<(Vec<u8>, bool), String> {
+    fn next_token(&mut self, token: &[u8]) -> Result<(Vec<u8>, bool), GssError> {
         let gss = self.context.gss;
         let (mut token, mut next) = (token.to_vec(), Output::new(gss));
         // SAFETY: the pointers lead to live values of the declared types, or are null where RFC 2744 allows that.
@@ -175,7 +208,7 @@ impl Context {
     }
 
     /// Signs a message.
-    pub fn wrap(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
+    fn sign(&mut self, message: &[u8]) -> Result<Vec<u8>, GssError> {
         let (mut message, mut signed) = (message.to_vec(), Output::new(self.gss));
         let (input, output) = (Buffer::of(&mut message), &raw mut signed.buffer);
         // SAFETY: both buffers are live. The library refuses a null context.
@@ -186,7 +219,7 @@ impl Context {
     }
 
     /// Verifies a message of the other side, and returns its content.
-    pub fn unwrap(&mut self, signed: &[u8]) -> Result<Vec<u8>, String> {
+    fn verify(&mut self, signed: &[u8]) -> Result<Vec<u8>, GssError> {
         let (mut signed, mut message) = (signed.to_vec(), Output::new(self.gss));
         let (input, output) = (Buffer::of(&mut signed), &raw mut message.buffer);
         // SAFETY: both buffers are live. The library refuses a null context.
@@ -212,15 +245,13 @@ fn credential(
     principal: &str,
     usage: c_int,
     store: &[(&CStr, &str)],
-) -> Result<Object, String> {
+) -> Result<Object, GssError> {
     let name = match principal {
         "" if usage == INITIATE => Object::new(gss.release_name),
         _ => import(gss, principal, &PRINCIPAL)?,
     };
     let values = store.iter().map(|(_, value)| CString::new(*value));
-    let values: Vec<CString> = values
-        .collect::<Result<_, _>>()
-        .map_err(|error| error.to_string())?;
+    let values: Vec<CString> = values.collect::<Result<_, _>>()?;
     let pairs = store.iter().zip(&values);
     let pairs: Vec<_> = pairs
         .map(|(it, value)| [it.0.as_ptr(), value.as_ptr()])
@@ -252,7 +283,7 @@ fn credential(
     Ok(own)
 }
 
-fn import(gss: &Library, text: &str, kind: &Oid) -> Result<Object, String> {
+fn import(gss: &Library, text: &str, kind: &Oid) -> Result<Object, GssError> {
     let (mut text, mut name) = (text.as_bytes().to_vec(), Object::new(gss.release_name));
     let text = Buffer::of(&mut text);
     // SAFETY: the pointers lead to live values, and the library copies the text and its type.
@@ -260,13 +291,13 @@ fn import(gss: &Library, text: &str, kind: &Oid) -> Result<Object, String> {
     Ok(name)
 }
 
-fn display(gss: &Library, name: &Object) -> Result<String, String> {
+fn display(gss: &Library, name: &Object) -> Result<String, GssError> {
     let mut text = Output::new(gss);
     // SAFETY: `name` is a name, and the buffer is live.
     gss.call(|minor| unsafe {
         (gss.display_name)(minor, name.handle, &mut text.buffer, null_mut())
     })?;
-    String::from_utf8(text.to_vec()).map_err(|_| "a principal is not UTF-8".to_owned())
+    String::from_utf8(text.to_vec()).map_err(|_| GssError::PrincipalNotUtf8)
 }
 
 /// A name or a credential. Null until the library has created it.
@@ -390,7 +421,7 @@ macro_rules! functions {
             $($name: unsafe extern "C" fn(*mut u32, $($argument),*) -> u32,)*
         }
 
-        fn load() -> Result<Library, String> {
+        fn load() -> Result<Library, GssError> {
             // SAFETY: the name ends with a zero. The library is never closed, so its functions stay valid.
             let file = found(unsafe { libc::dlopen(LIBRARY.as_ptr(), libc::RTLD_NOW) })?;
             Ok(Library {
@@ -430,13 +461,13 @@ functions! {
     display_status(u32, c_int, *const Oid, *mut u32, *mut Buffer);
 }
 
-fn library() -> Result<&'static Library, String> {
-    static LOADED: LazyLock<Result<Library, String>> = LazyLock::new(load);
-    LOADED.as_ref().map_err(String::clone)
+fn library() -> Result<&'static Library, GssError> {
+    static LOADED: LazyLock<Result<Library, GssError>> = LazyLock::new(load);
+    LOADED.as_ref().map_err(GssError::clone)
 }
 
 /// The result of dlopen or dlsym, or the reason why it is null.
-fn found(address: Handle) -> Result<Handle, String> {
+fn found(address: Handle) -> Result<Handle, GssError> {
     if !address.is_null() {
         return Ok(address);
     }
@@ -445,16 +476,14 @@ fn found(address: Handle) -> Result<Handle, String> {
         let why = libc::dlerror();
         (!why.is_null()).then(|| CStr::from_ptr(why).to_string_lossy().into_owned())
     };
-    Err(format!(
-        "cannot load MIT Kerberos ({}): install libgssapi-krb5-2 or krb5-libs, and use a binary that is not static",
-        why.unwrap_or_default()
-    ))
+    let message = why.unwrap_or_default();
+    Err(GssError::NotLoaded { message })
 }
 
 impl Library {
     /// Calls a function with a place for its minor status. Returns its major status, or the library's text for an error. A
     /// token that is repeated or out of order is an error, too.
-    fn call(&self, function: impl FnOnce(*mut u32) -> u32) -> Result<u32, String> {
+    fn call(&self, function: impl FnOnce(*mut u32) -> u32) -> Result<u32, GssError> {
         let mut minor = 0;
         let major = function(&raw mut minor);
         if [COMPLETE, CONTINUE_NEEDED].contains(&major) {
@@ -466,7 +495,8 @@ impl Library {
         );
         // Some errors have a minor status that stands for 0.
         let says_more = minor != 0 && !["", "Success", "Unknown error"].contains(&&*exact);
-        Err(if says_more { exact } else { general })
+        let message = if says_more { exact } else { general };
+        Err(GssError::Status { message })
     }
 
     fn text(&self, status: u32, kind: c_int) -> String {
@@ -474,31 +504,5 @@ impl Library {
         // SAFETY: the pointers lead to live values. Null stands for the mechanism that has returned the status.
         unsafe { (self.display_status)(&mut 0, status, kind, null(), &mut 0, &mut text.buffer) };
         String::from_utf8_lossy(&text.to_vec()).into_owned()
-    }
-}
-
-impl gss::Context for Context {
-    fn wrap(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
-        Context::wrap(self, message)
-    }
-
-    fn unwrap(&mut self, signed: &[u8]) -> Result<Vec<u8>, String> {
-        Context::unwrap(self, signed)
-    }
-}
-
-impl gss::Context for Initiator {
-    fn wrap(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
-        self.context.wrap(message)
-    }
-
-    fn unwrap(&mut self, signed: &[u8]) -> Result<Vec<u8>, String> {
-        self.context.unwrap(signed)
-    }
-}
-
-impl gss::Initiator for Initiator {
-    fn advance(&mut self, token: &[u8]) -> Result<(Vec<u8>, bool), String> {
-        Initiator::advance(self, token)
     }
 }

@@ -68,12 +68,18 @@ pub struct Subscription {
     patterns: BTreeMap<Attribute, Pattern>,
 }
 
+/// A malformed element of the setting `match`.
+#[derive(Debug, thiserror::Error)]
+#[error("Illegal client matching pattern: {element}")]
+pub(crate) struct InvalidMatch {
+    element: String,
+}
+
 impl Subscription {
     /// Reads the settings of a subscription, whose types have been checked.
-    ///
-    /// # Errors
-    /// With the element of `match` that is malformed.
-    pub fn parse(configs: &BTreeMap<String, String>) -> Result<Subscription, String> {
+    pub(crate) fn from_configs(
+        configs: &BTreeMap<String, String>,
+    ) -> Result<Subscription, InvalidMatch> {
         let list = |name: &str| {
             let text = configs.get(name).map_or("", |text| text.trim());
             let items = text.split(',').filter(|_| !text.is_empty());
@@ -81,7 +87,9 @@ impl Subscription {
         };
         let mut patterns = BTreeMap::new();
         for item in list("match") {
-            let (attribute, pattern) = condition(item).ok_or_else(|| item.to_owned())?;
+            let (attribute, pattern) = condition(item).ok_or_else(|| InvalidMatch {
+                element: item.to_owned(),
+            })?;
             patterns.insert(attribute, pattern);
         }
         let interval = configs.get("interval.ms");
@@ -138,7 +146,7 @@ impl Subscriptions {
         &self,
         configs: impl Iterator<Item = BTreeMap<String, String>>,
     ) -> Subscriptions {
-        let parsed = configs.filter_map(|configs| Subscription::parse(&configs).ok());
+        let parsed = configs.filter_map(|configs| Subscription::from_configs(&configs).ok());
         Subscriptions {
             all: Arc::new(parsed.collect()),
             edition: self.edition + 1,
@@ -185,6 +193,20 @@ fn subscription_id(metrics: &[String], interval_ms: i32, instance: InstanceId) -
     let folded = (id >> 64) as u64 ^ id as u64;
     let folded = (folded >> 32) as u32 ^ folded as u32;
     (crc32c(text.as_bytes()) ^ folded).cast_signed()
+}
+
+mod compat {
+    use super::{BTreeMap, Subscription};
+
+    impl Subscription {
+        /// Reads the settings of a subscription, whose types have been checked.
+        ///
+        /// # Errors
+        /// With the element of `match` that is malformed.
+        pub fn parse(configs: &BTreeMap<String, String>) -> Result<Subscription, String> {
+            Subscription::from_configs(configs).map_err(|why| why.element)
+        }
+    }
 }
 
 #[cfg(test)]

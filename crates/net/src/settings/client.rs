@@ -3,15 +3,17 @@
 use std::fs;
 use std::path::Path;
 
+use super::error::{ClientFileError, ClientSettingsError};
 use super::jaas::JaasFile;
 use super::logins::JAAS;
 use super::providers::{self, Need};
-use super::{Given, Variables, find_stores, read_text, tls_options, value, written};
+use super::{Given, Variables, find_stores, parse_properties, read_text, tls_options, value};
 use crate::metadata::config::java::SystemProperties;
 use crate::metadata::config::librdkafka::{self, Named};
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
-use crate::metadata::config::{PeerSecurity, SecurityProtocol, client_security};
+use crate::metadata::config::{PeerSecurity, SecurityProtocol, read_client_security};
 use crate::sasl::Mechanism;
+pub use compat::read;
 
 /// How the names of the settings for TLS and logins begin. Commands ignore all others.
 const PREFIXES: [&str; 5] = ["enable.ssl.", "https.", "sasl.", "security.", "ssl."];
@@ -21,10 +23,16 @@ const PROTOCOL: &str = "security.protocol";
 const MECHANISM: &str = "sasl.mechanism";
 
 /// How to log in and encrypt, and the warnings. Each error begins with the file's name.
-pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<String>), String> {
-    let failed = |why: String| format!("{}: {why}", file.display());
-    let text = read_text(file).map_err(|why| failed(why.to_string()))?;
-    let mut given = written(file, &librdkafka::as_properties(&text.text))?;
+#[doc(hidden)]
+pub fn load(
+    file: &Path,
+    variables: &Variables,
+) -> Result<(PeerSecurity, Vec<String>), ClientFileError> {
+    let text = read_text(file).map_err(|why| ClientFileError::Unreadable {
+        file: file.to_owned(),
+        why,
+    })?;
+    let mut given = parse_properties(file, &librdkafka::as_properties(&text.text))?;
     let unused = unused_protection(&given);
     if !may_use_tls(&given) {
         given.retain(|it| !it.name.starts_with("ssl."));
@@ -34,12 +42,15 @@ pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<Str
         false => Need::Nothing,
     };
     let mut warnings =
-        providers::resolve(&mut given, variables, need).map_err(|all| all.join("\n"))?;
+        providers::resolve(&mut given, variables, need).map_err(ClientFileError::References)?;
     warnings.extend(unused);
     find_stores(&mut given);
     let named = given.into_iter().map(|it| (it.name, it.value)).collect();
     let java = variables.java();
-    let security = security(named, &java).map_err(failed)?;
+    let security = security(named, &java).map_err(|why| ClientFileError::Settings {
+        file: file.to_owned(),
+        why: Box::new(why),
+    })?;
     warnings.extend(tls_options::of_client(&security, &java));
     Ok((security, warnings))
 }
@@ -70,7 +81,10 @@ fn unused_protection(given: &[Given]) -> Option<String> {
     })
 }
 
-fn security(mut named: Named, java: &SystemProperties) -> Result<PeerSecurity, String> {
+fn security(
+    mut named: Named,
+    java: &SystemProperties,
+) -> Result<PeerSecurity, ClientSettingsError> {
     librdkafka::translate(&mut named)?;
     let protocol = text(&named, PROTOCOL).and_then(SecurityProtocol::by_name);
     if protocol.is_some_and(SecurityProtocol::has_tls) {
@@ -80,7 +94,8 @@ fn security(mut named: Named, java: &SystemProperties) -> Result<PeerSecurity, S
     if protocol.is_some_and(SecurityProtocol::has_logins) {
         add_module(&mut named, java)?;
     }
-    let security = client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1))))?;
+    let security =
+        read_client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1))))?;
     java.check_grant(&security)?;
     Ok(security)
 }
@@ -90,7 +105,7 @@ fn text<'a>(named: &'a Named, name: &str) -> Option<&'a str> {
 }
 
 /// Reads librdkafka's files with the certificate and its key, unless Java's settings name a keystore.
-fn add_identity(named: &mut Named) -> Result<(), String> {
+fn add_identity(named: &mut Named) -> Result<(), ClientSettingsError> {
     const KEYSTORE: &str = "ssl.keystore.location";
     if text(named, KEYSTORE).is_some() {
         return Ok(());
@@ -104,8 +119,11 @@ fn add_identity(named: &mut Named) -> Result<(), String> {
     }
     for ((name, javas), path) in librdkafka::FILES.into_iter().zip(paths) {
         if let Some(path) = path.filter(|_| text(named, javas).is_none()) {
-            let pem =
-                read_text(&path).map_err(|why| format!("{name}: cannot read {path}: {why}"))?;
+            let pem = read_text(&path).map_err(|why| ClientSettingsError::UnreadablePem {
+                setting: name,
+                path,
+                why,
+            })?;
             named.insert(javas.to_owned(), pem.text);
         }
     }
@@ -113,7 +131,7 @@ fn add_identity(named: &mut Named) -> Result<(), String> {
 }
 
 /// Resolves librdkafka's ways to name authorities. Without any, those of the system count.
-fn add_authorities(named: &mut Named) -> Result<(), String> {
+fn add_authorities(named: &mut Named) -> Result<(), ClientSettingsError> {
     let [location, certificates] = TRUSTSTORES;
     match text(named, location) {
         // librdkafka's word for the system's authorities.
@@ -131,8 +149,11 @@ fn add_authorities(named: &mut Named) -> Result<(), String> {
 }
 
 /// The certificates that OpenSSL trusts in a directory: those under a name such as `5ed36f99.0`.
-fn authorities_in(directory: &str) -> Result<String, String> {
-    let failed = |why| format!("cannot read the certificates in {directory}: {why}");
+fn authorities_in(directory: &str) -> Result<String, ClientSettingsError> {
+    let failed = |why| ClientSettingsError::UnreadableAuthorities {
+        directory: directory.to_owned(),
+        why,
+    };
     let mut all = String::new();
     for entry in fs::read_dir(directory).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
@@ -146,15 +167,15 @@ fn authorities_in(directory: &str) -> Result<String, String> {
         }
     }
     match all.is_empty() {
-        true => Err(format!(
-            "{directory} has no certificates under their hashes: run openssl rehash {directory}, or name a file"
-        )),
+        true => Err(ClientSettingsError::NoAuthorities {
+            directory: directory.to_owned(),
+        }),
         false => Ok(all),
     }
 }
 
 /// Takes the login module from the JAAS file, unless the settings have one.
-fn add_module(named: &mut Named, java: &SystemProperties) -> Result<(), String> {
+fn add_module(named: &mut Named, java: &SystemProperties) -> Result<(), ClientSettingsError> {
     let mechanism = text(named, MECHANISM).map_or(Some(Mechanism::Gssapi), Mechanism::by_name);
     if text(named, JAAS).is_none()
         && let Some(mechanism) = mechanism
@@ -164,8 +185,18 @@ fn add_module(named: &mut Named, java: &SystemProperties) -> Result<(), String> 
         if let Some(entry) = section.and_then(|it| it.entry(mechanism)) {
             named.insert(JAAS.to_owned(), entry.to_setting());
         } else if matches!(mechanism, Mechanism::Plain | Mechanism::Scram(_)) {
-            return Err(file.lacks(&["KafkaClient with a password"], JAAS));
+            return Err(file.lacks(&["KafkaClient with a password"], JAAS).into());
         }
     }
     Ok(())
+}
+
+/// The released function, whose error is text.
+mod compat {
+    use super::{Path, PeerSecurity, Variables};
+
+    /// How to log in and encrypt, and the warnings. Each error begins with the file's name.
+    pub fn read(file: &Path, variables: &Variables) -> Result<(PeerSecurity, Vec<String>), String> {
+        super::load(file, variables).map_err(|why| why.to_string())
+    }
 }

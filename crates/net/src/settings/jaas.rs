@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::error::{JaasFileError, LoginModuleError};
 use super::read_text;
 use crate::metadata::config::java::SystemProperties;
 use crate::sasl::Mechanism;
@@ -42,7 +43,7 @@ pub(super) struct Section {
 
 impl JaasFile<'_> {
     /// `None` if Java would read no file.
-    pub(super) fn open(java: &SystemProperties) -> Result<Option<JaasFile<'_>>, String> {
+    pub(super) fn open(java: &SystemProperties) -> Result<Option<JaasFile<'_>>, JaasFileError> {
         let place = java.place(PROPERTY);
         let default = || {
             let home = Path::new(java.get("user.home")?);
@@ -51,16 +52,21 @@ impl JaasFile<'_> {
         let Some(path) = jaas_path(java)?.or_else(default) else {
             return Ok(None);
         };
-        let shown = path.display();
-        let text = read_text(&path)
-            .map_err(|why| format!("cannot read the JAAS file {shown}: {why}: see {place}"))?;
-        let file =
-            File::parse(&text.text).map_err(|(line, why)| format!("{shown}:{line}: {why}"))?;
+        let text = read_text(&path).map_err(|why| JaasFileError::Unreadable {
+            path: path.clone(),
+            place,
+            why,
+        })?;
+        let file = File::parse(&text.text).map_err(|(line, why)| JaasFileError::Syntax {
+            path: path.clone(),
+            line,
+            why,
+        })?;
         Ok(Some(JaasFile { path, file, java }))
     }
 
     /// The first of these sections that the file has.
-    pub(super) fn section(&self, names: &[&str]) -> Result<Option<Section>, String> {
+    pub(super) fn section(&self, names: &[&str]) -> Result<Option<Section>, JaasFileError> {
         let found = names
             .iter()
             .find_map(|name| Some((name, self.file.section(name)?)));
@@ -69,7 +75,10 @@ impl JaasFile<'_> {
         };
         let place = format!("{name} in {}", self.path.display());
         let entries: Result<_, _> = entries.iter().map(|entry| self.checked(entry)).collect();
-        let entries = entries.map_err(|why| format!("{place}: {why}"))?;
+        let entries = entries.map_err(|why| JaasFileError::InvalidModule {
+            place: place.clone(),
+            why,
+        })?;
         Ok(Some(Section { place, entries }))
     }
 
@@ -95,19 +104,22 @@ impl JaasFile<'_> {
     }
 
     /// The error if none of these sections exists.
-    pub(super) fn lacks(&self, names: &[&str], setting: &str) -> String {
-        let (path, names) = (self.path.display(), names.join(" or "));
-        format!("the JAAS file {path} has no section {names}: add one, or set {setting}")
+    pub(super) fn lacks(&self, names: &[&str], setting: &str) -> JaasFileError {
+        JaasFileError::NoSection {
+            path: self.path.clone(),
+            names: names.iter().map(|it| (*it).to_owned()).collect(),
+            setting: setting.to_owned(),
+        }
     }
 
-    fn checked(&self, entry: &Entry) -> Result<Entry, String> {
+    fn checked(&self, entry: &Entry) -> Result<Entry, LoginModuleError> {
         let module = &entry.module;
         self.java.check_module(module)?;
         // It may refuse logins that Ringlog would accept.
         if !MODULES.contains(&module.as_str()) {
-            return Err(format!(
-                "Ringlog cannot load the Java class {module}: use Kafka's own login modules"
-            ));
+            return Err(LoginModuleError::UnknownClass {
+                class: module.clone(),
+            });
         }
         let mut entry = entry.clone();
         for (name, value) in &mut entry.options {
@@ -115,8 +127,8 @@ impl JaasFile<'_> {
                 .java
                 .expand(value)
                 .filter(|it| value.is_empty() || !it.is_empty());
-            *value = expanded.ok_or_else(|| {
-                format!("the option {name} refers to a system property without a value: set it with -D in KAFKA_OPTS")
+            *value = expanded.ok_or_else(|| LoginModuleError::UnsetProperty {
+                option: name.clone(),
             })?;
         }
         Ok(entry)
@@ -165,17 +177,16 @@ fn first<'a>(
 }
 
 /// The JAAS file that Java's options name, if they name one.
-pub fn jaas_path(java: &SystemProperties) -> Result<Option<PathBuf>, String> {
+pub fn jaas_path(java: &SystemProperties) -> Result<Option<PathBuf>, JaasFileError> {
     let Some(named) = java.get(PROPERTY) else {
         return Ok(None);
     };
     // A second equals sign rules out Java's other files.
     match java.expand(named.strip_prefix('=').unwrap_or(named)) {
         Some(named) => Ok(Some(path_of(&named))),
-        None => Err(format!(
-            "{} refers to a system property that is not set",
-            java.place(PROPERTY)
-        )),
+        None => Err(JaasFileError::UnsetProperty {
+            place: java.place(PROPERTY),
+        }),
     }
 }
 

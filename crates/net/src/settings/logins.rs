@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use super::error::JaasFileError;
 use super::jaas::{JaasFile, MODULES, SERVER};
 use super::{Given, value};
 use crate::metadata::config::java::SystemProperties;
@@ -26,7 +27,10 @@ struct Used {
 }
 
 /// Adds the settings, and returns warnings.
-pub(super) fn add(given: &mut Vec<Given>, java: &SystemProperties) -> Result<Vec<String>, String> {
+pub(super) fn add(
+    given: &mut Vec<Given>,
+    java: &SystemProperties,
+) -> Result<Vec<String>, JaasFileError> {
     let mut warnings = foreign_modules(given);
     for (listener, used) in listeners(given) {
         for warning in add_modules(given, &listener, &used, java)? {
@@ -45,7 +49,7 @@ fn foreign_modules(given: &[Given]) -> Vec<String> {
         .filter(|it| it.name.ends_with(JAAS) && !is_ignored(&it.name));
     let last: BTreeMap<&str, &Given> = settings.map(|it| (&*it.name, it)).collect();
     let told = |Given { place, name, value }: &Given| {
-        let module = Entry::parse(value).ok()?.module;
+        let module = value.parse::<Entry>().ok()?.module;
         (!MODULES.contains(&module.as_str())).then(|| {
             format!(
                 "{place}: {name} has the Java class {}, which Ringlog cannot load. Its own checks do not apply, and the \
@@ -97,7 +101,7 @@ fn add_modules(
     listener: &str,
     used: &Used,
     java: &SystemProperties,
-) -> Result<Vec<String>, String> {
+) -> Result<Vec<String>, JaasFileError> {
     let mut missing = Vec::new();
     for mechanism in used.mechanisms() {
         let name = of_listener(
@@ -107,10 +111,14 @@ fn add_modules(
         // The users of SCRAM are in the metadata.
         let is_needed = !matches!(Mechanism::by_name(mechanism), Some(Mechanism::Scram(_)))
             || used.own.contains(mechanism);
-        match value(given, &name).map(Entry::parse) {
-            Some(Ok(entry)) => java
-                .check_module(&entry.module)
-                .map_err(|why| format!("{name}: {why}"))?,
+        match value(given, &name).map(str::parse::<Entry>) {
+            Some(Ok(entry)) => {
+                java.check_module(&entry.module)
+                    .map_err(|why| JaasFileError::InvalidModule {
+                        place: name,
+                        why: why.into(),
+                    })?;
+            }
             None if is_needed => missing.push((mechanism, name)),
             // The parser of the settings has the message for a wrong entry.
             _ => {}
@@ -150,10 +158,10 @@ fn add_modules(
                 idle.push(mechanism.as_str());
             }
             None => {
-                return Err(format!(
-                    "{} has no login module for {mechanism}: add one, or choose another mechanism",
-                    section.place
-                ));
+                return Err(JaasFileError::NoModule {
+                    place: section.place.clone(),
+                    mechanism: mechanism.clone(),
+                });
             }
         }
     }

@@ -8,6 +8,8 @@
 //! | Java's options for TLS and Kerberos | [`tls_options`], [`kerberos_options`] |
 
 pub mod client;
+#[doc(hidden)]
+pub mod error;
 mod jaas;
 mod kerberos_options;
 mod logins;
@@ -24,6 +26,8 @@ use crate::metadata::config::properties::{self, Property};
 use crate::metadata::config::protections::Protections;
 use crate::metadata::config::unknown::{is_ignored, setting_def, unknown_setting};
 use crate::metadata::config::{BrokerConfig, ConfigProblem, ConfigWarning};
+pub use compat::{check_kind, written};
+use error::SettingsFileError;
 #[doc(hidden)]
 pub use jaas::jaas_path;
 pub use kerberos_options::adopt_kerberos_file;
@@ -47,11 +51,14 @@ pub fn read_text(path: impl AsRef<Path>) -> io::Result<Decoded> {
 }
 
 /// The settings in the text of a file.
-pub fn written(file: &Path, text: &str) -> Result<Vec<Given>, String> {
-    let place = |line| format!("{}:{line}", file.display());
-    let written = properties::parse(text).map_err(|bad| format!("{}: {bad}", place(bad.line)))?;
+#[doc(hidden)]
+pub fn parse_properties(file: &Path, text: &str) -> Result<Vec<Given>, SettingsFileError> {
+    let written = properties::parse(text).map_err(|why| SettingsFileError::Syntax {
+        file: file.to_owned(),
+        why,
+    })?;
     let given = |Property { line, name, value }| Given {
-        place: place(line),
+        place: format!("{}:{line}", file.display()),
         name,
         value,
     };
@@ -59,16 +66,16 @@ pub fn written(file: &Path, text: &str) -> Result<Vec<Given>, String> {
 }
 
 /// Unknown names cause only warnings, so the wrong file would start a broker without any protection.
-pub fn check_kind(file: &Path, written: &[Given]) -> Result<(), String> {
+#[doc(hidden)]
+pub fn check_broker_file(file: &Path, written: &[Given]) -> Result<(), SettingsFileError> {
     // A short file may have only slips.
     const SLIPS_MAX: usize = 2;
     let lines = written.iter().filter(|it| !it.name.starts_with([';', '/']));
     match lines.count() > SLIPS_MAX && written.iter().all(|it| unknown_setting(&it.name).is_some())
     {
-        true => Err(format!(
-            "{} has no setting of a broker: give --config the path of a server.properties file",
-            file.display()
-        )),
+        true => Err(SettingsFileError::NotForBroker {
+            file: file.to_owned(),
+        }),
         false => Ok(()),
     }
 }
@@ -92,7 +99,7 @@ fn protections(given: &[Given], variables: &Variables) -> Protections {
 /// Replaces the references to `config.providers` in a broker's settings. Returns the warnings, or else the errors.
 pub fn provide(given: &mut [Given], variables: &Variables) -> Result<Vec<String>, Vec<String>> {
     let protections = protections(given, variables);
-    providers::resolve(given, variables, |name| {
+    let resolved = providers::resolve(given, variables, |name| {
         if protections.leave_unused(name) {
             return Need::Optional;
         }
@@ -104,7 +111,8 @@ pub fn provide(given: &mut [Given], variables: &Variables) -> Result<Vec<String>
             true => Need::Nothing,
             false => Need::Provider,
         }
-    })
+    });
+    resolved.map_err(|all| all.iter().map(ToString::to_string).collect())
 }
 
 /// A broker's settings with their types.
@@ -123,7 +131,7 @@ pub fn parse(
     variables: &Variables,
 ) -> Result<Parsed, Vec<String>> {
     let java = variables.java();
-    let mut notes = logins::add(given, &java).map_err(|why| vec![why])?;
+    let mut notes = logins::add(given, &java).map_err(|why| vec![why.to_string()])?;
     find_stores(given);
     let told = |problem: ConfigProblem| match problem.pair.and_then(|pair| given.get(pair)) {
         Some(given) => format!("{}: {}", given.place, problem.message),
@@ -133,8 +141,9 @@ pub fn parse(
     let pairs = Vec::from_iter(given.iter().map(|it| (&*it.name, &*it.value)));
     let parsed = BrokerConfig::parse(&pairs);
     let (config, warnings) = parsed.map_err(|all| Vec::from_iter(all.into_iter().map(told)))?;
-    java.check_urls(&config).map_err(|why| vec![why])?;
-    notes.extend(tls_options::of_broker(&config, &java).map_err(|why| vec![why])?);
+    java.check_urls(&config)
+        .map_err(|why| vec![why.to_string()])?;
+    notes.extend(tls_options::of_broker(&config, &java).map_err(|why| vec![why.to_string()])?);
     notes.extend(kerberos_options::notes(&java));
     Ok(Parsed {
         config,
@@ -155,6 +164,23 @@ fn existing(path: &str) -> PathBuf {
     let other =
         readings::other(path).filter(|it| !Path::new(path).exists() && Path::new(it).exists());
     other.map_or_else(|| path.into(), PathBuf::from)
+}
+
+/// Released functions whose errors are text.
+mod compat {
+    use std::path::Path;
+
+    use super::Given;
+
+    /// The settings in the text of a file.
+    pub fn written(file: &Path, text: &str) -> Result<Vec<Given>, String> {
+        super::parse_properties(file, text).map_err(|why| why.to_string())
+    }
+
+    /// Fails if the file has no setting of a broker.
+    pub fn check_kind(file: &Path, written: &[Given]) -> Result<(), String> {
+        super::check_broker_file(file, written).map_err(|why| why.to_string())
+    }
 }
 
 #[cfg(test)]

@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use super::{Given, Variables, existing, read_text, value, written};
+use super::error::{ConfigProviderError, ReferenceError};
+use super::{Given, Variables, existing, parse_properties, read_text, value};
 use crate::limits::{PROVIDED_BYTES_MAX, PROVIDED_REFERENCES_MAX};
 use crate::metadata::config::Place;
 use crate::metadata::config::references::{self, Reference};
@@ -46,24 +48,16 @@ enum Provider {
     Directory { allowed: Vec<PathBuf> },
 }
 
-/// The reasons why a reference has no value. None of them has a part of a value.
-#[derive(Clone)]
-enum Miss {
-    /// Kafka leaves the reference in the text.
-    NoValue(String),
-    Broken(String),
-}
-
 /// Replaces the references in all settings that count. Returns the warnings, or else the errors.
 pub(super) fn resolve(
     given: &mut [Given],
     variables: &Variables,
     need: impl Fn(&str) -> Need,
-) -> Result<Vec<String>, Vec<String>> {
+) -> Result<Vec<String>, Vec<ReferenceError>> {
     let names = value(given, PROVIDERS).unwrap_or_default().split(',');
     let names = names.map(str::trim).filter(|name| !name.is_empty());
     let providers = names.map(|name| (name.to_owned(), Provider::of(name, given, variables)));
-    let providers: BTreeMap<String, Result<Provider, Miss>> = providers.collect();
+    let providers: BTreeMap<String, Result<Provider, ConfigProviderError>> = providers.collect();
     let last = given.iter().map(|it| it.name.clone()).zip(0..);
     let last: BTreeMap<String, usize> = last.collect();
     let (mut warnings, mut errors) = (Vec::new(), Vec::new());
@@ -84,18 +78,15 @@ pub(super) fn resolve(
             let Some(provider) = providers.get(called) else {
                 let is_provider = USUAL_NAMES.contains(&called)
                     || last.contains_key(&format!("{PROVIDERS}.{called}.class"));
-                // Any other name may be a part of a password.
+                let (place, name) = (place.clone(), name.clone());
                 let told = match is_provider {
-                    true => format!(
-                        "{place}: {name} has ${{{called}:…}}, but no such provider: add {called} to {PROVIDERS}"
-                    ),
-                    false if called.is_empty() => format!(
-                        "{place}: {name} has ${{…}} without a provider, as an unfilled template has"
-                    ),
-                    false => format!(
-                        "{place}: {name} has a reference ${{NAME:…}} whose provider is not in {PROVIDERS}: \
-                         correct the name, or add the provider"
-                    ),
+                    true => ReferenceError::UnlistedProvider {
+                        place,
+                        name,
+                        provider: called.to_owned(),
+                    },
+                    false if called.is_empty() => ReferenceError::NoProvider { place, name },
+                    false => ReferenceError::UnknownProvider { place, name },
                 };
                 if need == Need::Value
                     && (is_provider || !providers.is_empty() && !called.is_empty())
@@ -110,32 +101,36 @@ pub(super) fn resolve(
             if count > PROVIDED_REFERENCES_MAX || bytes > PROVIDED_BYTES_MAX {
                 return None;
             }
-            let provider = provider.as_ref().map_err(Miss::clone);
-            let told = |why| format!("{place}: {name} needs {called} of {PROVIDERS}, but {why}");
+            let provider = provider.as_ref().map_err(ConfigProviderError::clone);
+            let told = |why| ReferenceError::NoValue {
+                place: place.clone(),
+                name: name.clone(),
+                provider: called.to_owned(),
+                why,
+            };
             match provider.and_then(|it| Ok((it, it.get(reference, variables)?))) {
                 Ok((provider, found)) => {
                     bytes += found.len();
                     let file = provider.file(reference).filter(|_| follows_file);
                     return Some(file.map_or(found, |it| Place::reference(&it)));
                 }
-                Err(Miss::NoValue(why)) if need == Need::Provider => warnings.push(told(why)),
-                Err(Miss::NoValue(why) | Miss::Broken(why)) if need == Need::Optional => {
+                Err(why) if need == Need::Provider && why.keeps_reference() => {
+                    warnings.push(told(why).to_string());
+                }
+                Err(why) if need == Need::Optional => {
                     warnings.push(format!("{}. No listener uses the setting", told(why)));
                 }
-                Err(Miss::NoValue(why) | Miss::Broken(why)) => errors.push(told(why)),
+                Err(why) => errors.push(told(why)),
             }
             None
         });
         it.value = resolved;
     }
     if count > PROVIDED_REFERENCES_MAX || bytes > PROVIDED_BYTES_MAX {
-        return Err(vec![format!(
-            "{PROVIDERS} may give {PROVIDED_REFERENCES_MAX} values with {} MiB in all: use fewer references",
-            PROVIDED_BYTES_MAX >> 20
-        )]);
+        return Err(vec![ReferenceError::TooMany]);
     }
     warnings.dedup();
-    errors.dedup();
+    errors.dedup_by_key(|why| why.to_string());
     match errors.is_empty() {
         true => Ok(warnings),
         false => Err(errors),
@@ -144,14 +139,17 @@ pub(super) fn resolve(
 
 impl Provider {
     /// An error counts only if a setting needs the provider.
-    fn of(name: &str, given: &[Given], variables: &Variables) -> Result<Provider, Miss> {
+    fn of(
+        name: &str,
+        given: &[Given],
+        variables: &Variables,
+    ) -> Result<Provider, ConfigProviderError> {
         let setting = format!("{PROVIDERS}.{name}.class");
         let class = value(given, &setting);
-        let class = class.ok_or_else(|| Miss::NoValue(format!("{setting} is not set")))?;
-        variables
-            .java()
-            .check_provider(class)
-            .map_err(Miss::Broken)?;
+        let class = class.ok_or_else(|| ConfigProviderError::NoClass {
+            setting: setting.clone(),
+        })?;
+        variables.java().check_provider(class)?;
         let parameter = |parameter: &str| {
             let setting = format!("{PROVIDERS}.{name}.param.{parameter}");
             let last = given.iter().rfind(|it| it.name == setting);
@@ -162,15 +160,15 @@ impl Provider {
             "EnvVarConfigProvider" | STRIMZIS_ENVIRONMENT => {
                 let (setting, text) = parameter("allowlist.pattern");
                 let allowed = text.map(Pattern::parse).transpose();
-                let allowed = allowed
-                    .map_err(|why| Miss::Broken(format!("{setting} is no valid pattern: {why}")))?;
+                let allowed =
+                    allowed.map_err(|why| ConfigProviderError::InvalidPattern { setting, why })?;
                 Ok(Provider::Environment { allowed })
             }
             "FileConfigProvider" => Ok(Provider::File { allowed: paths()? }),
             "DirectoryConfigProvider" => Ok(Provider::Directory { allowed: paths()? }),
-            _ => Err(Miss::Broken(format!(
-                "Ringlog cannot load {class}: use {KAFKAS}EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider"
-            ))),
+            _ => Err(ConfigProviderError::UnknownClass {
+                class: class.to_owned(),
+            }),
         }
     }
 
@@ -182,40 +180,55 @@ impl Provider {
         Some(checked(reference.path, allowed).ok()?.join(reference.key))
     }
 
-    fn get(&self, reference: Reference<'_>, variables: &Variables) -> Result<String, Miss> {
+    fn get(
+        &self,
+        reference: Reference<'_>,
+        variables: &Variables,
+    ) -> Result<String, ConfigProviderError> {
         let Reference { path, key, .. } = reference;
         match self {
-            Provider::Environment { .. } if !path.is_empty() => Err(Miss::Broken(format!(
-                "a variable has neither a path nor a default: write ${{{}:NAME}}",
-                reference.provider
-            ))),
+            Provider::Environment { .. } if !path.is_empty() => {
+                Err(ConfigProviderError::VariableWithPath {
+                    provider: reference.provider.to_owned(),
+                })
+            }
             Provider::Environment { allowed } => {
                 let mut steps = usize::MAX;
                 if allowed
                     .as_ref()
                     .is_some_and(|it| !it.matches(key, &mut steps))
                 {
-                    return Err(Miss::NoValue(format!(
-                        "its allowlist.pattern does not match {key}"
-                    )));
+                    return Err(ConfigProviderError::VariableNotAllowed {
+                        key: key.to_owned(),
+                    });
                 }
                 let found = variables.get(key).map(str::to_owned);
-                found.ok_or_else(|| Miss::NoValue(format!("the variable {key} is not set")))
+                found.ok_or_else(|| ConfigProviderError::NoVariable {
+                    key: key.to_owned(),
+                })
             }
             Provider::File { allowed } => {
                 let file = checked(path, allowed)?;
-                let text = read_text(&file)
-                    .map_err(|why| Miss::Broken(format!("cannot read {path}: {why}")))?;
-                let all = written(&file, &text.text).map_err(Miss::Broken)?;
+                let text = read_text(&file).map_err(|why| ConfigProviderError::Unreadable {
+                    path: path.into(),
+                    why: Arc::new(why),
+                })?;
+                let all = parse_properties(&file, &text.text)?;
                 let found = all
                     .into_iter()
                     .rfind(|it| it.name == key)
                     .map(|it| it.value);
-                found.ok_or_else(|| Miss::NoValue(format!("{path} has no key {key}")))
+                found.ok_or_else(|| ConfigProviderError::NoKey {
+                    path: path.to_owned(),
+                    key: key.to_owned(),
+                })
             }
             Provider::Directory { allowed } => {
                 let file = checked(path, allowed)?.join(key);
-                let missing = || Miss::NoValue(format!("{path} has no file {key}"));
+                let missing = || ConfigProviderError::NoFile {
+                    path: path.to_owned(),
+                    key: key.to_owned(),
+                };
                 // A key with a slash could leave the allowed paths.
                 if key.contains('/') || file.is_dir() {
                     return Err(missing());
@@ -224,10 +237,10 @@ impl Provider {
                     // Editors and `echo` end the only line.
                     Ok(found) => Ok(found.text.trim_end_matches('\n').to_owned()),
                     Err(why) if why.kind() == ErrorKind::NotFound => Err(missing()),
-                    Err(why) => Err(Miss::Broken(format!(
-                        "cannot read {}: {why}",
-                        file.display()
-                    ))),
+                    Err(why) => Err(ConfigProviderError::Unreadable {
+                        path: file,
+                        why: Arc::new(why),
+                    }),
                 }
             }
         }
@@ -235,35 +248,38 @@ impl Provider {
 }
 
 /// The real paths in a list. If it is empty, all are allowed.
-fn allowed_paths((setting, list): (String, Option<&str>)) -> Result<Vec<PathBuf>, Miss> {
+fn allowed_paths(
+    (setting, list): (String, Option<&str>),
+) -> Result<Vec<PathBuf>, ConfigProviderError> {
     let real = |path: &str| {
-        let wrong = |why: &str| Miss::Broken(format!("{setting} has {path}: {why}"));
-        match Path::new(path).is_absolute() {
-            true => existing(path)
-                .canonicalize()
-                .map_err(|why| wrong(&why.to_string())),
-            false => Err(wrong("write an absolute path")),
+        let (setting, path) = (setting.clone(), path.to_owned());
+        if !Path::new(&path).is_absolute() {
+            return Err(ConfigProviderError::RelativeAllowedPath { setting, path });
         }
+        let real = existing(&path).canonicalize().map_err(Arc::new);
+        real.map_err(|why| ConfigProviderError::UnresolvedAllowedPath { setting, path, why })
     };
     let paths = list.unwrap_or_default().split(',').map(str::trim);
     paths.filter(|path| !path.is_empty()).map(real).collect()
 }
 
 /// As in Kafka, neither `..` nor a link leads out of the allowed paths.
-fn checked(path: &str, allowed: &[PathBuf]) -> Result<PathBuf, Miss> {
+fn checked(path: &str, allowed: &[PathBuf]) -> Result<PathBuf, ConfigProviderError> {
     if path.is_empty() {
-        let why = "the reference has no path: write ${PROVIDER:PATH:KEY}";
-        return Err(Miss::NoValue(why.to_owned()));
+        return Err(ConfigProviderError::NoPath);
     }
     if allowed.is_empty() {
         return Ok(existing(path));
     }
     let real = existing(path).canonicalize();
-    let real = real.map_err(|why| Miss::NoValue(format!("cannot read {path}: {why}")))?;
+    let real = real.map_err(|why| ConfigProviderError::UnresolvedPath {
+        path: path.to_owned(),
+        why: Arc::new(why),
+    })?;
     match allowed.iter().any(|it| real.starts_with(it)) {
         true => Ok(real),
-        false => Err(Miss::NoValue(format!(
-            "{path} is outside of its allowed.paths"
-        ))),
+        false => Err(ConfigProviderError::PathNotAllowed {
+            path: path.to_owned(),
+        }),
     }
 }

@@ -55,7 +55,8 @@ impl Host {
 
     /// The settings and the warnings, or the errors.
     fn broker(&self, text: &str) -> Result<(BrokerConfig, String), String> {
-        let mut given = written(Path::new("s"), &self.filled(text))?;
+        let mut given =
+            parse_properties(Path::new("s"), &self.filled(text)).map_err(|why| why.to_string())?;
         let provided = provide(&mut given, &self.1).map_err(|all| all.join("\n"))?;
         let parsed = parse(Path::new("s"), &mut given, &self.1).map_err(|all| all.join("\n"))?;
         Ok((parsed.config, [provided, parsed.notes].concat().join("\n")))
@@ -64,7 +65,8 @@ impl Host {
     fn client(&self, text: &str) -> Result<PeerSecurity, String> {
         let file = self.0.path().join("client");
         fs::write(&file, self.filled(text)).unwrap();
-        Ok(client::read(&file, &self.1)?.0)
+        let (security, _) = client::load(&file, &self.1).map_err(|why| why.to_string())?;
+        Ok(security)
     }
 }
 
@@ -376,7 +378,7 @@ fn a_client_warns_of_a_login_without_a_protocol() {
         ("client.id=a", 0),
     ] {
         let host = Host::with(&[("client", text)], &[]);
-        let (_, warnings) = client::read(&host.0.path().join("client"), &host.1).unwrap();
+        let (_, warnings) = client::load(&host.0.path().join("client"), &host.1).unwrap();
         assert_eq!(warnings.len(), count, "{text}");
         assert!(
             warnings
@@ -469,7 +471,7 @@ fn javas_options_for_tls_stop_the_start_or_are_warned_of() {
         );
     }
     assert_eq!(asking.broker("").unwrap().1, "");
-    let (_, warnings) = client::read(&asking.0.path().join("client"), &asking.1).unwrap();
+    let (_, warnings) = client::load(&asking.0.path().join("client"), &asking.1).unwrap();
     assert!(
         warnings.len() == 3 && warnings[0].contains("revoked"),
         "{warnings:?}"

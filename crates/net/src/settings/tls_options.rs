@@ -8,11 +8,20 @@ const REVOCATION: &str = "com.sun.net.ssl.checkRevocation";
 /// How the names of the other options begin.
 const IDLE: [&str; 3] = ["java.security.properties", "jdk.certpath.", "jdk.tls."];
 
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{place} asks to reject revoked certificates, which Ringlog cannot do: deny their users with ACLs or replace their \
+     authority, and remove the option"
+)]
+pub(super) struct RevocationUnsupported {
+    place: String,
+}
+
 /// The warnings for a broker. Fails if it would accept a revoked certificate that Kafka refuses.
 pub(super) fn of_broker(
     config: &BrokerConfig,
     java: &SystemProperties,
-) -> Result<Vec<String>, String> {
+) -> Result<Vec<String>, RevocationUnsupported> {
     let listeners = config.all_listeners();
     let (mut serves, mut verifies) = (false, false);
     for security in listeners.filter_map(|it| config.security(&it.name)) {
@@ -33,7 +42,10 @@ pub(super) fn of_broker(
 /// The warnings for a command.
 pub(super) fn of_client(security: &PeerSecurity, java: &SystemProperties) -> Vec<String> {
     match has_tls(security) {
-        true => revocation(java).into_iter().chain(idle(java)).collect(),
+        true => {
+            let warning = revocation(java).map(|why| why.to_string());
+            warning.into_iter().chain(idle(java)).collect()
+        }
         false => Vec::new(),
     }
 }
@@ -46,14 +58,12 @@ fn has_tls(security: &PeerSecurity) -> bool {
             .any(|it| it.endpoint.location.is_encrypted())
 }
 
-fn revocation(java: &SystemProperties) -> Option<String> {
-    java.get(REVOCATION)?.eq_ignore_ascii_case("true").then(|| {
-        format!(
-            "{} asks to reject revoked certificates, which Ringlog cannot do: deny their users with ACLs or replace their \
-             authority, and remove the option",
-            java.place(REVOCATION)
-        )
-    })
+fn revocation(java: &SystemProperties) -> Option<RevocationUnsupported> {
+    java.get(REVOCATION)?
+        .eq_ignore_ascii_case("true")
+        .then(|| RevocationUnsupported {
+            place: java.place(REVOCATION),
+        })
 }
 
 fn idle(java: &SystemProperties) -> Vec<String> {

@@ -7,12 +7,21 @@ use crate::protocol::messages::describe_acls::{
     AclDescription, DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse,
 };
 
+pub use compat::describe;
+
+/// A filter has the type `UNKNOWN` in one of its fields.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("DescribeAcls with an unknown type")]
+pub struct UnknownAclType;
+
 /// The response, or the reason to close the connection.
-pub fn describe<'a>(
+#[doc(hidden)]
+pub fn response<'a>(
     image: &'a ClusterImage,
     access: &Access,
     asked: &DescribeAclsRequest<'_>,
-) -> Result<DescribeAclsResponse<'a>, String> {
+) -> Result<DescribeAclsResponse<'a>, UnknownAclType> {
     let refusal = match access.cluster(Operation::Describe) {
         Err(error) => Some((error, ResourceType::Cluster.refusal_text())),
         Ok(()) if !access.is_controlled() => Some((
@@ -31,7 +40,7 @@ pub fn describe<'a>(
     let filter = AclFilter::of_description(asked);
     let types = [filter.resource_type, filter.pattern_type];
     if types.contains(&0) || [filter.operation, filter.permission_type].contains(&0) {
-        return Err("DescribeAcls with an unknown type".to_owned());
+        return Err(UnknownAclType);
     }
     let mut left = usize::MAX;
     let found = image.acls().find(&filter, &mut left);
@@ -68,4 +77,17 @@ fn by_resource<'a>(acls: impl Iterator<Item = &'a Acl>) -> Vec<DescribeAclsResou
         }
     }
     resources
+}
+
+mod compat {
+    use super::{Access, ClusterImage, DescribeAclsRequest, DescribeAclsResponse};
+
+    /// The response, or the reason to close the connection.
+    pub fn describe<'a>(
+        image: &'a ClusterImage,
+        access: &Access,
+        asked: &DescribeAclsRequest<'_>,
+    ) -> Result<DescribeAclsResponse<'a>, String> {
+        super::response(image, access, asked).map_err(|why| why.to_string())
+    }
 }

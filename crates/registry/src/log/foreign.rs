@@ -8,7 +8,7 @@ use bytes::Bytes;
 use ringlog_client::routes::CoordinatorKind;
 use ringlog_client::{ClientError, check_with};
 use ringlog_http::client::{self, HttpError, Limits, header};
-use ringlog_security::tls::client_config;
+use ringlog_security::tls::build_client_config;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -96,7 +96,7 @@ impl Log {
                 };
             let tls = url
                 .starts_with("https")
-                .then(|| client_config(&trust()).map(Arc::new))
+                .then(|| build_client_config(&trust()).map(Arc::new))
                 .transpose();
             let limits = Limits {
                 connect: BROKER_ANSWER_MAX,

@@ -104,7 +104,7 @@ impl Log {
         image: watch::Receiver<Arc<ClusterImage>>,
         door: &Door,
     ) -> io::Result<Log> {
-        let audit = image.borrow().settings().audit().ok().flatten();
+        let audit = image.borrow().settings().audit_settings().ok().flatten();
         let brokers = || Brokers::new(door.clone(), image.clone());
         Ok(Log {
             own_topics: [name.clone()]

@@ -1,5 +1,6 @@
 //! The times at which a node's certificates expire.
 
+use super::error::TlsConfigError;
 use super::identities::Identities;
 use super::stores;
 use crate::certificates::x509::Certificate;
@@ -15,7 +16,10 @@ pub struct Expiry {
 }
 
 /// Reads both stores. Only the CAs in the node's own chains count, because truststores often keep expired CAs that nothing uses.
-pub fn expiry(keystore: &Keystore, truststore: Option<&Keystore>) -> Result<Expiry, String> {
+pub fn expiry(
+    keystore: &Keystore,
+    truststore: Option<&Keystore>,
+) -> Result<Expiry, TlsConfigError> {
     let identities = Identities::read(keystore)?;
     // Not every listener uses its truststore, so a broken one is not an error here.
     let trusted = truststore.and_then(|it| stores::trusted(it).ok());

@@ -10,14 +10,12 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::{CertifiedKey, SigningKey};
 use rustls::{SignatureScheme, SupportedCipherSuite};
 
+use super::error::{IdentityError, TlsConfigError};
 use super::{secp521r1, stores};
 use crate::certificates::leaf::names_host;
 use crate::certificates::x509::Certificate;
 use crate::certificates::{KeyFormat, PrivateKey, Store, p521_key};
 use crate::metadata::config::Keystore;
-
-pub(super) const KINDS_OF_KEYS: &str =
-    "RSA with 2048 to 4096 bits, EC with P-256, P-384 or P-521, or Ed25519";
 
 /// The usable keys with their chains, in the order of the file. Neither the list nor a chain is empty.
 #[derive(Debug)]
@@ -29,7 +27,7 @@ pub(super) struct OfServer(Identities, Arc<CryptoProvider>);
 
 impl Identities {
     /// A key that Ringlog cannot use is an error only if no other is left.
-    pub(super) fn read(store: &Keystore) -> Result<Identities, String> {
+    pub(super) fn read(store: &Keystore) -> Result<Identities, TlsConfigError> {
         let all: Vec<_> = stores::identities(store)?
             .into_iter()
             .map(certified)
@@ -38,11 +36,11 @@ impl Identities {
         if !usable.is_empty() {
             return Ok(Identities(usable));
         }
-        let why = all.into_iter().find_map(Result::err).unwrap_or_else(|| {
-            "it has no private key: add the key, or name the keystore instead of the truststore"
-                .to_owned()
-        });
-        Err(format!("{}: {why}", stores::name(store, stores::KEYS)))
+        let why = all.into_iter().find_map(Result::err);
+        Err(TlsConfigError::NoIdentity {
+            store: stores::name(store, stores::KEYS),
+            why: why.unwrap_or(IdentityError::NoKey),
+        })
     }
 
     pub(super) fn first_certificate(&self) -> Vec<u8> {
@@ -107,12 +105,10 @@ impl ResolvesClientCert for Identities {
 }
 
 /// Checks that a key and its certificate belong together. rustls would also demand X.509 version 3 for that.
-fn certified(Store { key, certificates }: Store) -> Result<Arc<CertifiedKey>, String> {
+fn certified(Store { key, certificates }: Store) -> Result<Arc<CertifiedKey>, IdentityError> {
     let own = certificates.first().zip(key);
-    let (own, key) =
-        own.ok_or("its private key has no certificate: add the certificate and its chain")?;
-    let parsed =
-        Certificate::parse(own).ok_or("the certificate of its key is malformed: copy it again")?;
+    let (own, key) = own.ok_or(IdentityError::NoCertificate)?;
+    let parsed = Certificate::parse(own).ok_or(IdentityError::MalformedCertificate)?;
     let key = match p521_key(&key, own) {
         Some(key) => Some(secp521r1::signing_key(key)),
         None => any_supported_type(&private_key(key)).ok(),
@@ -121,13 +117,9 @@ fn certified(Store { key, certificates }: Store) -> Result<Arc<CertifiedKey>, St
         key.public_key()
             .is_some_and(|it| *it == parsed.key_info()[..])
     });
-    let key = key.ok_or_else(|| {
-        format!(
-            "the private key must belong to the first certificate, and be {KINDS_OF_KEYS}; that certificate is for {}, and its \
-             key is {}: name the right key, or make a new one",
-            parsed.names()[0],
-            parsed.key_kind()
-        )
+    let key = key.ok_or_else(|| IdentityError::UnusableKey {
+        subject: parsed.names()[0].clone(),
+        key_kind: parsed.key_kind(),
     })?;
     let chain = certificates.into_iter().map(CertificateDer::from);
     Ok(Arc::new(CertifiedKey::new(chain.collect(), key)))

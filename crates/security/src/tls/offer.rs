@@ -6,6 +6,7 @@ use rustls::crypto::CryptoProvider;
 use rustls::version::{TLS12, TLS13};
 use rustls::{SupportedCipherSuite, SupportedProtocolVersion};
 
+use super::error::TlsConfigError;
 use super::secp521r1;
 
 /// Java knows them, but refuses them by default, too.
@@ -24,7 +25,10 @@ impl Offer {
         deprecated,
         reason = "ring has no post-quantum algorithms, but the alternatives take minutes to build"
     )]
-    pub(super) fn new(version_names: &[String], suite_names: &[String]) -> Result<Offer, String> {
+    pub(super) fn new(
+        version_names: &[String],
+        suite_names: &[String],
+    ) -> Result<Offer, TlsConfigError> {
         let mut warnings = Vec::new();
         let versions = versions(version_names, &mut warnings)?;
         let mut provider = rustls::crypto::ring::default_provider();
@@ -47,7 +51,7 @@ impl Offer {
 fn versions(
     names: &[String],
     warnings: &mut Vec<String>,
-) -> Result<Vec<&'static SupportedProtocolVersion>, String> {
+) -> Result<Vec<&'static SupportedProtocolVersion>, TlsConfigError> {
     let (mut versions, mut weak) = (Vec::new(), Vec::new());
     for name in names {
         match name.as_str() {
@@ -55,9 +59,8 @@ fn versions(
             "TLSv1.3" => versions.push(&TLS13),
             name if WEAK_VERSIONS.contains(&name) => weak.push(name),
             other => {
-                return Err(format!(
-                    "ssl.enabled.protocols has {other}: choose from TLSv1.2 and TLSv1.3"
-                ));
+                let name = other.to_owned();
+                return Err(TlsConfigError::UnknownVersion { name });
             }
         }
     }
@@ -85,7 +88,7 @@ fn suites(
     mut all: Vec<SupportedCipherSuite>,
     versions: &[&'static SupportedProtocolVersion],
     warnings: &mut Vec<String>,
-) -> Result<Vec<SupportedCipherSuite>, String> {
+) -> Result<Vec<SupportedCipherSuite>, TlsConfigError> {
     let is_lacked = |name: &&str| all.iter().all(|it| name_of(it) != *name);
     let lacked: Vec<&str> = names.iter().map(String::as_str).filter(is_lacked).collect();
     all.retain(|it| versions.contains(&it.version()));
@@ -96,10 +99,8 @@ fn suites(
         .iter()
         .any(|it| it.starts_with("TLS_") || it.starts_with("SSL_"))
     {
-        return Err(format!(
-            "ssl.cipher.suites has no name that Java knows: choose from {}",
-            listed(&all)
-        ));
+        let supported = all.iter().map(name_of).collect();
+        return Err(TlsConfigError::UnknownSuites { supported });
     }
     if !lacked.is_empty() {
         warnings.push(format!(
@@ -152,7 +153,8 @@ fn ringlogs_suites_step_in_only_if_no_named_one_works() {
     let offer = |versions: &[&str], suites: &[&str]| {
         let [versions, suites] =
             [versions, suites].map(|all| all.iter().map(|it| it.to_string()).collect::<Vec<_>>());
-        Offer::new(&versions, &suites).map(|it| {
+        let offer = Offer::new(&versions, &suites).map_err(|why| why.to_string());
+        offer.map(|it| {
             (
                 it.versions.len(),
                 it.provider.cipher_suites.len(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustls::{CertificateError, Error, OtherError};
 
-use super::identities::KINDS_OF_KEYS;
+use super::error::KINDS_OF_KEYS;
 use crate::certificates::leaf::{addresses, hosts};
 use crate::certificates::x509::Certificate;
 use crate::io::tls::faults::words;

@@ -4,8 +4,9 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use super::error::TlsConfigError;
 use crate::base::text;
-use crate::certificates::{self, Store};
+use crate::certificates::{self, KeystoreError, Store};
 use crate::limits::KEYSTORE_BYTES_MAX;
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
 use crate::metadata::config::{Keystore, Place};
@@ -28,7 +29,7 @@ pub(super) struct Trusted {
 }
 
 /// The keys of a keystore, each with its chain.
-pub(super) fn identities(store: &Keystore) -> Result<Vec<Store>, String> {
+pub(super) fn identities(store: &Keystore) -> Result<Vec<Store>, TlsConfigError> {
     let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
     open(store, KEYS, |bytes| {
         certificates::read_identities(bytes, &store.password.0, key_password)
@@ -36,16 +37,16 @@ pub(super) fn identities(store: &Keystore) -> Result<Vec<Store>, String> {
 }
 
 /// All certificates of a keystore, beginning with that of its first key.
-pub(super) fn certificates(store: &Keystore) -> Result<Vec<Vec<u8>>, String> {
+pub(super) fn certificates(store: &Keystore) -> Result<Vec<Vec<u8>>, TlsConfigError> {
     let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
     let read = open(store, KEYS, |bytes| {
-        certificates::read(bytes, &store.password.0, key_password)
+        certificates::read_keystore(bytes, &store.password.0, key_password)
     });
     Ok(read?.certificates)
 }
 
 /// The entries are empty only for the default of a host without CA certificates.
-pub(super) fn trusted(store: &Keystore) -> Result<Trusted, String> {
+pub(super) fn trusted(store: &Keystore) -> Result<Trusted, TlsConfigError> {
     let store = if is_default(store) {
         default()
     } else {
@@ -58,14 +59,13 @@ pub(super) fn trusted(store: &Keystore) -> Result<Trusted, String> {
         });
     };
     let entries = open(&store, TRUST, |bytes| {
-        let entries = Some(certificates::read_trusted(bytes, &store.password.0)?);
-        let entries = entries.filter(|it| !it.is_empty());
-        entries.ok_or_else(|| "it has no certificate: add the certificate of your CA".to_owned())
+        certificates::read_trusted(bytes, &store.password.0)
     })?;
-    Ok(Trusted {
-        name: name(&store, TRUST),
-        entries,
-    })
+    let name = name(&store, TRUST);
+    if entries.is_empty() {
+        return Err(TlsConfigError::EmptyTruststore { store: name });
+    }
+    Ok(Trusted { name, entries })
 }
 
 /// Says whom a listener lets in if its settings name no truststore.
@@ -126,17 +126,20 @@ pub(super) fn name(store: &Keystore, settings: &str) -> String {
 fn open<T>(
     store: &Keystore,
     settings: &str,
-    read: impl Fn(&[u8]) -> Result<T, String>,
-) -> Result<T, String> {
+    read: impl Fn(&[u8]) -> Result<T, KeystoreError>,
+) -> Result<T, TlsConfigError> {
     let bytes = match &store.place {
         Place::File(path) => read_file(path)?,
         Place::Text(text) => with_files(&text.0)?.into_bytes(),
     };
-    read(&bytes).map_err(|why| format!("{}: {why}", name(store, settings)))
+    read(&bytes).map_err(|why| TlsConfigError::InvalidStore {
+        store: name(store, settings),
+        why,
+    })
 }
 
 /// Replaces each reference to a file with the file's text.
-fn with_files(pem: &str) -> Result<String, String> {
+fn with_files(pem: &str) -> Result<String, TlsConfigError> {
     let mut whole = String::new();
     for line in pem.split_inclusive('\n') {
         let Some(path) = Place::referenced_file(line) else {
@@ -145,7 +148,11 @@ fn with_files(pem: &str) -> Result<String, String> {
         };
         // Each file may have its own encoding.
         let decoded = text::decode(&read_file(path)?);
-        whole += &decoded.map_err(|why| format!("{path}: {why}"))?.text;
+        let decoded = decoded.map_err(|why| TlsConfigError::NotText {
+            path: path.to_owned(),
+            why,
+        })?;
+        whole += &decoded.text;
         whole.push('\n');
         if whole.len() > KEYSTORE_BYTES_MAX {
             break;
@@ -154,13 +161,14 @@ fn with_files(pem: &str) -> Result<String, String> {
     Ok(whole)
 }
 
-fn read_file(path: &str) -> Result<Vec<u8>, String> {
+fn read_file(path: &str) -> Result<Vec<u8>, TlsConfigError> {
     let mut bytes = Vec::new();
     // One more byte shows that the file is too large.
     let file = File::open(path).map(|it| it.take(KEYSTORE_BYTES_MAX as u64 + 1));
     let read = file.and_then(|mut it| it.read_to_end(&mut bytes));
-    read.map_err(|why| {
-        format!("cannot read {path}: {why}; check the path, and the rights of this user")
+    read.map_err(|why| TlsConfigError::Unreadable {
+        path: path.to_owned(),
+        why,
     })?;
     Ok(bytes)
 }

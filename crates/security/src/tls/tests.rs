@@ -40,8 +40,8 @@ fn client(identity: Option<&str>, trusted: &str, version: &str) -> PeerTls {
 }
 
 fn connects(client: &PeerTls, host: &str, listener: &Tls) -> bool {
-    client_config(client).expect("valid settings");
-    let server = server_config(listener).expect("valid settings");
+    build_client_config(client).expect("valid settings");
+    let server = build_server_config(listener).expect("valid settings");
     shake_hands(client, host, Arc::new(server)).is_ok()
 }
 
@@ -130,7 +130,7 @@ fn a_client_needs_a_certificate_only_where_it_is_required() {
 
 #[test]
 fn a_keystore_that_cannot_work_is_refused_with_advice() {
-    let refusal = |listener: &Tls| server_config(listener).map(drop).unwrap_err();
+    let refusal = |listener: &Tls| build_server_config(listener).unwrap_err().to_string();
     let mut listener = listener("unmarked.p12", None);
     assert!(refusal(&listener).contains("unmarked.p12: it has no private key"));
 
@@ -157,7 +157,7 @@ fn each_byte_of_a_version_1_certificate_counts() {
             .verify_client_cert(&der.into(), &[], UnixTime::now())
             .is_ok()
     };
-    let original = own_certificate(&store("leaf-v1.pem")).unwrap();
+    let original = read_own_certificate(&store("leaf-v1.pem")).unwrap();
     assert!(accepts(&original));
     for at in 0..original.len() {
         let mut changed = original.clone();
@@ -177,15 +177,16 @@ fn an_entry_counts_only_with_its_key() {
     for (owner, is_accepted) in [("keytool.pem", true), ("leaf.pem", false)] {
         for version in VERSIONS {
             let client = client(None, "keytool.pem", version);
-            let mut server = server_config(&listener("keytool.pem", None)).unwrap();
+            let mut server = build_server_config(&listener("keytool.pem", None)).unwrap();
             server.cert_resolver = shown_with(owner);
             let result = shake_hands(&client, "localhost", Arc::new(server));
             assert_eq!(result.is_ok(), is_accepted, "server {owner} {version}");
 
-            let mut client = client_config(&client).unwrap();
+            let mut client = build_client_config(&client).unwrap();
             client.client_auth_cert_resolver = shown_with(owner);
             let client = ClientConnection::new(Arc::new(client), "localhost".try_into().unwrap());
-            let server = server_config(&listener("keytool.pem", Some("keytool.pem"))).unwrap();
+            let server =
+                build_server_config(&listener("keytool.pem", Some("keytool.pem"))).unwrap();
             let result = exchange(client.unwrap(), Arc::new(server));
             assert_eq!(result.is_ok(), is_accepted, "client {owner} {version}");
         }

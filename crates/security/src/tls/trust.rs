@@ -17,6 +17,7 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 use webpki::{EndEntityCert, KeyUsage, VerifiedPath, anchor_from_trusted_cert};
 
+use super::error::TlsConfigError;
 use super::refusal::{Cause, refusal};
 use super::secp521r1::verifiers;
 use super::stores::Trusted;
@@ -41,14 +42,18 @@ pub(super) struct Trust {
 }
 
 impl Trust {
-    pub(super) fn new(Trusted { name, entries }: Trusted) -> Result<Trust, String> {
+    pub(super) fn new(Trusted { name, entries }: Trusted) -> Result<Trust, TlsConfigError> {
         let (mut subjects, mut authorities, mut originals) = (Vec::new(), Vec::new(), Vec::new());
         for (number, entry) in (1..).zip(&entries) {
             let restated = Restated::signer(entry);
             let der =
                 CertificateDer::from(&restated.as_ref().map_or(entry, |it| &it.certificate)[..]);
-            let anchor = anchor_from_trusted_cert(&der)
-                .map_err(|_| format!("{name}: its certificate number {number} is malformed: remove it, or copy it again"))?;
+            let anchor = anchor_from_trusted_cert(&der).map_err(|_| {
+                TlsConfigError::MalformedTrustEntry {
+                    store: name.clone(),
+                    number,
+                }
+            })?;
             subjects.push(DistinguishedName::in_sequence(&anchor.subject));
             if is_authority(entry) {
                 authorities.push(anchor.to_owned());

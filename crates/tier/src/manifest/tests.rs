@@ -18,8 +18,8 @@ fn the_sizes_of_chunks_survive_in_every_width() {
             indexes: [0..8, 8..20, 20..30, 30..38, 0..0],
             indexes_checksum: Some(u32::MAX),
         };
-        let text = manifest.text(&segment(1, 0..9, &[(0, 0)])).unwrap();
-        assert_eq!(Manifest::parse(&text), Ok(manifest));
+        let text = manifest.encode(&segment(1, 0..9, &[(0, 0)])).unwrap();
+        assert_eq!(Manifest::decode(&text).unwrap(), manifest);
     }
 }
 
@@ -33,7 +33,7 @@ fn a_manifest_describes_its_segment() {
         indexes: [const { 0..0 }; 5],
         indexes_checksum: None,
     };
-    let text = manifest.text(&segment).unwrap();
+    let text = manifest.encode(&segment).unwrap();
     let named = |start| RemoteSegment {
         start: Offset(start),
         end: Offset(start),
@@ -41,12 +41,15 @@ fn a_manifest_describes_its_segment() {
         size_bytes: 0,
         ..segment.clone()
     };
-    assert_eq!(describe(&named(5), &text).as_ref(), Ok(&segment));
-    assert!(describe(&named(6), &text).is_err());
+    assert_eq!(complete_segment(&named(5), &text).unwrap(), segment);
+    assert!(matches!(
+        complete_segment(&named(6), &text),
+        Err(SegmentError::Undescribed)
+    ));
 }
 
 #[test]
 fn an_encrypted_segment_is_named_as_such() {
-    let why = Manifest::parse(br#"{"version":"1","encryption":{"dataKey":"a"}}"#);
-    assert!(why.unwrap_err().contains("encrypted"));
+    let why = Manifest::decode(br#"{"version":"1","encryption":{"dataKey":"a"}}"#);
+    assert!(why.unwrap_err().to_string().contains("encrypted"));
 }

@@ -9,18 +9,21 @@ use crate::window::Window;
 
 impl Packed {
     fn layout(&self) -> Result<Layout> {
-        let manifest = Manifest::parse(&self.manifest)?;
+        let manifest = Manifest::decode(&self.manifest)?;
         Layout::in_windows_of(5000, &self.segment, manifest, &self.indexes)
     }
 
     fn windows(&self) -> Result<Vec<Window>> {
         let layout = self.layout()?;
         let load = |window| {
-            let extent = layout.extent(window)?;
+            let extent = layout.locate(window)?;
             let stored = self
                 .log
                 .get(extent.stored.start as usize..extent.stored.end as usize);
-            Window::verify(&extent, stored.ok_or("too short")?.to_vec().into())
+            Window::from_stored(
+                &extent,
+                stored.ok_or(SegmentError::ShortObject)?.to_vec().into(),
+            )
         };
         (0..layout.window_count()).map(load).collect()
     }
@@ -129,7 +132,7 @@ fn no_flipped_bit_in_the_indexes_or_the_manifest_changes_what_is_aborted() {
     }
     let unchecked = String::from_utf8_lossy(&packed.manifest).replace("Crc32c", "");
     packed.manifest = unchecked.into_bytes();
-    assert_eq!(packed.layout().map(aborts_of), Ok(aborted));
+    assert_eq!(packed.layout().map(aborts_of).unwrap(), aborted);
 }
 
 #[test]

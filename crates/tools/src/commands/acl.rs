@@ -1,9 +1,11 @@
 //! `ringlog acl`.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use thiserror::Error;
 
 use super::table::{Cell, Table};
 use super::users::{create_acls, delete_acls, describe_acls};
@@ -79,6 +81,28 @@ struct Rules {
 /// The type of a pattern, and its name in an ACL.
 type Pattern = (i8, String);
 
+/// The reasons why arguments do not describe valid ACLs.
+#[derive(PartialEq, Eq, Debug, Error)]
+pub enum AclError {
+    #[error("a rule needs --user, --allow or --deny, and a resource such as --topic")]
+    Incomplete,
+    #[error("the name is empty")]
+    EmptyPrincipal,
+    #[error("give one of {}", Vec::from_iter(operations().map(names::operation)).join(", "))]
+    UnknownOperation,
+    #[error(
+        "a {resource} has no operation {operation}: add the rules of each resource by themselves"
+    )]
+    UnsupportedOperation {
+        resource: &'static str,
+        operation: &'static str,
+    },
+    #[error("{0:?} is not a resource type")]
+    UnknownResourceType(String),
+    #[error("{0:?} selects nothing: write a name, the beginning of names and a *, or only a *")]
+    InvalidPattern(String),
+}
+
 pub fn run(args: &AclArgs) -> Result<ExitCode, CommandError> {
     let server = &args.server;
     let mut cluster = server.connect()?;
@@ -96,7 +120,7 @@ pub fn run(args: &AclArgs) -> Result<ExitCode, CommandError> {
             server.show(&table(&existing(&|acl| rules.select(acl, true))?))
         }
         Some(AclCommand::Add(rules)) => {
-            let acls = rules.acls().map_err(CommandError::Usage)?;
+            let acls = rules.acls().map_err(CommandError::usage)?;
             create_acls(&mut cluster, &acls)?;
             server.show(&table(&acls))
         }
@@ -141,12 +165,10 @@ impl Rules {
             .collect()
     }
 
-    fn acls(&self) -> Result<Vec<Acl>, String> {
+    fn acls(&self) -> Result<Vec<Acl>, AclError> {
         let (resources, grants) = (self.resources(), self.grants());
         if self.user.is_empty() || grants.is_empty() || resources.is_empty() {
-            return Err(
-                "a rule needs --user, --allow or --deny, and a resource such as --topic".to_owned(),
-            );
+            return Err(AclError::Incomplete);
         }
         let everywhere = [WILDCARD.to_owned()];
         let hosts = if self.host.is_empty() {
@@ -158,11 +180,10 @@ impl Rules {
         for (kind, (pattern_type, name)) in &resources {
             for &(permission_type, operation) in &grants {
                 if operation != ALL_OPERATIONS && kind.operations() & (1 << operation) == 0 {
-                    let (operation, kind) =
-                        (names::operation(operation), names::resource(*kind as i8));
-                    return Err(format!(
-                        "a {kind} has no operation {operation}: add the rules of each resource by themselves"
-                    ));
+                    return Err(AclError::UnsupportedOperation {
+                        resource: names::resource(*kind as i8),
+                        operation: names::operation(operation),
+                    });
                 }
                 for principal in &self.user {
                     acls.extend(hosts.iter().map(|host| Acl {
@@ -219,7 +240,7 @@ pub struct Grants<'a> {
 }
 
 impl Grants<'_> {
-    pub fn acls(&self, user: &str) -> Result<Vec<Acl>, String> {
+    pub fn acls(&self, user: &str) -> Result<Vec<Acl>, AclError> {
         let reads = !self.can_read.is_empty() || !self.can_manage.is_empty();
         // The prefix shop would also be that of the groups of shopping.
         let own = ["", "-*", ".*"].map(|end| format!("{user}{end}"));
@@ -260,7 +281,7 @@ pub fn for_resource(
     operations: &[String],
     (resource, name): (&str, &str),
     host: Option<&str>,
-) -> Result<Vec<Acl>, String> {
+) -> Result<Vec<Acl>, AclError> {
     let mut rules = Rules {
         user: vec![principal(user)?],
         host: Vec::from_iter(host.map(str::to_owned)),
@@ -279,7 +300,7 @@ pub fn for_resource(
         "delegation-token" => rules.delegation_token.push(pattern(name)?),
         "token-owner" => rules.token_owner.push(pattern(name)?),
         "cluster" => rules.cluster = true,
-        _ => return Err(format!("{resource:?} is not a resource type")),
+        _ => return Err(AclError::UnknownResourceType(resource.to_owned())),
     }
     rules.acls()
 }
@@ -315,48 +336,42 @@ pub fn table(acls: &[Acl]) -> Table {
     }
 }
 
-fn principal(text: &str) -> Result<String, String> {
+fn principal(text: &str) -> Result<String, AclError> {
     match text {
-        "" => Err("the name is empty".to_owned()),
+        "" => Err(AclError::EmptyPrincipal),
         _ if text.contains(':') => Ok(text.to_owned()),
         _ => Ok(format!("User:{text}")),
     }
 }
 
 /// Reads the name of an operation, in any case and with or without dashes.
-fn operation(text: &str) -> Result<i8, String> {
-    let (all, text) = (
-        ALL_OPERATIONS..=Operation::TwoPhaseCommit as i8,
-        text.replace(['-', '_'], ""),
-    );
-    let found = all
-        .clone()
-        .find(|it| names::operation(*it).eq_ignore_ascii_case(&text));
-    found.ok_or_else(|| {
-        format!(
-            "give one of {}",
-            Vec::from_iter(all.map(names::operation)).join(", ")
-        )
-    })
+fn operation(text: &str) -> Result<i8, AclError> {
+    let text = text.replace(['-', '_'], "");
+    let is_named = |it: &i8| names::operation(*it).eq_ignore_ascii_case(&text);
+    operations()
+        .find(is_named)
+        .ok_or(AclError::UnknownOperation)
+}
+
+fn operations() -> RangeInclusive<i8> {
+    ALL_OPERATIONS..=Operation::TwoPhaseCommit as i8
 }
 
 /// Reads a name, which may end with a star.
-pub fn pattern(text: &str) -> Result<Pattern, String> {
+pub fn pattern(text: &str) -> Result<Pattern, AclError> {
     let (kind, name) = match text.strip_suffix(WILDCARD) {
         Some("") => return Ok((LITERAL, WILDCARD.to_owned())),
         Some(prefix) => (PREFIXED, prefix),
         None => (LITERAL, text),
     };
     match name.is_empty() || name.contains(WILDCARD) {
-        true => Err(format!(
-            "{text:?} selects nothing: write a name, the beginning of names and a *, or only a *"
-        )),
+        true => Err(AclError::InvalidPattern(text.to_owned())),
         false => Ok((kind, name.to_owned())),
     }
 }
 
 /// The registry keeps the rules of a subject under a name that no topic can have. A star alone must not reach the topics.
-fn subject(text: &str) -> Result<Pattern, String> {
+fn subject(text: &str) -> Result<Pattern, AclError> {
     pattern(text)?;
     pattern(&format!("/subjects/{text}"))
 }

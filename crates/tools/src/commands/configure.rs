@@ -13,6 +13,7 @@ use crate::commands::setting_tables::listed;
 use crate::io::terminal;
 use crate::metadata::config::broker_config_def;
 use crate::metadata::config::unknown::may_be_secret;
+use crate::net::settings::error::SettingsFileError;
 use crate::net::settings::{self, Given, Variables};
 use crate::protocol::ErrorCode;
 
@@ -99,8 +100,9 @@ fn with_restart_advice(error: CommandError, settings: &[String]) -> CommandError
 fn explain(file: &Path) -> Result<Table, CommandError> {
     let text = settings::read_text(file)
         .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", file.display())))?;
-    let mut given = settings::written(file, &text.text).map_err(CommandError::Settings)?;
-    settings::check_kind(file, &given).map_err(CommandError::Settings)?;
+    let invalid = |why: SettingsFileError| CommandError::Settings(why.to_string());
+    let mut given = settings::parse_properties(file, &text.text).map_err(invalid)?;
+    settings::check_broker_file(file, &given).map_err(invalid)?;
     let (written, variables) = (given.len(), Variables::of_process());
     let refused = |errors: Vec<String>| CommandError::Settings(errors.join("\n"));
     let provided = settings::provide(&mut given, &variables).map_err(refused)?;

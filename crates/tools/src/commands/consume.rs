@@ -50,10 +50,15 @@ pub struct ConsumeArgs {
     #[arg(short, long)]
     regex: bool,
     /// Start at this position: earliest, latest, an offset, or a time such as 1h-ago.
-    #[arg(long, value_parser = Position::parse, allow_hyphen_values = true, default_value = "earliest")]
+    #[arg(long, allow_hyphen_values = true, default_value = "earliest")]
     from: Position,
     /// Stop before this offset or time [default: the end of each partition when the command starts].
-    #[arg(long, visible_alias = "to", value_parser = Position::parse, allow_hyphen_values = true, conflicts_with = "follow")]
+    #[arg(
+        long,
+        visible_alias = "to",
+        allow_hyphen_values = true,
+        conflicts_with = "follow"
+    )]
     until: Option<Position>,
     /// Print only the newest N records across all topics and partitions, oldest first.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=LAST_MAX), conflicts_with = "group")]

@@ -81,7 +81,7 @@ pub(crate) fn run(args: &ContextArgs) -> Result<ExitCode, CommandError> {
         Some(ContextCommand::Set { name, context }) => {
             let mut context = context.clone();
             if let Some(file) = &mut context.command_config {
-                login::check(file).map_err(CommandError::Usage)?;
+                login::check(file).map_err(CommandError::usage)?;
                 *file = absolute(&file)?;
             }
             contexts.insert(name.clone(), context);

@@ -104,7 +104,7 @@ fn fuzz_position([text]: [&str; 1]) -> bool {
     {
         assert_eq!(day_of(&date(ms)), day_of(text));
     }
-    Position::parse(text).is_ok()
+    text.parse::<Position>().is_ok()
 }
 
 /// Producers choose the times of records. Each has a date that exists, and those that can be typed mean the same time.

@@ -62,7 +62,7 @@ struct Reset {
     )]
     partition: Vec<i32>,
     /// The new position: earliest, latest, an offset, or a time such as 2h-ago.
-    #[arg(long, value_parser = Position::parse, allow_hyphen_values = true, required_unless_present = "by")]
+    #[arg(long, allow_hyphen_values = true, required_unless_present = "by")]
     to: Option<Position>,
     /// Shift each offset by this number: -100 rereads 100 records, and 100 skips 100 records.
     #[arg(

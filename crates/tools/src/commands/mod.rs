@@ -45,7 +45,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use ringlog_client::{ClientError, Cluster, values};
+use ringlog_client::values::{self, DurationError};
+use ringlog_client::{ClientError, Cluster};
 use thiserror::Error;
 
 use crate::io::terminal;
@@ -117,10 +118,10 @@ pub struct ServerArgs {
     pub json: bool,
 }
 
-fn timeout(text: &str) -> Result<Duration, String> {
+fn timeout(text: &str) -> Result<Duration, DurationError> {
     let timeout = values::span_or_seconds(text)?;
     match timeout.as_secs() {
-        0 => Err("give at least one second".to_owned()),
+        0 => Err(DurationError::BelowOneSecond),
         _ => Ok(timeout),
     }
 }
@@ -148,6 +149,13 @@ pub enum CommandError {
     Io(#[from] io::Error),
 }
 
+impl CommandError {
+    /// Ends a command because of an error in its arguments or its input.
+    fn usage(why: impl std::error::Error) -> CommandError {
+        CommandError::Usage(why.to_string())
+    }
+}
+
 impl From<ClientError> for CommandError {
     fn from(error: ClientError) -> CommandError {
         match error {
@@ -165,8 +173,8 @@ impl ServerArgs {
 
     pub(super) fn security(&self) -> Result<PeerSecurity, CommandError> {
         let file = Context::of(self)?.command_config;
-        let security = file.as_deref().map(login::read).transpose();
-        Ok(security.map_err(CommandError::Usage)?.unwrap_or_default())
+        let security = file.as_deref().map(login::load).transpose();
+        Ok(security.map_err(CommandError::usage)?.unwrap_or_default())
     }
 
     pub(super) fn connect(&self) -> Result<Cluster, CommandError> {

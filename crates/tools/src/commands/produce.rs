@@ -1,6 +1,7 @@
 //! `ringlog produce`.
 
 pub(super) mod encode;
+mod error;
 #[cfg(any(test, fuzzing))]
 #[doc(hidden)]
 pub mod fuzz;
@@ -8,6 +9,7 @@ mod json;
 mod lines;
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -31,6 +33,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::partitioner::partition_of;
 use crate::protocol::records::BatchBuilder;
 use encode::{Encoders, SubjectArgs};
+use error::{LineError, UnnamedHeader};
 use lines::{Encoding, Lines};
 
 #[derive(Clone, Debug, Args)]
@@ -76,12 +79,12 @@ enum Kept {
 }
 
 /// kcat separates the value with `=`, and rpk with `:`. Values such as URLs and Base64 contain both, so the first one counts.
-fn parse_header(text: &str) -> Result<(String, Option<String>), String> {
+fn parse_header(text: &str) -> Result<(String, Option<String>), UnnamedHeader> {
     let (name, value) = text
         .split_once(['=', ':'])
         .map_or((text, None), |it| (it.0, Some(it.1)));
     match name {
-        "" => Err("the header has no name: write NAME=VALUE".to_owned()),
+        "" => Err(UnnamedHeader),
         _ => Ok((name.to_owned(), value.map(str::to_owned))),
     }
 }
@@ -159,10 +162,10 @@ fn produce(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
         let written = writer.written;
         reading.number += 1;
         let number = reading.number;
-        let failed = |why: String| {
+        let failed = |why: &dyn Display| {
             CommandError::Usage(format!("line {number}: {why}. {}", written_so_far(written)))
         };
-        let Some(text) = input.next().map_err(|why| failed(why.to_string()))? else {
+        let Some(text) = input.next().map_err(|why| failed(&why))? else {
             break;
         };
         reading.bar.show(input.read_bytes);
@@ -171,7 +174,7 @@ fn produce(args: &ProduceArgs) -> Result<ExitCode, CommandError> {
                 "{guess}. --encoding bytes keeps the bytes as they are"
             ));
         }
-        if let Some(mut line) = reading.parse(text).map_err(failed)? {
+        if let Some(mut line) = reading.parse(text).map_err(|why| failed(&why))? {
             let headers = args.headers.iter().cloned();
             line.headers
                 .extend(headers.map(|(name, value)| (name.into(), value.map(Vec::from))));
@@ -211,7 +214,7 @@ struct Reading<'a> {
 
 impl Reading<'_> {
     /// The record of a line. An empty line may have none.
-    fn parse(&mut self, text: Vec<u8>) -> Result<Option<Line>, String> {
+    fn parse(&mut self, text: Vec<u8>) -> Result<Option<Line>, LineError> {
         let is_blank = text.trim_ascii().is_empty();
         if self.args.server.json {
             return (!is_blank).then(|| self.parse_json(&text)).transpose();
@@ -229,7 +232,7 @@ impl Reading<'_> {
             Some(separator) => match split(&text, separator.as_bytes(), key_end) {
                 Some((key, value)) => (Some(key.to_vec()), value.to_vec()),
                 None if is_blank => return Ok(None),
-                None => return Err(format!("the key separator {separator:?} is missing")),
+                None => return Err(LineError::NoSeparator(separator.clone())),
             },
             None if is_blank && self.args.skip_empty_lines => return Ok(None),
             None => (None, text),
@@ -248,7 +251,7 @@ impl Reading<'_> {
         }))
     }
 
-    fn parse_json(&mut self, text: &[u8]) -> Result<Line, String> {
+    fn parse_json(&mut self, text: &[u8]) -> Result<Line, LineError> {
         let json::Parsed {
             mut line,
             left_out,

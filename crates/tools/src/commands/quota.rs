@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use ringlog_client::retry::Backoff;
-use ringlog_client::{ClientError, Cluster, check_with, values};
+use ringlog_client::values::{self, SizeError};
+use ringlog_client::{ClientError, Cluster, check_with};
+use thiserror::Error;
 
 use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs};
@@ -117,15 +119,23 @@ impl Whom {
     }
 }
 
-pub fn parse_quota(text: &str) -> Result<Change, String> {
-    let (name, value) = text
-        .split_once('=')
-        .ok_or("write NAME=VALUE, as in produce=10MB")?;
+/// The reasons why a text is not a valid quota.
+#[derive(PartialEq, Eq, Debug, Error)]
+pub enum QuotaError {
+    #[error("write NAME=VALUE, as in produce=10MB")]
+    NotAPair,
+    #[error("the quotas are {}", KINDS.map(|(short, _)| short).join(", "))]
+    UnknownName,
+    #[error(transparent)]
+    Rate(#[from] SizeError),
+    #[error("give a number above 0")]
+    NotPositive,
+}
+
+pub fn parse_quota(text: &str) -> Result<Change, QuotaError> {
+    let (name, value) = text.split_once('=').ok_or(QuotaError::NotAPair)?;
     let Some(&(_, key)) = KINDS.iter().find(|it| it.0 == name || it.1 == name) else {
-        return Err(format!(
-            "the quotas are {}",
-            KINDS.map(|it| it.0).join(", ")
-        ));
+        return Err(QuotaError::UnknownName);
     };
     let number = match value {
         "" => return Ok((key, None)),
@@ -134,7 +144,7 @@ pub fn parse_quota(text: &str) -> Result<Change, String> {
     };
     match number.is_finite() && number > 0.0 {
         true => Ok((key, Some(number))),
-        false => Err("give a number above 0".to_owned()),
+        false => Err(QuotaError::NotPositive),
     }
 }
 

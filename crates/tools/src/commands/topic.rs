@@ -66,7 +66,7 @@ struct Trim {
     #[arg(short, long, value_name = "N,…", value_delimiter = ',')]
     partition: Vec<i32>,
     /// Delete the records before this offset or time, such as 2h-ago or latest.
-    #[arg(long, value_parser = Position::parse, allow_hyphen_values = true, required_unless_present = "by")]
+    #[arg(long, allow_hyphen_values = true, required_unless_present = "by")]
     before: Option<Position>,
     /// Advance the start of each partition by this number of offsets.
     #[arg(long, visible_alias = "shift-by", value_name = "N", value_parser = clap::value_parser!(i64).range(0..), conflicts_with = "before")]

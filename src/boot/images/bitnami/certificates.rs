@@ -6,9 +6,10 @@ use super::{
 };
 use crate::boot::environment::Variable;
 use crate::boot::images::draft::{DEFAULT, Draft, of_listener};
+use crate::boot::images::error::ImageError;
 use crate::metadata::config::{Place, SecurityProtocol};
 
-pub(in crate::boot::images) fn apply_certificates(draft: &mut Draft) -> Result<(), String> {
+pub(in crate::boot::images) fn apply_certificates(draft: &mut Draft) -> Result<(), ImageError> {
     let listeners = draft.listeners(SecurityProtocol::has_tls);
     if listeners.is_empty() {
         let asks = draft.variable(CLIENT_AUTH).is_some_and(|it| it != "none");
@@ -89,7 +90,7 @@ fn store(part: &str, is_pem: bool) -> String {
     format!("certs/kafka.{part}.{}", if is_pem { "pem" } else { "jks" })
 }
 
-fn apply_keystore(draft: &mut Draft, is_pem: bool) -> Result<(), String> {
+fn apply_keystore(draft: &mut Draft, is_pem: bool) -> Result<(), ImageError> {
     let name = store("keystore", is_pem);
     let Some(keystore) = find(draft, &name) else {
         let mut signs = [STORE_TYPE, STORE_PASSWORD].into_iter();
@@ -128,10 +129,7 @@ fn apply_truststore(draft: &mut Draft, is_pem: bool) {
     }
 }
 
-fn missing(draft: &Draft, variable: &str, name: &str) -> String {
+fn missing(draft: &Draft, variable: &'static str, name: &str) -> ImageError {
     let path = mounted_folder(draft).join(name);
-    format!(
-        "{variable}: a listener has TLS, but {} is missing: mount it there",
-        path.display()
-    )
+    ImageError::MissingKeystore { variable, path }
 }

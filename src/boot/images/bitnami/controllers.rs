@@ -4,12 +4,15 @@
 //! directory ids are not used: a disk that is replaced must get a new id.
 
 use crate::boot::images::draft::Draft;
+use crate::boot::images::error::ImageError;
 use crate::metadata::config::listener_names;
 
 const VARIABLE: &str = "KAFKA_INITIAL_CONTROLLERS";
 const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
-pub(in crate::boot::images) fn apply_initial_controllers(draft: &mut Draft) -> Result<(), String> {
+pub(in crate::boot::images) fn apply_initial_controllers(
+    draft: &mut Draft,
+) -> Result<(), ImageError> {
     let Some(text) = draft.variable(VARIABLE) else {
         return Ok(());
     };
@@ -50,7 +53,7 @@ fn items(list: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Splits `id@host:port:directory` into the id and `host:port`.
-fn parse(voter: &str) -> Result<(i32, &str), String> {
+fn parse(voter: &str) -> Result<(i32, &str), ImageError> {
     let has_port = |address: &&str| {
         let parts = address.rsplit_once(':');
         parts.is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok())
@@ -63,8 +66,8 @@ fn parse(voter: &str) -> Result<(i32, &str), String> {
             .find(has_port)?;
         Some((id.parse().ok()?, address))
     });
-    parsed.ok_or_else(|| {
-        format!("{VARIABLE} has {voter}, but a controller is written id@host:port:directory-id")
+    parsed.ok_or_else(|| ImageError::InvalidController {
+        voter: voter.to_owned(),
     })
 }
 

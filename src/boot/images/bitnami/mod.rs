@@ -7,6 +7,7 @@ mod users;
 use std::path::{Path, PathBuf};
 
 use super::draft::{Draft, JAVA_OPTIONS, read_named};
+use super::error::ImageError;
 use crate::metadata::config::SecurityProtocol;
 use crate::net::settings::jaas_path;
 pub(super) use certificates::{apply_certificates, client_auth};
@@ -93,7 +94,7 @@ pub(super) fn find(draft: &Draft, name: &str) -> Option<PathBuf> {
 /// A variable whose `NAME_FILE` cannot be read.
 pub(super) struct Unreadable {
     variable: &'static str,
-    error: String,
+    error: ImageError,
 }
 
 /// Resolves `*_FILE` and older names, and names a mounted JAAS file in `KAFKA_OPTS`.
@@ -136,7 +137,7 @@ fn named_jaas_file(draft: &Draft) -> Option<PathBuf> {
 }
 
 /// The image skips a file that it cannot read. That is safe only if no listener needs its value.
-pub(super) fn check_unreadable(draft: &mut Draft, all: Vec<Unreadable>) -> Result<(), String> {
+pub(super) fn check_unreadable(draft: &mut Draft, all: Vec<Unreadable>) -> Result<(), ImageError> {
     let has = |protection| !draft.listeners(protection).is_empty();
     let has_tls = has(SecurityProtocol::has_tls);
     let has_users = has(SecurityProtocol::has_logins) || users::creates_scram_users(draft);
@@ -155,16 +156,14 @@ pub(super) fn check_unreadable(draft: &mut Draft, all: Vec<Unreadable>) -> Resul
 }
 
 /// Ringlog runs no commands from variables, and no scripts before its start.
-pub(super) fn check_scripts(draft: &mut Draft) -> Result<(), String> {
+pub(super) fn check_scripts(draft: &mut Draft) -> Result<(), ImageError> {
     for variable in ["KAFKA_NODE_ID_COMMAND", "KAFKA_BROKER_ID_COMMAND"] {
         if draft.variable(variable).is_none() {
             continue;
         }
         // With the default id, every node would be node 1.
         let Some(id) = draft.setting("node.id").or(draft.setting("broker.id")) else {
-            return Err(format!(
-                "{variable}: Ringlog does not run this command: set KAFKA_CFG_NODE_ID instead"
-            ));
+            return Err(ImageError::NodeIdCommand { variable });
         };
         draft.warn(format!(
             "{variable}: Ringlog does not run this command, so the node has the id {id} from its settings: make sure that no \

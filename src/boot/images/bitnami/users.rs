@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use super::{JAAS_FILE, PASSWORDS, USERS, find, has_mounted_file, is_meant, named_jaas_file};
 use crate::boot::images::draft::{DEFAULT, Draft, of_listener};
+use crate::boot::images::error::ImageError;
 use crate::metadata::config::SecurityProtocol;
 use crate::net::users::{NewUser, has_password};
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
@@ -33,7 +34,7 @@ struct Users {
 }
 
 /// Gives each listener with SASL its logins. Returns the users for SCRAM, which the cluster keeps.
-pub(in crate::boot::images) fn apply_users(draft: &mut Draft) -> Result<Vec<NewUser>, String> {
+pub(in crate::boot::images) fn apply_users(draft: &mut Draft) -> Result<Vec<NewUser>, ImageError> {
     draft.understand(BOOTSTRAPS_SCRAM);
     let listeners = draft.listeners(SecurityProtocol::has_logins);
     if listeners.is_empty() && !is_only_controller(draft) && draft.variable(USERS).is_some() {
@@ -220,7 +221,7 @@ pub(in crate::boot::images) fn stale_users(
     warnings.into_iter().flatten().collect()
 }
 
-fn clients(draft: &mut Draft) -> Result<Vec<Login>, String> {
+fn clients(draft: &mut Draft) -> Result<Vec<Login>, ImageError> {
     let [mut names, passwords] = [USERS, PASSWORDS].map(|variable| {
         draft.understand(variable);
         let list = draft.variable(variable).unwrap_or_default();
@@ -240,11 +241,10 @@ fn clients(draft: &mut Draft) -> Result<Vec<Login>, String> {
     // Otherwise, a user could get the password of another user, or a part of it.
     match names.len() == passwords.len() {
         true => Ok(names.into_iter().zip(passwords).collect()),
-        false => Err(format!(
-            "{USERS} has {} names, but {PASSWORDS} has {} passwords: give one for each name, without commas, semicolons or spaces in it",
-            names.len(),
-            passwords.len()
-        )),
+        false => Err(ImageError::PasswordCount {
+            names: names.len(),
+            passwords: passwords.len(),
+        }),
     }
 }
 

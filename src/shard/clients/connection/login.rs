@@ -9,8 +9,8 @@ use crate::metrics::Cause;
 use crate::shard::peers::peer::identify;
 
 impl End {
-    pub(super) fn of_login(why: String) -> End {
-        End::Fault(Cause::Login, why)
+    pub(super) fn of_login(why: impl ToString) -> End {
+        End::Fault(Cause::Login, why.to_string())
     }
 }
 
@@ -33,7 +33,7 @@ impl Connection {
     pub(super) fn finish_login(&mut self) -> Result<(), End> {
         identify(&mut self.rules, &self.socket, &self.peer).map_err(End::of_login)?;
         let counted = self.registered.count_for(&self.peer.principal().into());
-        counted.map_err(|why| End::Fault(Cause::Limit, why))
+        counted.map_err(|why| End::Fault(Cause::Limit, why.to_string()))
     }
 
     /// Otherwise an opening is refused like any unknown request.

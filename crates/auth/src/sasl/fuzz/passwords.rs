@@ -61,7 +61,7 @@ pub fn fuzz_visit(bytes: &[u8]) {
     let heard = bytes.split(|byte| *byte == NEXT);
     // The third step compares the server's proof, which a fuzzer would learn.
     for message in std::iter::once(&[][..]).chain(heard).take(2) {
-        if let Ok(step) = visit.step(message) {
+        if let Ok(step) = visit.advance(message) {
             assert!(step.is_some(), "the server has proven nothing yet");
         }
     }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{Entry, Word, Words};
+use super::{Entry, JaasError, Word, Words};
 
 /// The sections of a file, by name. Each has login modules in their written order.
 pub struct File(BTreeMap<String, Vec<Entry>>);
 
 impl File {
     /// Parses a file. An error has the line, counted from 1, and names no value.
-    pub fn parse(text: &str) -> Result<File, (usize, &'static str)> {
+    pub fn parse(text: &str) -> Result<File, (usize, JaasError)> {
         let mut words = Words {
             is_file: true,
             ..Words::of(text)
@@ -31,24 +31,24 @@ impl File {
         self.0.keys().map(String::as_str)
     }
 
-    fn read(words: &mut Words<'_>) -> Result<File, &'static str> {
+    fn read(words: &mut Words<'_>) -> Result<File, JaasError> {
         let mut sections = BTreeMap::new();
         while let Some(first) = words.next()? {
             if first == Word::End {
                 continue;
             }
             let (Word::Text(name), Some(Word::Open)) = (first, words.next()?) else {
-                return Err("a section must begin with its name and a brace, as in KafkaServer {");
+                return Err(JaasError::MalformedSection);
             };
             if sections.contains_key(&name) {
-                return Err("an earlier section has the same name: remove one of them");
+                return Err(JaasError::DuplicateSection);
             }
             let mut entries = Vec::new();
             loop {
                 match words.next()? {
                     Some(Word::Text(module)) => entries.push(Entry::read(module, words)?),
                     Some(Word::Close) => break,
-                    _ => return Err("expected a login module, or }; at the end of the section"),
+                    _ => return Err(JaasError::UnclosedSection),
                 }
             }
             sections.insert(name, entries);
@@ -104,7 +104,7 @@ mod tests {
         ] {
             let (found, why) = File::parse(text).err().unwrap();
             assert!(
-                found == line && why.contains(part),
+                found == line && why.to_string().contains(part),
                 "{text}: {found}: {why}"
             );
         }

@@ -16,7 +16,7 @@ pub const MODULES: &[Parser] = &[
     },
     Parser {
         entry: |bytes| {
-            let entry = Entry::parse(&String::from_utf8_lossy(bytes));
+            let entry = String::from_utf8_lossy(bytes).parse::<Entry>();
             entry.as_ref().map(fuzz_entry).is_ok()
         },
         seeds: || texts(&[r#"a.Plain required /* b */ username="a\"b" user_c='d\\' e=f;"#]),
@@ -40,7 +40,7 @@ fn fuzz_file(text: &str) -> bool {
 
 /// An entry reads the same after it is written as a setting.
 fn fuzz_entry(entry: &Entry) {
-    assert!(Entry::parse(&entry.to_setting()).as_ref() == Ok(entry));
+    assert!(entry.to_setting().parse::<Entry>().as_ref() == Ok(entry));
 }
 
 #[test]

@@ -10,8 +10,12 @@
 mod rules;
 
 pub use rules::Rules;
+#[doc(hidden)]
+pub use rules::{PrincipalError, RuleError};
 
 use std::fmt;
+
+use thiserror::Error;
 
 use super::{Refusal, Step, Users};
 #[doc(inline)]
@@ -51,6 +55,24 @@ pub struct Accepted {
     pub reply: Vec<u8>,
 }
 
+/// The reasons why a login with GSSAPI fails, on either side.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum NegotiationError {
+    /// The ticket is not accepted. [`Users::accept_ticket`] gives only a text.
+    #[error("{0}")]
+    Ticket(String),
+    /// The library has failed. [`Context`] and [`Initiator`] give only a text.
+    #[error("{0}")]
+    Library(String),
+    #[error("the client's second message is not empty")]
+    UnexpectedMessage,
+    #[error("the client wants a security layer: use SASL_SSL instead")]
+    ClientWantsLayer,
+    #[error("the server wants a security layer of Kerberos")]
+    ServerWantsLayer,
+}
+
 /// The server's side of one login.
 #[derive(Default)]
 pub enum Exchange {
@@ -71,15 +93,18 @@ impl fmt::Debug for Exchange {
 impl Exchange {
     pub(super) fn step(&mut self, message: &[u8], users: &impl Users) -> Result<Step, Refusal> {
         let step = match std::mem::take(self) {
-            Exchange::New => users.accept_ticket(message).and_then(|it| self.prove(it)),
+            Exchange::New => users
+                .accept_ticket(message)
+                .map_err(NegotiationError::Ticket)
+                .and_then(|it| self.prove(it)),
             Exchange::Proven(accepted) if message.is_empty() => self.offer(accepted),
-            Exchange::Proven(_) => Err("the client's second message is not empty".to_owned()),
+            Exchange::Proven(_) => Err(NegotiationError::UnexpectedMessage),
             Exchange::Offered(accepted) => finish(accepted, message),
         };
         step.map_err(|why| Refusal::untold(format!("Kerberos: {why}")))
     }
 
-    fn prove(&mut self, mut accepted: Accepted) -> Result<Step, String> {
+    fn prove(&mut self, mut accepted: Accepted) -> Result<Step, NegotiationError> {
         if accepted.reply.is_empty() {
             return self.offer(accepted);
         }
@@ -88,8 +113,9 @@ impl Exchange {
         Ok(Step::Challenge(reply))
     }
 
-    fn offer(&mut self, mut accepted: Accepted) -> Result<Step, String> {
-        let offer = accepted.context.wrap(&NO_LAYER)?;
+    fn offer(&mut self, mut accepted: Accepted) -> Result<Step, NegotiationError> {
+        let offer = accepted.context.wrap(&NO_LAYER);
+        let offer = offer.map_err(NegotiationError::Library)?;
         *self = Exchange::Offered(accepted);
         Ok(Step::Challenge(offer))
     }
@@ -97,13 +123,14 @@ impl Exchange {
 
 /// Handles the client's choice. Its signature proves that the client has the ticket's key. The choice may end with the name
 /// of a user to act as, which Kafka ignores, too.
-fn finish(mut accepted: Accepted, message: &[u8]) -> Result<Step, String> {
-    match accepted.context.unwrap(message)?[..] {
+fn finish(mut accepted: Accepted, message: &[u8]) -> Result<Step, NegotiationError> {
+    let choice = accepted.context.unwrap(message);
+    match choice.map_err(NegotiationError::Library)?[..] {
         [layer, _, _, _, ..] if layer == NO_LAYER[0] => Ok(Step::Done {
             user: accepted.user,
             last: Vec::new(),
         }),
-        _ => Err("the client wants a security layer: use SASL_SSL instead".to_owned()),
+        _ => Err(NegotiationError::ClientWantsLayer),
     }
 }
 
@@ -126,22 +153,27 @@ impl Visit {
     }
 
     /// Returns the next message after the server's answer, which is empty at first. `None` when the login is complete.
-    pub(super) fn step(&mut self, heard: &[u8]) -> Result<Option<Vec<u8>>, String> {
+    pub(super) fn step(&mut self, heard: &[u8]) -> Result<Option<Vec<u8>>, NegotiationError> {
         match self.stage {
             Stage::Tokens => {
-                let (token, is_complete) = self.context.advance(heard)?;
+                let advanced = self.context.advance(heard);
+                let (token, is_complete) = advanced.map_err(NegotiationError::Library)?;
                 if is_complete {
                     self.stage = Stage::Layers;
                 }
                 Ok(Some(token))
             }
-            Stage::Layers => match self.context.unwrap(heard)?[..] {
-                [layers, _, _, _] if layers & NO_LAYER[0] != 0 => {
-                    self.stage = Stage::Done;
-                    self.context.wrap(&NO_LAYER).map(Some)
+            Stage::Layers => {
+                let offer = self.context.unwrap(heard);
+                match offer.map_err(NegotiationError::Library)?[..] {
+                    [layers, _, _, _] if layers & NO_LAYER[0] != 0 => {
+                        self.stage = Stage::Done;
+                        let choice = self.context.wrap(&NO_LAYER);
+                        choice.map(Some).map_err(NegotiationError::Library)
+                    }
+                    _ => Err(NegotiationError::ServerWantsLayer),
                 }
-                _ => Err("the server wants a security layer of Kerberos".to_owned()),
-            },
+            }
             Stage::Done => Ok(None),
         }
     }

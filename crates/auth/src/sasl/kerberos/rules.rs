@@ -3,8 +3,11 @@
 use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
+use thiserror::Error;
 
 use crate::certificates::expand;
+
+const SETTING: &str = "sasl.kerberos.principal.to.local.rules";
 
 /// `RULE:[parts:format](condition)s/pattern/replacement/g/L`. Everything after the brackets is optional.
 static SYNTAX: LazyLock<Regex> = LazyLock::new(|| {
@@ -50,8 +53,38 @@ struct Rewrite {
     case: fn(&str) -> String,
 }
 
+/// The reasons why a rule is invalid.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum RuleError {
+    #[error(
+        "a rule is DEFAULT or RULE:[parts:format](condition)s/pattern/replacement/, not {rule}"
+    )]
+    Syntax { rule: String },
+    #[error("Ringlog cannot use a pattern of {rule}")]
+    Pattern { rule: String },
+    #[error("the format of {rule} may have only $0 to ${parts}")]
+    Format { rule: String, parts: usize },
+}
+
+/// The reasons why a principal has no user.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Error)]
+pub enum PrincipalError {
+    #[error("{principal:?} is not name@REALM or name/host@REALM")]
+    Malformed { principal: String },
+    #[error("no rule of {} fits {principal:?}", SETTING)]
+    NoRule { principal: String },
+    #[error(
+        "{} turns {principal:?} into {user:?}, but a user's name may have no / or @",
+        SETTING
+    )]
+    InvalidUser { principal: String, user: String },
+}
+
 impl Rules {
-    pub fn parse(texts: Vec<String>) -> Result<Rules, String> {
+    #[doc(hidden)]
+    pub fn compile(texts: Vec<String>) -> Result<Rules, RuleError> {
         let rules = texts.iter().map(|text| match &**text {
             "DEFAULT" => Ok(Rule::Default),
             text => Rewrite::parse(text).map(Rule::Rewrite),
@@ -61,19 +94,23 @@ impl Rules {
     }
 
     /// The user of a principal such as `alice@REALM` or `app/host@REALM`, or the reason why it has none.
-    pub fn user(&self, principal: &str, default_realm: &str) -> Result<String, String> {
-        let malformed = || format!("{principal:?} is not name@REALM or name/host@REALM");
-        let fields = fields(principal).ok_or_else(malformed)?;
+    #[doc(hidden)]
+    pub fn user_of(&self, principal: &str, default_realm: &str) -> Result<String, PrincipalError> {
+        let fields = fields(principal).ok_or_else(|| PrincipalError::Malformed {
+            principal: principal.to_owned(),
+        })?;
         let user = self.rules.iter().find_map(|rule| match rule {
             Rule::Default => (fields[0] == default_realm).then(|| fields[1].to_owned()),
             Rule::Rewrite(rewrite) => rewrite.apply(&fields),
         });
-        let setting = "sasl.kerberos.principal.to.local.rules";
         match user {
-            None => Err(format!("no rule of {setting} fits {principal:?}")),
-            Some(user) if user.contains(['/', '@']) => Err(format!(
-                "{setting} turns {principal:?} into {user:?}, but a user's name may have no / or @"
-            )),
+            None => Err(PrincipalError::NoRule {
+                principal: principal.to_owned(),
+            }),
+            Some(user) if user.contains(['/', '@']) => Err(PrincipalError::InvalidUser {
+                principal: principal.to_owned(),
+                user,
+            }),
             Some(user) => Ok(user),
         }
     }
@@ -88,20 +125,19 @@ fn fields(principal: &str) -> Option<Vec<&str>> {
 }
 
 impl Rewrite {
-    fn parse(text: &str) -> Result<Rewrite, String> {
-        let wrong = || {
-            format!(
-                "a rule is DEFAULT or RULE:[parts:format](condition)s/pattern/replacement/, not {text}"
-            )
-        };
+    fn parse(text: &str) -> Result<Rewrite, RuleError> {
+        let rule = || text.to_owned();
+        let wrong = || RuleError::Syntax { rule: rule() };
         let found = SYNTAX.captures(text).ok_or_else(wrong)?;
         let group = |index| found.get(index).map(|it| it.as_str());
-        let compile = |pattern: &str| {
-            Regex::new(pattern).map_err(|_| format!("Ringlog cannot use a pattern of {text}"))
-        };
+        let compile =
+            |pattern: &str| Regex::new(pattern).map_err(|_| RuleError::Pattern { rule: rule() });
         let parts: usize = found[1].parse().map_err(|_| wrong())?;
         if format(&found[2], |index| (index <= parts).then_some("")).is_none() {
-            return Err(format!("the format of {text} may have only $0 to ${parts}"));
+            return Err(RuleError::Format {
+                rule: rule(),
+                parts,
+            });
         }
         let condition = group(3).map(|it| compile(&format!("^(?:{it})$")));
         let pattern = group(4).map(compile).transpose()?;
@@ -155,12 +191,29 @@ fn format<'a>(format: &str, field: impl Fn(usize) -> Option<&'a str>) -> Option<
     Some(name)
 }
 
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::Rules;
+
+    impl Rules {
+        pub fn parse(texts: Vec<String>) -> Result<Rules, String> {
+            Rules::compile(texts).map_err(|why| why.to_string())
+        }
+
+        /// The user of a principal such as `alice@REALM` or `app/host@REALM`, or the reason why it has none.
+        pub fn user(&self, principal: &str, default_realm: &str) -> Result<String, String> {
+            self.user_of(principal, default_realm)
+                .map_err(|why| why.to_string())
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn parse(rules: &str) -> Result<Rules, String> {
-        Rules::parse(rules.split(',').map(str::to_owned).collect())
+    fn parse(rules: &str) -> Result<Rules, RuleError> {
+        Rules::compile(rules.split(',').map(str::to_owned).collect())
     }
 
     #[test]
@@ -190,7 +243,7 @@ mod tests {
             ),
             ("RULE:[1:$1@$0],DEFAULT", "ann@HOME", None),
         ] {
-            let user = parse(rules).unwrap().user(principal, "HOME").ok();
+            let user = parse(rules).unwrap().user_of(principal, "HOME").ok();
             assert_eq!(user.as_deref(), expected, "{rules}: {principal}");
         }
     }

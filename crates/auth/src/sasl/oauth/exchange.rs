@@ -4,6 +4,7 @@
 //! with an error in JSON, the client confirms it with `^A`, and only then the login fails.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use super::token::Identity;
 use crate::limits::TOKEN_BYTES_MAX;
@@ -33,10 +34,11 @@ pub struct Opening<'a> {
 
 impl Exchange {
     /// Handles the client's next message. `verify` judges a token.
-    pub fn step(
+    #[doc(hidden)]
+    pub fn respond<E: Display>(
         &mut self,
         message: &[u8],
-        verify: impl FnOnce(&str) -> Result<Identity, String>,
+        verify: impl FnOnce(&str) -> Result<Identity, E>,
     ) -> Result<Step, Refusal> {
         // Kafka lets the client try further tokens. Each would cost a signature check, and no client does so.
         if let Exchange::Refused(reason) = self {
@@ -125,4 +127,20 @@ pub fn opening(token: &str, extensions: &BTreeMap<String, String>) -> Secret {
     }
     message.push(SEPARATOR);
     Secret(message)
+}
+
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::{Exchange, Identity, Refusal, Step};
+
+    impl Exchange {
+        /// Handles the client's next message. `verify` judges a token.
+        pub fn step(
+            &mut self,
+            message: &[u8],
+            verify: impl FnOnce(&str) -> Result<Identity, String>,
+        ) -> Result<Step, Refusal> {
+            self.respond(message, verify)
+        }
+    }
 }

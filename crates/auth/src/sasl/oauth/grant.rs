@@ -4,8 +4,8 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
 
-use super::Object;
 use super::token::unverified_end;
+use super::{DocumentError, Object};
 use crate::base::TimestampMs;
 use crate::sasl::Secret;
 
@@ -42,14 +42,14 @@ impl Credentials {
 
 impl Issued {
     /// Reads the answer of the token endpoint.
-    pub fn from_answer(json: &[u8], now: TimestampMs) -> Result<Issued, String> {
-        let answer: Object =
-            serde_json::from_slice(json).map_err(|_| "it is not a JSON object".to_owned())?;
+    #[doc(hidden)]
+    pub fn parse_answer(json: &[u8], now: TimestampMs) -> Result<Issued, DocumentError> {
+        let answer: Object = serde_json::from_slice(json).map_err(|_| DocumentError::NotJson)?;
         let token = ["access_token", "id_token"].into_iter().find_map(|name| {
             let token = answer.get(name)?.as_str()?;
             (!token.trim().is_empty()).then_some(token)
         });
-        let mut issued = Issued::from_text(token.ok_or("it has no access_token")?, now)?;
+        let mut issued = Issued::parse_text(token.ok_or(DocumentError::NoAccessToken)?, now)?;
         // This does not depend on the provider's clock, and also works for tokens that are not JSON.
         if let Some(seconds) = answer.get("expires_in").and_then(Value::as_i64) {
             issued.left_ms = Some(seconds.saturating_mul(1000));
@@ -58,10 +58,11 @@ impl Issued {
     }
 
     /// Reads a token without anything around it.
-    pub fn from_text(text: &str, now: TimestampMs) -> Result<Issued, String> {
+    #[doc(hidden)]
+    pub fn parse_text(text: &str, now: TimestampMs) -> Result<Issued, DocumentError> {
         let token = text.trim();
         if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err("it has no token".to_owned());
+            return Err(DocumentError::NoToken);
         }
         Ok(Issued {
             token: Secret(token.to_owned()),
@@ -74,4 +75,21 @@ impl Issued {
 pub fn error_code(json: &[u8]) -> Option<String> {
     let answer: Object = serde_json::from_slice(json).ok()?;
     answer.get("error")?.as_str().map(super::quoted)
+}
+
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::{Issued, TimestampMs};
+
+    impl Issued {
+        /// Reads the answer of the token endpoint.
+        pub fn from_answer(json: &[u8], now: TimestampMs) -> Result<Issued, String> {
+            Issued::parse_answer(json, now).map_err(|why| why.to_string())
+        }
+
+        /// Reads a token without anything around it.
+        pub fn from_text(text: &str, now: TimestampMs) -> Result<Issued, String> {
+            Issued::parse_text(text, now).map_err(|why| why.to_string())
+        }
+    }
 }

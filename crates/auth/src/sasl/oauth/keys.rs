@@ -4,7 +4,7 @@ use ring::digest::SHA512;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde_json::Value;
 
-use super::{Object, decoded, quoted};
+use super::{DocumentError, Object, TokenError, decoded};
 use crate::limits::{PROVIDER_KEYS_MAX, TOKEN_KEYS_TRIED_MAX};
 use crate::secp521r1::{self, Encoding};
 
@@ -42,13 +42,13 @@ enum Algorithm {
 
 impl Keys {
     /// Reads a key set. Keys for encryption, and those of unknown types, are left out (RFC 7517, section 5).
-    pub fn parse(json: &[u8]) -> Result<Keys, String> {
-        let set: Object =
-            serde_json::from_slice(json).map_err(|_| "it is not a JSON object".to_owned())?;
+    #[doc(hidden)]
+    pub fn from_json(json: &[u8]) -> Result<Keys, DocumentError> {
+        let set: Object = serde_json::from_slice(json).map_err(|_| DocumentError::NotJson)?;
         let listed = set.get("keys").and_then(Value::as_array);
-        let listed = listed.ok_or("it is not a key set: it has no list \"keys\"")?;
+        let listed = listed.ok_or(DocumentError::NoKeyList)?;
         if listed.len() > PROVIDER_KEYS_MAX {
-            return Err(format!("it has more than {PROVIDER_KEYS_MAX} keys"));
+            return Err(DocumentError::TooManyKeys);
         }
         Ok(Keys(listed.iter().filter_map(Key::read).collect()))
     }
@@ -68,13 +68,15 @@ impl Keys {
         id: Option<&str>,
         signed: &[u8],
         signature: &[u8],
-    ) -> Result<(), String> {
+    ) -> Result<(), TokenError> {
         let known = Algorithm::by_name(algorithm).ok_or_else(|| match algorithm {
-            "none" => "it has no signature, and unsecured tokens are not accepted".to_owned(),
-            other => format!("its algorithm {} is not accepted", quoted(other)),
+            "none" => TokenError::Unsecured,
+            other => TokenError::UnsupportedAlgorithm {
+                algorithm: other.to_owned(),
+            },
         })?;
         if let Some(id) = id.filter(|id| !self.has(id)) {
-            return Err(format!("the provider has no key {}", quoted(id)));
+            return Err(TokenError::UnknownKey { id: id.to_owned() });
         }
         let fits = |key: &&Key| {
             (id.is_none() || key.id.as_deref() == id)
@@ -84,9 +86,9 @@ impl Keys {
         let verdicts = keys.filter_map(|key| key.public.verifies(known, signed, signature));
         match verdicts.take(TOKEN_KEYS_TRIED_MAX).any(|is_right| is_right) {
             true => Ok(()),
-            false => Err(format!(
-                "no key of the provider verifies its signature with {algorithm}"
-            )),
+            false => Err(TokenError::WrongSignature {
+                algorithm: algorithm.to_owned(),
+            }),
         }
     }
 }
@@ -174,5 +176,17 @@ impl Algorithm {
             "EdDSA" | "Ed25519" => Algorithm::Ed25519,
             _ => return None,
         })
+    }
+}
+
+/// Released signatures, whose errors are text.
+mod compat {
+    use super::Keys;
+
+    impl Keys {
+        /// Reads a key set. Keys for encryption, and those of unknown types, are left out (RFC 7517, section 5).
+        pub fn parse(json: &[u8]) -> Result<Keys, String> {
+            Keys::from_json(json).map_err(|why| why.to_string())
+        }
     }
 }

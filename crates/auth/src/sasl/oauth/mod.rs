@@ -7,6 +7,7 @@
 //! | the provider's public keys, and signatures (RFC 7517, RFC 7518) | [`keys`] |
 //! | how this broker gets a token of its own (RFC 6749) | [`grant`] |
 
+mod error;
 pub mod exchange;
 pub mod fuzz;
 pub mod grant;
@@ -21,6 +22,8 @@ use base64::alphabet::URL_SAFE;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 
 use super::quoted;
+#[doc(hidden)]
+pub use error::{DocumentError, TokenError};
 
 /// A JSON object.
 type Object = serde_json::Map<String, serde_json::Value>;

@@ -7,7 +7,7 @@ use super::exchange::Exchange;
 use super::fuzz::{fuzz_login, fuzz_provider, fuzz_token};
 use super::grant::Issued;
 use super::keys::Keys;
-use super::token::{Identity, Rules, lacks_key, verify};
+use super::token::{Identity, Rules, lacks_key, validate};
 use super::*;
 use crate::base::TimestampMs;
 use crate::sasl::Step;
@@ -37,26 +37,26 @@ fn merged(mut base: Value, changes: &Value) -> Value {
 }
 
 /// Verifies a token whose header, claims and key differ from valid ones by these changes.
-fn check(header: &Value, claims: &Value, key: &Value) -> Result<Identity, String> {
+fn check(header: &Value, claims: &Value, key: &Value) -> Result<Identity, TokenError> {
     let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
     let public =
         json!({"kty": "OKP", "crv": "Ed25519", "kid": "a", "x": encoded(pair.public_key())});
     let keys = json!({"keys": [{"kty": "oct", "kid": "b", "k": "AA"}, merged(public, key)]});
-    let keys = Keys::parse(keys.to_string().as_bytes()).unwrap();
+    let keys = Keys::from_json(keys.to_string().as_bytes()).unwrap();
     let header = merged(json!({"alg": "EdDSA", "kid": "a"}), header);
     let valid = json!({"iss": "id", "aud": "kafka", "sub": "ann", "iat": 900, "exp": 2000});
     let [header, claims] = [header, merged(valid, claims)].map(|it| encoded(it.to_string()));
     let signed = format!("{header}.{claims}");
     let token = format!("{signed}.{}", encoded(pair.sign(signed.as_bytes())));
-    verify(&token, &rules(), &keys, NOW)
+    validate(&token, &rules(), &keys, NOW)
 }
 
 /// `expected` is a part of the reason, or empty for a valid token.
-fn assert_verdict(found: Result<Identity, String>, expected: &str, case: &Value) {
+fn assert_verdict(found: Result<Identity, TokenError>, expected: &str, case: &Value) {
     match found {
         Ok(identity) => assert_eq!((&*identity.user, expected), ("ann", ""), "{case}"),
         Err(why) => assert!(
-            !expected.is_empty() && why.contains(expected),
+            !expected.is_empty() && why.to_string().contains(expected),
             "{case}: {why}"
         ),
     }
@@ -71,7 +71,7 @@ fn only_the_signed_claims_may_be_large() {
 
 #[test]
 fn each_algorithm_verifies_only_its_own_signature() {
-    let keys = Keys::parse(EXAMPLES.as_bytes()).unwrap();
+    let keys = Keys::from_json(EXAMPLES.as_bytes()).unwrap();
     let examples: Value = serde_json::from_str(EXAMPLES).unwrap();
     let tokens = examples["tokens"].as_object().unwrap().values();
     let tokens: Vec<&str> = tokens.filter_map(Value::as_str).collect();
@@ -81,10 +81,10 @@ fn each_algorithm_verifies_only_its_own_signature() {
         let signed = token.rsplit_once('.').unwrap().0;
         for other in &tokens {
             let mixed = format!("{signed}.{}", other.rsplit_once('.').unwrap().1);
-            let found = verify(&mixed, &rules(), &keys, NOW);
+            let found = validate(&mixed, &rules(), &keys, NOW);
             assert_eq!(found.is_ok(), other == token, "{mixed}: {found:?}");
         }
-        assert!(verify(&format!("{signed}."), &rules(), &keys, NOW).is_err());
+        assert!(validate(&format!("{signed}."), &rules(), &keys, NOW).is_err());
     }
 }
 
@@ -99,11 +99,11 @@ fn keys_and_signatures_may_have_either_alphabet() {
             }
         }
     }
-    let keys = Keys::parse(examples.to_string().as_bytes()).unwrap();
+    let keys = Keys::from_json(examples.to_string().as_bytes()).unwrap();
     for token in examples["tokens"].as_object().unwrap().values() {
         let (signed, signature) = token.as_str().unwrap().rsplit_once('.').unwrap();
         let token = format!("{signed}.{}", standard(signature));
-        assert!(verify(&token, &rules(), &keys, NOW).is_ok(), "{token}");
+        assert!(validate(&token, &rules(), &keys, NOW).is_ok(), "{token}");
     }
 }
 
@@ -200,10 +200,10 @@ fn log_in(messages: &[&str]) -> String {
             groups: Vec::new(),
             expires: NOW,
         }),
-        _ => Err("bad".to_owned()),
+        _ => Err(TokenError::Malformed),
     };
     let mut exchange = Exchange::default();
-    let step = |message: &&str| exchange.step(message.replace('|', "\u{1}").as_bytes(), verify);
+    let step = |message: &&str| exchange.respond(message.replace('|', "\u{1}").as_bytes(), verify);
     match messages.iter().map(step).collect::<Vec<_>>().pop().unwrap() {
         Ok(Step::Done { user, .. }) => format!("user {user}"),
         Ok(Step::Challenge(bytes)) => format!("challenge {}", String::from_utf8(bytes).unwrap()),
@@ -254,7 +254,7 @@ fn the_brokers_own_token_has_a_lifetime() {
         (json!({"access_token": "a\u{1}b=c"}), Err(())),
         (json!({"error": "invalid_client"}), Err(())),
     ] {
-        let issued = Issued::from_answer(answer.to_string().as_bytes(), NOW);
+        let issued = Issued::parse_answer(answer.to_string().as_bytes(), NOW);
         assert_eq!(issued.map(|it| it.left_ms).map_err(drop), expected);
     }
 }

@@ -11,8 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use ringlog_client::values;
-
+use super::error::RunError;
 use super::link::Link;
 use super::run::{Options, Phase, Run};
 use crate::admin::web::Launch;
@@ -57,24 +56,24 @@ impl Job {
         tracing::info!(target: "ringlog::console::node::bench::child", state = ?run.state, note = run.note.as_deref(), "the console's benchmark has ended");
     }
 
-    fn measure(&self) -> Result<(), String> {
+    fn measure(&self) -> Result<(), RunError> {
         let disks = free_space(&self.launch.data_dirs)?;
-        let created = self.link.create_topic(self.options.partitions);
-        created.map_err(|why| why.to_string())?;
-        let started = self.command().spawn();
-        let mut child = started.map_err(|why| format!("cannot start ringlog bench: {why}"))?;
+        self.link.create_topic(self.options.partitions)?;
+        let mut child = self.command().spawn().map_err(RunError::Spawn)?;
         let watched = self.watch(&mut child, &disks);
         // It has closed its output, or it must end at once.
         let _ = child.kill();
-        let ended = child.wait_with_output().map_err(|why| why.to_string())?;
-        watched.map_err(|why| why.to_string())?;
+        let ended = child.wait_with_output()?;
+        watched?;
         let run = lock(&self.run);
         if run.totals.is_some() || run.state == Phase::Stopping {
             return Ok(());
         }
         let said = String::from_utf8_lossy(&ended.stderr);
         let why = said.lines().find_map(|it| it.strip_prefix(ERROR_PREFIX));
-        Err(why.map_or_else(|| ended.status.to_string(), str::to_owned))
+        Err(why.map_or(RunError::Exited(ended.status), |it| {
+            RunError::Reported(it.to_owned())
+        }))
     }
 
     /// Passwords go through a pipe, because other users can read the arguments.
@@ -102,7 +101,7 @@ impl Job {
     }
 
     /// Takes the child's results until it ends, and asks it to end early if necessary.
-    fn watch(&self, child: &mut Child, disks: &[(PathBuf, u64)]) -> io::Result<()> {
+    fn watch(&self, child: &mut Child, disks: &[(PathBuf, u64)]) -> Result<(), RunError> {
         let lines = talk(child, self.link.settings())?;
         // It needs time to connect, and for the last answers.
         let mut deadline =
@@ -124,7 +123,7 @@ impl Job {
                 return Ok(());
             }
         }
-        Err(io::Error::other("ringlog bench did not end in time"))
+        Err(RunError::TimedOut)
     }
 
     fn must_stop(&self, used_percent: u64) -> bool {
@@ -140,15 +139,17 @@ impl Job {
 }
 
 /// Each directory with its free bytes, which must be enough for a run.
-fn free_space(directories: &[PathBuf]) -> Result<Vec<(PathBuf, u64)>, String> {
+fn free_space(directories: &[PathBuf]) -> Result<Vec<(PathBuf, u64)>, RunError> {
     let measure = |path: &PathBuf| {
-        let volume = volume_of(path).map_err(|why| format!("{}: {why}", path.display()))?;
+        let volume = volume_of(path).map_err(|why| RunError::Volume {
+            path: path.clone(),
+            why,
+        })?;
         if volume.usable_bytes < BENCH_FREE_BYTES_MIN {
-            let [free, least] = [volume.usable_bytes, BENCH_FREE_BYTES_MIN].map(values::size);
-            let path = path.display();
-            return Err(format!(
-                "it needs {least} of free space, and {path} has {free}"
-            ));
+            return Err(RunError::LowSpace {
+                path: path.clone(),
+                free_bytes: volume.usable_bytes,
+            });
         }
         Ok((path.clone(), volume.usable_bytes))
     };

@@ -5,12 +5,14 @@ use std::time::Duration;
 use axum::http::{HeaderMap, header};
 use ringlog_client::topics::new_topic;
 
+use super::error::{CannotStart, LinkError};
 use crate::bench::dialer::Dialer;
 use crate::bench::error::BenchError;
 use crate::limits::{BENCH_PATIENCE_S, BENCH_RETENTION_MS};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{
-    ClientCertificates, ListenerSecurity, Logins, Place, SecurityProtocol, Tls, client_security,
+    ClientCertificates, ListenerSecurity, Logins, Place, SecurityProtocol, Tls,
+    read_client_security,
 };
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::create_topics::CreatableReplicaAssignment;
@@ -42,29 +44,31 @@ pub(super) fn topic_of(image: &ClusterImage) -> String {
 
 impl Link {
     /// The error says why this visitor cannot start a benchmark.
-    pub(super) fn of(visitor: &Visitor, headers: &HeaderMap) -> Result<Link, String> {
+    pub(super) fn of(visitor: &Visitor, headers: &HeaderMap) -> Result<Link, CannotStart> {
         let login = headers.get(header::AUTHORIZATION);
         let basic = match login.and_then(|it| Authorization::parse(it.as_bytes())) {
             Some(Authorization::Basic(basic)) => Some(basic),
             Some(Authorization::Bearer(_)) | None => None,
         };
         let caller = &visitor.caller;
-        Link::new(&caller.image, caller.has_login(), basic.as_ref()).map_err(|why| {
-            format!("The console cannot start a benchmark, because {why}. Run ringlog bench with --command-config FILE.")
-        })
+        Link::new(&caller.image, caller.has_login(), basic.as_ref()).map_err(CannotStart)
     }
 
-    pub(super) fn without_login(image: &ClusterImage) -> Result<Link, String> {
+    pub(super) fn without_login(image: &ClusterImage) -> Result<Link, LinkError> {
         Link::new(image, false, None)
     }
 
-    fn new(image: &ClusterImage, has_login: bool, basic: Option<&Basic>) -> Result<Link, String> {
+    fn new(
+        image: &ClusterImage,
+        has_login: bool,
+        basic: Option<&Basic>,
+    ) -> Result<Link, LinkError> {
         let config = image.settings();
         if !config.delete_topic_enable {
-            return Err("it could not delete its topic (delete.topic.enable)".to_owned());
+            return Err(LinkError::DeletionDisabled);
         }
         let this = image.broker(config.node_id);
-        let this = this.ok_or("the broker has not joined its cluster")?;
+        let this = this.ok_or(LinkError::NotRegistered)?;
         let endpoints = this.endpoints.iter();
         let mut listeners =
             endpoints.filter_map(|it| Some((it, &**config.security(&it.listener)?)));
@@ -72,14 +76,13 @@ impl Link {
             Some(of_admin) => std::ptr::eq(of_admin, *security),
             None => security.protocol == SecurityProtocol::Plaintext,
         });
-        let (endpoint, security) = found.ok_or(
-            "no listener has the security settings of the admin port (ringlog.admin.listener.name)",
-        )?;
+        let (endpoint, security) = found.ok_or(LinkError::NoListener)?;
         let settings = settings(image, security, has_login, basic)?;
         let pairs = Vec::from_iter(settings.iter().map(|(name, value)| (*name, &**value)));
+        let security = read_client_security(&pairs)?;
         let dialer = Dialer {
             timeout: PATIENCE,
-            security: client_security(&pairs)?.into(),
+            security: security.into(),
         };
         Ok(Link {
             address: match endpoint.host.contains(':') {
@@ -135,19 +138,19 @@ fn settings(
     security: &ListenerSecurity,
     has_login: bool,
     basic: Option<&Basic>,
-) -> Result<Settings, &'static str> {
+) -> Result<Settings, LinkError> {
     let mut settings = vec![("security.protocol", security.protocol.name().to_owned())];
     if let Some(tls) = &security.tls {
         if tls.client_certificates == ClientCertificates::Required
             || (has_login && security.logins.is_none())
         {
-            return Err("it does not have the key of your certificate");
+            return Err(LinkError::NeedsClientKey);
         }
         settings.extend(trust(tls));
     }
     if let Some(logins) = &security.logins {
-        let basic = basic.ok_or("it can authenticate only with a password")?;
-        let mechanism = mechanism(image, logins, basic).ok_or("no mechanism has your user")?;
+        let basic = basic.ok_or(LinkError::NoPassword)?;
+        let mechanism = mechanism(image, logins, basic).ok_or(LinkError::NoMechanism)?;
         let entry = jaas_entry(&basic.user, &basic.password.0);
         settings.push(("sasl.mechanism", mechanism.name().to_owned()));
         settings.push(("sasl.jaas.config", entry));

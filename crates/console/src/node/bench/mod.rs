@@ -1,6 +1,7 @@
 //! `/api/bench`: one bounded run of `ringlog bench` at a time, against this broker.
 
 mod child;
+mod error;
 mod link;
 mod run;
 
@@ -25,6 +26,7 @@ use crate::metadata::ClusterImage;
 use crate::protocol::ApiKey;
 use crate::visitor::Visitor;
 use child::Job;
+use error::RunError;
 use link::{Link, topic_of};
 use run::{Mode, Options, Phase, Run};
 
@@ -54,9 +56,10 @@ pub(super) async fn list(
         format!("A benchmark needs the permission {operation:?} on {resource:?} {name}.")
     });
     let why_not = visitor.may_write().err().map(|it| it.why).or(lacks);
+    let why_not = why_not.or_else(|| Link::of(&visitor, &headers).err().map(|it| it.to_string()));
     let runs = lock(&node.runs.all);
     Ok(Json(json!({
-        "why_not": why_not.or_else(|| Link::of(&visitor, &headers).err()),
+        "why_not": why_not,
         "defaults": defaults,
         "limits": defaults.limits(),
         "runs": Value::from_iter(runs.iter().map(|run| json!(*lock(run)))),
@@ -133,9 +136,9 @@ pub(super) async fn remove_leftover(node: Arc<Node>, image: watch::Receiver<Arc<
     let topic = node.runs.topic.clone();
     spawn_blocking(move || {
         let _topic = lock(&topic);
-        let link = Link::without_login(&image);
-        if let Err(why) = link.and_then(|it| it.remove_topic().map_err(|why| why.to_string())) {
-            let topic = topic_of(&image);
+        let link = Link::without_login(&image).map_err(RunError::Link);
+        if let Err(why) = link.and_then(|it| it.remove_topic().map_err(RunError::Topic)) {
+            let (topic, why) = (topic_of(&image), why.to_string());
             tracing::warn!(
                 target: "ringlog::console::node::bench",
                 topic,

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use thiserror::Error;
 
 use crate::limits::{
     BENCH_PARTITIONS, BENCH_PRODUCERS, BENCH_RATE, BENCH_RECORD_BYTES, BENCH_SECONDS,
@@ -33,6 +34,14 @@ enum Acks {
     All,
     #[serde(rename = "1")]
     Leader,
+}
+
+#[derive(Debug, Error)]
+#[error("Choose {name} from {least} to {most}.")]
+pub(crate) struct OptionOutOfRange {
+    name: &'static str,
+    least: u64,
+    most: u64,
 }
 
 impl Default for Options {
@@ -67,10 +76,10 @@ impl Options {
         numbers.map(|(name, _, ends)| (name, json!(ends))).collect()
     }
 
-    pub(crate) fn check(&self) -> Result<(), String> {
+    pub(crate) fn check(&self) -> Result<(), OptionOutOfRange> {
         for (name, value, [least, most]) in self.numbers() {
             if value.is_some_and(|value| !(least..=most).contains(&value)) {
-                return Err(format!("Choose {name} from {least} to {most}."));
+                return Err(OptionOutOfRange { name, least, most });
             }
         }
         Ok(())

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::error::CloseReason;
 use super::machine::{Active, Machine};
 use super::office::Office;
 use super::shared::{Asked, Frame};
@@ -14,7 +15,7 @@ use crate::kraft::{KRAFT_VERSION, Quorum, Record};
 use crate::metadata::ClusterImage;
 use crate::metadata::controller::cluster::{Election, Reassignment};
 use crate::metadata::controller::{ApiError, Mutations, unregister_other_controller};
-use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
+use crate::node::calls::control::{ForwardedRequest, ForwardedResponse};
 use crate::protocol::messages::{
     AddRaftVoterRequest, RemoveRaftVoterRequest, UpdateFeaturesRequest,
 };
@@ -108,9 +109,12 @@ impl<'a> ActiveController<'a> {
         Ok(decided.frame.buf)
     }
 
-    fn run_handler(&mut self, request: &ForwardedRequest) -> Result<ForwardedResponse, String> {
+    fn run_handler(
+        &mut self,
+        request: &ForwardedRequest,
+    ) -> Result<ForwardedResponse, CloseReason> {
         let mut draft = Draft::new(self.active.office.head.clone());
-        let response = handlers::handle_with(&mut draft, self, request).map_err(close_reason)?;
+        let response = handlers::handle_with(&mut draft, self, request)?;
         self.active.office.accept(draft)?;
         Ok(response)
     }
@@ -163,7 +167,7 @@ impl Topology for ActiveController<'_> {
 /// Lets the handler build its response from a draft that rejects all changes.
 pub(super) fn reject(mut draft: Draft, api: ApiKey, asked: &Asked) -> Frame {
     let request = forwarded(api, asked, asked.access(draft.image(), api));
-    let response = handlers::handle(&mut draft, &request).map_err(close_reason)?;
+    let response = handlers::handle(&mut draft, &request)?;
     Ok(response.frame.buf)
 }
 
@@ -178,13 +182,6 @@ fn forwarded(api: ApiKey, asked: &Asked, access: Access) -> ForwardedRequest {
         host: asked.caller.host,
         access,
         mutations: Mutations::unlimited(),
-    }
-}
-
-fn close_reason(error: ForwardError) -> String {
-    match error {
-        ForwardError::Malformed(why) => format!("a malformed request: {why}"),
-        ForwardError::Failed(code) => code.name().to_owned(),
     }
 }
 

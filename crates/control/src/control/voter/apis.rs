@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 
+use super::error::CloseReason;
 use super::shared::{Asked, Caller, Frame};
 use crate::access::Operation;
 use crate::control::handlers::elect_leaders;
@@ -153,19 +154,15 @@ pub(super) fn served() -> impl Iterator<Item = ApiVersion> {
 }
 
 /// Reads the header of a request. Only ApiVersions may have a version that is not served.
-pub(super) fn read(frame: &Bytes, caller: Caller) -> Result<Asked, String> {
-    let malformed = |why| format!("a malformed request: {why}");
+pub(super) fn read(frame: &Bytes, caller: Caller) -> Result<Asked, CloseReason> {
+    let malformed = CloseReason::MalformedRequest;
     let mut reader = Reader::new(frame);
     let header = RequestHeader::decode(&mut reader).map_err(malformed)?;
     let (key, version) = (header.api_key, header.api_version);
     let is_served =
         |it: ApiVersion| it.api_key == key && (it.min_version..=it.max_version).contains(&version);
     if key != ApiKey::ApiVersions.code() && !served().any(is_served) {
-        let name =
-            ApiKey::from_code(key).map_or_else(|| format!("API {key}"), |it| format!("{it:?}"));
-        return Err(format!(
-            "a controller does not serve {name} in version {version}: clients need a broker's listener"
-        ));
+        return Err(CloseReason::UnsupportedApi { key, version });
     }
     // The header knows only the APIs of brokers.
     if ApiKey::from_code(key).is_none() && Api::of(key).is_some_and(|it| it.is_flexible(version)) {

@@ -1,6 +1,7 @@
 //! What the active controller does by itself, from time to time.
 
 use super::balance::Balancer;
+use super::error::ProposalError;
 use super::limits::{LEADER_RETURN_MS, LEADER_RETURN_PAUSE_MS, LEADERS_RETURNED_MAX, SWEEP_MS};
 use super::office::Office;
 use super::sessions::Sessions;
@@ -57,7 +58,7 @@ impl Chores {
         office: &mut Office,
         sessions: &Sessions,
         wants_record: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProposalError> {
         let (now, settings) = (office.now, office.head.settings().clone());
         if let Some(interval_ms) = settings.leader_check_ms() {
             self.leaders = self.leaders.min(now.mono.plus_ms(interval_ms));

@@ -4,6 +4,7 @@
 //! position is compared with the whole log.
 
 use super::apis::Api;
+use super::error::CloseReason;
 use super::limits::{BATCH_BYTES_MAX, CONTACTS_MAX, ELECTION_WAIT_MS_MAX, FETCH_WAIT_MS_MAX};
 use super::machine::{Fetcher, Machine, Parked};
 use super::shared::{Asked, Call, Frame};
@@ -39,7 +40,7 @@ impl Machine {
     }
 
     /// Returns the error of a request that is not for this log.
-    fn note_fetch(&mut self, asked: &Asked) -> Result<Option<ErrorCode>, String> {
+    fn note_fetch(&mut self, asked: &Asked) -> Result<Option<ErrorCode>, CloseReason> {
         let request: FetchRequest<'_> = asked.decode()?;
         let Some(wanted) = metadata_partition(&request) else {
             return Ok(Some(ErrorCode::InvalidRequest));
@@ -96,7 +97,7 @@ impl Machine {
     }
 
     /// The answer to a fetch. `None` while it should wait.
-    fn fetch(&self, parked: &mut Parked) -> Result<Option<Vec<u8>>, String> {
+    fn fetch(&self, parked: &mut Parked) -> Result<Option<Vec<u8>>, CloseReason> {
         let (asked, log, committed) = (&parked.call.asked, self.replica.log(), self.state.end());
         let request: FetchRequest<'_> = asked.decode()?;
         let wanted = metadata_partition(&request).expect("it was checked on arrival");

@@ -4,6 +4,7 @@
 //! directories leads. But they tell each other their epochs and leaders, so that Kafka's nodes can follow Ringlog's log.
 
 use super::apis::Api;
+use super::error::CloseReason;
 use super::links::Errand;
 use super::machine::Machine;
 use super::shared::{Asked, Frame, endpoint};
@@ -48,10 +49,6 @@ macro_rules! respond {
     }};
 }
 
-fn lacks_partition() -> String {
-    "a request about the quorum without a partition".to_owned()
-}
-
 impl Machine {
     pub(super) fn is_other_cluster(&self, id: Option<&str>) -> bool {
         id.is_some_and(|it| it != self.home.cluster_id)
@@ -88,7 +85,7 @@ impl Machine {
             .iter()
             .flat_map(|it| &it.partitions)
             .next()
-            .ok_or_else(lacks_partition)?;
+            .ok_or(CloseReason::MissingPartition)?;
         if self.is_other_cluster(request.cluster_id) {
             return Api::Vote.bare(asked, ErrorCode::InconsistentClusterId);
         }
@@ -106,7 +103,7 @@ impl Machine {
             .iter()
             .flat_map(|it| &it.partitions)
             .next()
-            .ok_or_else(lacks_partition)?;
+            .ok_or(CloseReason::MissingPartition)?;
         if self.is_other_cluster(request.cluster_id) {
             return Api::BeginEpoch.bare(asked, ErrorCode::InconsistentClusterId);
         }
@@ -129,7 +126,7 @@ impl Machine {
             .iter()
             .flat_map(|it| &it.partitions)
             .next()
-            .ok_or_else(lacks_partition)?;
+            .ok_or(CloseReason::MissingPartition)?;
         if self.is_other_cluster(request.cluster_id) {
             return Api::EndEpoch.bare(asked, ErrorCode::InconsistentClusterId);
         }

@@ -6,10 +6,12 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::apis::Api;
+use super::error::{PeerObstacle, WaitReason};
 use super::limits::{FOUNDING_LISTEN_MS, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS};
 use super::links::connect;
 use super::shared::{Asked, Event, Frame, Shared};
@@ -36,7 +38,7 @@ pub(super) struct Hello {
 }
 
 /// The answer of each address.
-type Round<'a> = Vec<(&'a str, Result<Hello, String>)>;
+type Round<'a> = Vec<(&'a str, Result<Hello, Arc<io::Error>>)>;
 
 /// The id of the cluster: that of the settings, that of any other controller, or a new one if this node is the first of all.
 pub(super) async fn find_cluster(shared: &Shared) -> String {
@@ -64,7 +66,7 @@ pub(super) async fn find_cluster(shared: &Shared) -> String {
 }
 
 /// The cluster of the nodes that have one. `None` only if no node that answers may still find one in its directory.
-fn known_cluster(round: &Round<'_>) -> Result<Option<String>, String> {
+fn known_cluster(round: &Round<'_>) -> Result<Option<String>, WaitReason> {
     let answers = || {
         round
             .iter()
@@ -73,18 +75,16 @@ fn known_cluster(round: &Round<'_>) -> Result<Option<String>, String> {
     let mut known = answers().filter_map(|(address, it)| Some((address, it.cluster_id.as_ref()?)));
     let Some((address, cluster)) = known.next() else {
         let starting = answers().find(|it| !it.1.is_fresh);
-        return starting.map_or(Ok(None), |it| {
-            Err(format!(
-                "{}: it is still starting, or a node of an existing cluster calls it",
-                it.0
-            ))
-        });
+        return starting.map_or(Ok(None), |it| Err(PeerObstacle::StartingOrCalled.at(it.0)));
     };
     match known.find(|it| it.1 != cluster) {
         None => Ok(Some(cluster.clone())),
-        Some((second, other)) => Err(format!(
-            "{address} belongs to cluster {cluster}, but {second} to cluster {other}: name only the controllers of one"
-        )),
+        Some((second, other)) => Err(WaitReason::TwoClusters {
+            address: (*address).to_owned(),
+            cluster: cluster.clone(),
+            other_address: (*second).to_owned(),
+            other_cluster: other.clone(),
+        }),
     }
 }
 
@@ -112,20 +112,17 @@ pub(super) async fn found(shared: &Shared, voters: Option<Vec<String>>) {
 
 /// The addresses in the settings may be a part of the voters, and brokers are not among them. So the node also listens for calls.
 /// A call counts until the process ends: if the caller falls silent, its cluster still exists.
-fn check_no_callers(shared: &Shared) -> Result<(), String> {
+fn check_no_callers(shared: &Shared) -> Result<(), WaitReason> {
     if has(Defect::EmptyNodesFoundAlone) || has(Defect::FoundingIgnoresCalls) {
         return Ok(());
     }
     if let Some(caller) = &*shared.living_caller.borrow() {
-        return Err(format!(
-            "{} has called this node and belongs to an existing cluster, so no new cluster is founded. If the controllers have no \
-             leader, start them on their own volumes, or run `ringlog quorum recover` on a controller that has kept its disk. If \
-             you want a new cluster, stop all nodes of the old one and restart this node",
-            caller.description
-        ));
+        return Err(WaitReason::Called {
+            caller: caller.description.clone(),
+        });
     }
     if clock::now().mono < shared.opened.plus_ms(FOUNDING_LISTEN_MS) {
-        return Err("it is listening for calls of an existing cluster".to_owned());
+        return Err(WaitReason::Listening);
     }
     Ok(())
 }
@@ -134,50 +131,50 @@ fn check_fresh(
     round: &Round<'_>,
     cluster_id: Option<&String>,
     voters: Option<&[String]>,
-) -> Result<(), String> {
+) -> Result<(), WaitReason> {
     for (address, answer) in round {
         let is_needed = voters.is_none_or(|voters| voters.iter().any(|it| it == address));
         let why = match answer {
-            Err(why) if is_needed => why,
-            Ok(hello) if hello.cluster_id.is_none() && is_needed => "it is still starting",
+            Err(why) if is_needed => PeerObstacle::Unreachable(why.clone()),
+            Ok(hello) if hello.cluster_id.is_none() && is_needed => PeerObstacle::Starting,
             Ok(Hello {
                 cluster_id: Some(theirs),
                 ..
-            }) if Some(theirs) != cluster_id => "it belongs to another cluster",
+            }) if Some(theirs) != cluster_id => PeerObstacle::OtherCluster,
             Ok(hello)
                 if hello.cluster_id.is_some()
                     && !hello.is_fresh
                     && !has(Defect::EmptyNodesFoundAlone) =>
             {
-                "it is still starting, or it knows the cluster, whose other voters must elect a leader"
+                PeerObstacle::StartingOrMember
             }
-            Ok(hello) if hello.has_first_voters && voters.is_none() => {
-                "it was formatted as one of the first voters"
-            }
+            Ok(hello) if hello.has_first_voters && voters.is_none() => PeerObstacle::FirstVoter,
             _ => continue,
         };
-        return Err(format!("{address}: {why}"));
+        return Err(why.at(address));
     }
     voters.map_or_else(|| check_first(round), |_| Ok(()))
 }
 
 /// One address may stand for several nodes, each of which may reach itself there. Only its own cannot.
-fn check_sole(addresses: &[String], own: &Listener) -> Result<(), String> {
+fn check_sole(addresses: &[String], own: &Listener) -> Result<(), WaitReason> {
     match addresses {
-        [sole] if *sole != own.address() && !Listener::names_loopback(sole) => Err(format!(
-            "{sole} may stand for several controllers: name each of them in controller.quorum.bootstrap.servers. If this \
-             node is the only one, put {}://{sole} into advertised.listeners",
-            own.name
-        )),
+        [sole] if *sole != own.address() && !Listener::names_loopback(sole) => {
+            Err(WaitReason::AmbiguousAddress {
+                address: sole.clone(),
+                listener: own.name.clone(),
+            })
+        }
         _ => Ok(()),
     }
 }
 
 /// Checks that all have answered, and that this node is the one of them with the lowest id.
-fn check_first(round: &Round<'_>) -> Result<(), String> {
-    let answers = round
-        .iter()
-        .map(|(address, it)| it.as_ref().map_err(|why| format!("{address}: {why}")));
+fn check_first(round: &Round<'_>) -> Result<(), WaitReason> {
+    let answers = round.iter().map(|(address, it)| {
+        it.as_ref()
+            .map_err(|why| PeerObstacle::Unreachable(why.clone()).at(address))
+    });
     let answers: Vec<&Hello> = answers.collect::<Result<_, _>>()?;
     let has_twin = |one: &&&Hello| {
         answers
@@ -185,22 +182,15 @@ fn check_first(round: &Round<'_>) -> Result<(), String> {
             .any(|it| it.node == one.node && it.incarnation != one.incarnation)
     };
     if let Some(twin) = answers.iter().find(has_twin) {
-        return Err(format!(
-            "two controllers have node.id={}: give each its own",
-            twin.node
-        ));
+        return Err(WaitReason::DuplicateNodeId(twin.node));
     }
     let Some(lowest) = answers.iter().map(|it| it.node).min() else {
         return Ok(());
     };
     match answers.iter().all(|it| it.node > lowest || it.is_me) {
         true => Ok(()),
-        false if answers.iter().all(|it| !it.is_me) => Err(format!(
-            "node {lowest} must begin, and controller.quorum.bootstrap.servers must name all first voters, also each node itself"
-        )),
-        false => Err(format!(
-            "node {lowest} has the lowest id, so it must begin, and no other node may have its node.id"
-        )),
+        false if answers.iter().all(|it| !it.is_me) => Err(WaitReason::NotListed { lowest }),
+        false => Err(WaitReason::NotLowest { lowest }),
     }
 }
 
@@ -208,7 +198,7 @@ fn check_first(round: &Round<'_>) -> Result<(), String> {
 async fn ask_until<T>(
     shared: &Shared,
     addresses: &[String],
-    mut judge: impl FnMut(&Round<'_>) -> Result<T, String>,
+    mut judge: impl FnMut(&Round<'_>) -> Result<T, WaitReason>,
 ) -> T {
     let mut connections = BTreeMap::new();
     let mut told = String::new();
@@ -228,9 +218,9 @@ async fn ask_until<T>(
                 connections.insert(address.clone(), connection);
                 hello
             });
-            round.push((address, answer.map_err(|why| why.to_string())));
+            round.push((address, answer.map_err(Arc::new)));
         }
-        match judge(&round) {
+        match judge(&round).map_err(|why| why.to_string()) {
             Ok(found) => return found,
             Err(why) if clock::now().mono > since.plus_ms(FOUNDING_UNTOLD_MS) && why != told => {
                 tracing::warn!(
@@ -338,8 +328,8 @@ mod tests {
             known_cluster(&others.iter().map(|it| ("a", Ok(hello(it)))).collect())
         };
         let (empty, starting, member) = ((None, true), (None, false), (Some("c"), false));
-        assert_eq!(known(&[empty, empty]), Ok(None));
-        assert_eq!(known(&[starting, member]), Ok(Some("c".to_owned())));
+        assert_eq!(known(&[empty, empty]).unwrap(), None);
+        assert_eq!(known(&[starting, member]).unwrap(), Some("c".to_owned()));
         assert!(known(&[empty, starting]).is_err());
         assert!(known(&[member, (Some("d"), false)]).is_err());
     }
@@ -350,9 +340,11 @@ mod tests {
             let addresses = Vec::from_iter(addresses.iter().map(|it| (*it).to_owned()));
             check_sole(&addresses, &endpoint("C", "pod-1", 9093))
         };
-        assert!(check(&["service:9093"]).is_err_and(|it| it.contains("C://service:9093")));
+        assert!(
+            check(&["service:9093"]).is_err_and(|it| it.to_string().contains("C://service:9093"))
+        );
         for fine in [&["pod-1:9093"][..], &["[::1]:1"], &["a:1", "b:1"], &[]] {
-            assert_eq!(check(fine), Ok(()));
+            check(fine).unwrap();
         }
     }
 
@@ -368,7 +360,7 @@ mod tests {
             has_first_voters: false,
         };
         let (b, none) = (["b".to_owned()], []);
-        let check = |other: Result<Hello, String>, voters: Option<&[String]>| {
+        let check = |other: Result<Hello, Arc<io::Error>>, voters: Option<&[String]>| {
             check_fresh(
                 &vec![("a", Ok(fresh(1))), ("b", other)],
                 Some(&cluster),
@@ -415,7 +407,10 @@ mod tests {
                 [false, false, false],
             ),
             (Ok(Hello::default()), [false, false, true]),
-            (Err("refused".to_owned()), [false, false, true]),
+            (
+                Err(Arc::new(io::Error::other("refused"))),
+                [false, false, true],
+            ),
         ] {
             assert_eq!(
                 [None, Some(&b[..]), Some(&none[..])].map(|voters| check(other.clone(), voters)),

@@ -20,6 +20,7 @@ use tokio_rustls::rustls::{Error as TlsError, InvalidMessage};
 
 use super::apis::{self, Api};
 use super::callers;
+use super::error::CloseReason;
 use super::founding::answer_hello;
 use super::limits::{
     CONNECTIONS_MAX, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS, SMALL_ANSWER_BYTES,
@@ -30,7 +31,7 @@ use super::shared::{Asked, Audited, Caller, Event, Frame, Shared};
 use crate::access::{Operation, Principal};
 use crate::admin::web::runtime;
 use crate::base::LogLimit;
-use crate::certificates::subject;
+use crate::certificates::{UnmappedCertificate, subject};
 use crate::io::clock;
 use crate::io::tls::faults::explained;
 use crate::io::worker::spawn;
@@ -102,10 +103,7 @@ async fn accept(gate: Rc<Gate>, listener: Arc<str>, socket: TcpListener) {
             continue;
         };
         if gate.open.get() >= CONNECTIONS_MAX {
-            gate.complain(
-                address,
-                &format!("the controller has {CONNECTIONS_MAX} connections already"),
-            );
+            gate.complain(address, &CloseReason::TooManyConnections);
             continue;
         }
         gate.open.update(|it| it + 1);
@@ -158,11 +156,11 @@ impl Gate {
         }
     }
 
-    fn complain(&self, client: SocketAddr, why: &str) {
+    fn complain(&self, client: SocketAddr, why: &CloseReason) {
         if let Some(suppressed) = self.refusals.borrow_mut().admit(clock::now().mono) {
             tracing::warn!(
                 target: "ringlog::control::voter",
-                %client, why, suppressed = (suppressed > 0).then_some(suppressed), "closed a connection to the controller"
+                %client, why = why.to_string(), suppressed = (suppressed > 0).then_some(suppressed), "closed a connection to the controller"
             );
         }
     }
@@ -175,7 +173,7 @@ struct Connection {
     caller: Caller,
     login_ends: Instant,
     /// The reason to close the connection after the next response.
-    last_words: Option<String>,
+    last_words: Option<CloseReason>,
 }
 
 impl Connection {
@@ -187,7 +185,7 @@ impl Connection {
         self.gate.shared.tell(Event::Closed(self.number));
     }
 
-    async fn protect_and_serve(&mut self, stream: TcpStream) -> Result<(), String> {
+    async fn protect_and_serve(&mut self, stream: TcpStream) -> Result<(), CloseReason> {
         let _ = stream.set_nodelay(true);
         let tls = self
             .gate
@@ -208,11 +206,11 @@ impl Connection {
             Ok(Err(why)) if why.kind() == io::ErrorKind::InvalidData => {
                 let why = match why.get_ref().and_then(|it| it.downcast_ref()) {
                     Some(TlsError::InvalidMessage(InvalidMessage::InvalidContentType)) => {
-                        self.mismatch("does not use TLS", "requires it")
+                        CloseReason::MissingTls(self.caller.listener.clone())
                     }
-                    _ => explained(why).to_string(),
+                    _ => CloseReason::Handshake(explained(why)),
                 };
-                self.caller.audit_login("TLS", Some(&why));
+                self.caller.audit_login("TLS", Some(&why.to_string()));
                 return Err(why);
             }
             // A probe of the port leaves at once.
@@ -221,11 +219,11 @@ impl Connection {
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         if let Some(own) = chain.first().filter(|_| self.session.logins().is_none()) {
             let subject = subject(own).unwrap_or_default();
-            let user = tls.rules.user(&subject);
-            let user = user.ok_or_else(|| {
-                format!("no rule of ssl.principal.mapping.rules fits its certificate, {subject}")
-            });
-            let user = user.inspect_err(|why| self.caller.audit_login("TLS", Some(why)))?;
+            let Some(user) = tls.rules.user(&subject) else {
+                let why = CloseReason::UnmappedCertificate(UnmappedCertificate { subject });
+                self.caller.audit_login("TLS", Some(&why.to_string()));
+                return Err(why);
+            };
             self.caller.principal = Arc::new(Principal::user(&user));
             self.caller.audit_login("TLS", None);
         }
@@ -233,7 +231,10 @@ impl Connection {
     }
 
     /// Serves requests until the client leaves, or is silent for too long. An error is the client's fault.
-    async fn serve(&mut self, stream: impl AsyncRead + AsyncWrite + Unpin) -> Result<(), String> {
+    async fn serve(
+        &mut self,
+        stream: impl AsyncRead + AsyncWrite + Unpin,
+    ) -> Result<(), CloseReason> {
         let mut stream = BufReader::new(stream);
         loop {
             let Ok(Ok(frame)) = timeout_at(self.deadline(), self.receive(&mut stream)).await else {
@@ -250,10 +251,9 @@ impl Connection {
                 true => 0,
                 false if unread.get() < UNREAD_BYTES_MAX => response.len(),
                 false => {
-                    return Err(format!(
-                        "{} bytes of answers wait for clients that do not read them",
-                        unread.get()
-                    ));
+                    return Err(CloseReason::UnreadResponses {
+                        bytes: unread.get(),
+                    });
                 }
             };
             unread.update(|it| it + counted);
@@ -267,14 +267,6 @@ impl Connection {
                 return Err(why);
             }
         }
-    }
-
-    fn mismatch(&self, client: &str, own: &str) -> String {
-        let listener = &self.caller.listener;
-        format!(
-            "the client {client}, but the listener {listener} {own}: give {listener} the same protocol in \
-             listener.security.protocol.map on all nodes"
-        )
     }
 
     fn deadline(&self) -> Instant {
@@ -291,18 +283,18 @@ impl Connection {
     async fn receive(
         &self,
         stream: &mut (impl AsyncRead + Unpin),
-    ) -> io::Result<Result<Bytes, String>> {
+    ) -> io::Result<Result<Bytes, CloseReason>> {
         let (claimed, key) = (stream.read_i32().await?, stream.read_i16().await?);
         let Some(len) = usize::try_from(claimed)
             .ok()
             .filter(|it| (2..=self.bytes_max(key)).contains(it))
         else {
             if claimed.to_be_bytes().starts_with(&TLS_HANDSHAKE) {
-                return Ok(Err(self.mismatch("uses TLS", "does not")));
+                return Ok(Err(CloseReason::UnexpectedTls(
+                    self.caller.listener.clone(),
+                )));
             }
-            return Ok(Err(format!(
-                "a request of {claimed} bytes: does the client use the listener's security protocol?"
-            )));
+            return Ok(Err(CloseReason::RequestSize { claimed }));
         };
         // The memory follows the bytes that have arrived.
         let mut frame = key.to_be_bytes().to_vec();
@@ -329,8 +321,8 @@ impl Connection {
     async fn answer(&mut self, asked: Asked) -> Option<Frame> {
         // The requests that only controllers have need a login, like Fetch.
         let api = ApiKey::from_code(asked.key).unwrap_or(ApiKey::Fetch);
-        if let Err(why) = self.session.admit(api, clock::now().mono) {
-            return Some(Err(why));
+        if let Err(why) = self.session.check_request(api, clock::now().mono) {
+            return Some(Err(CloseReason::NotAdmitted(why)));
         }
         Some(match api {
             ApiKey::ApiVersions => apis::api_versions(&asked, &self.gate.image()),
@@ -371,9 +363,10 @@ impl Connection {
                 ErrorCode::None
             }
             Some(_) => {
-                let why = "it asked for a SASL mechanism that its listener does not offer";
-                self.caller.audit_login(request.mechanism, Some(why));
-                self.last_words = Some(why.to_owned());
+                let why = CloseReason::UnsupportedMechanism;
+                self.caller
+                    .audit_login(request.mechanism, Some(&why.to_string()));
+                self.last_words = Some(why);
                 ErrorCode::UnsupportedSaslMechanism
             }
         };
@@ -434,7 +427,8 @@ impl Connection {
                     .config
                     .connection_failed_authentication_delay_ms;
                 sleep(Duration::from_millis(delay_ms.unsigned_abs())).await;
-                self.last_words = Some(format!("authentication failed: {}", refused.reason));
+                let why = refused.reason;
+                self.last_words = Some(CloseReason::Authentication { why });
                 asked.frame(&SaslAuthenticateResponse {
                     error_code: ErrorCode::SaslAuthenticationFailed.code(),
                     error_message: Some(&refused.told),

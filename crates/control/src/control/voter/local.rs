@@ -24,7 +24,7 @@ pub(super) fn of(asked: &Asked) -> Option<Answer> {
 
 fn describe_acls(image: &ClusterImage, asked: &Asked) -> Frame {
     let access = asked.access(image, ApiKey::DescribeAcls);
-    asked.frame(&acls::describe(image, &access, &asked.decode()?)?)
+    asked.frame(&acls::response(image, &access, &asked.decode()?)?)
 }
 
 fn describe_configs(image: &ClusterImage, asked: &Asked) -> Frame {

@@ -26,6 +26,7 @@ mod callers;
 mod chores;
 mod contacts;
 mod describe;
+mod error;
 mod fetch;
 mod foreign;
 mod founding;

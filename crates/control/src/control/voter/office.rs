@@ -5,6 +5,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use super::error::ProposalError;
 use super::limits::{BATCH_BYTES_MAX, BATCH_RECORDS_MAX, UNCHECKED_BATCH_BYTES_MAX};
 use super::shared::{Call, Frame};
 use crate::base::defects::{Defect, has};
@@ -79,7 +80,7 @@ impl Office {
     pub(super) fn hold_elections(
         &mut self,
         has_session: impl Fn(NodeId) -> bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProposalError> {
         let mut elections = std::mem::take(&mut self.elections);
         let records = elections.hold(self.decider(), self.now.mono, has_session);
         self.elections = elections;
@@ -95,7 +96,7 @@ impl Office {
     }
 
     /// Takes the changes of a draft that is based on `self.head`. After an error, nothing has changed.
-    pub(super) fn accept(&mut self, draft: Draft) -> Result<(), String> {
+    pub(super) fn accept(&mut self, draft: Draft) -> Result<(), ProposalError> {
         let (head, mut batches) = (draft.image().clone(), Vec::new());
         let mut version = self.head.metadata_version();
         let is_unclean = |it: &&Record| matches!(it, Record::PartitionChange(it) if it.leader_recovery_state == RECOVERING);
@@ -103,8 +104,7 @@ impl Office {
         for change in draft.into_changes() {
             unclean += change.iter().filter(is_unclean).count() as u64;
             for records in change.chunks(BATCH_RECORDS_MAX) {
-                let encoded = self.encode(records, &mut version, &mut batches);
-                encoded.map_err(|why| format!("a change cannot be written: {why}"))?;
+                self.encode(records, &mut version, &mut batches)?;
             }
         }
         self.add(head, batches);
@@ -112,10 +112,10 @@ impl Office {
         Ok(())
     }
 
-    pub(super) fn change(&mut self, records: Vec<Record>) -> Result<(), String> {
+    pub(super) fn change(&mut self, records: Vec<Record>) -> Result<(), ProposalError> {
         let mut draft = Draft::new(self.head.clone());
         let changed = draft.change(records);
-        changed.map_err(|why| format!("internal error: {why}"))?;
+        changed.map_err(|why| ProposalError::Apply(Box::new(why)))?;
         self.accept(draft)
     }
 
@@ -125,17 +125,17 @@ impl Office {
         records: &[Record],
         version: &mut i16,
         batches: &mut Vec<Stored>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProposalError> {
         let batch = Batch::Records(records.to_vec());
         let stored = Stored::encode(
             &batch,
             self.stamp(batches.last().map_or(self.end(), |it| it.end)),
             *version,
         )
-        .map_err(|why| why.to_string())?;
+        .map_err(ProposalError::Encode)?;
         if stored.bytes.len() > BATCH_BYTES_MAX {
             if records.len() == 1 {
-                return Err(format!("a record has more than {BATCH_BYTES_MAX} bytes"));
+                return Err(ProposalError::RecordTooLarge);
             }
             let (first, second) = records.split_at(records.len() / 2);
             self.encode(first, version, batches)?;
@@ -143,7 +143,7 @@ impl Office {
         }
         // A committed batch that nobody can read would end all controllers for good.
         if stored.bytes.len() > UNCHECKED_BATCH_BYTES_MAX {
-            stored.decode().map_err(|why| why.to_string())?;
+            stored.decode().map_err(ProposalError::Unreadable)?;
         }
         *version = batch.new_metadata_version().unwrap_or(*version);
         batches.push(stored);
@@ -151,10 +151,14 @@ impl Office {
     }
 
     /// Writes other voters. The first ones of a log come with the record that says that it names them.
-    pub(super) fn name_voters(&mut self, quorum: &Quorum, are_first: bool) -> Result<(), String> {
+    pub(super) fn name_voters(
+        &mut self,
+        quorum: &Quorum,
+        are_first: bool,
+    ) -> Result<(), ProposalError> {
         let batch = Batch::Control(quorum.records().split_off(usize::from(!are_first)));
         let stored = Stored::encode(&batch, self.stamp(self.end()), 0);
-        let stored = stored.map_err(|why| format!("the voters cannot be written: {why}"))?;
+        let stored = stored.map_err(ProposalError::Voters)?;
         let head = ClusterImage::clone(&self.head).at_version(stored.end.get());
         self.voters_end = stored.end;
         self.add(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::admin::{ActiveController, reject};
 use super::apis::{self, Api};
+use super::error::CloseReason;
 use super::machine::{Active, Machine};
 use super::shared::{Asked, Audited, Call, Caller, Frame};
 use crate::access::Principal;
@@ -88,7 +89,9 @@ impl Machine {
                     "This controller is not the active one.",
                 );
                 let draft = Draft::denying(self.shared.image.borrow().clone(), refusal);
-                api.map_or_else(|| Err(unserved()), |api| reject(draft, api, &call.asked))
+                api.map_or(Err(CloseReason::Unserved), |api| {
+                    reject(draft, api, &call.asked)
+                })
             }
         };
         self.answers.push((call, frame));
@@ -104,7 +107,7 @@ impl Machine {
             sessions,
             chores,
         } = active;
-        let api = Api::of(asked.key).ok_or_else(unserved)?;
+        let api = Api::of(asked.key).ok_or(CloseReason::Unserved)?;
         match (api, connection) {
             (Api::Envelope, Some(_)) => self.open_envelope(active, asked),
             (Api::RegisterBroker, Some(_)) => {
@@ -168,7 +171,7 @@ impl Machine {
             (Api::DescribeQuorum, _) => self.describe_quorum(asked),
             _ => match ApiKey::from_code(asked.key).filter(|it| FORWARDED.contains(it)) {
                 Some(api) => ActiveController::new(self, active).decide_authorized(api, asked),
-                None => Err(unserved()),
+                None => Err(CloseReason::Unserved),
             },
         }
     }
@@ -197,10 +200,6 @@ impl Machine {
             error_code: 0,
         })
     }
-}
-
-fn unserved() -> String {
-    "the controller does not serve this request here".to_owned()
 }
 
 fn client_of(envelope: &EnvelopeRequest<'_>, broker: &Caller) -> Option<Caller> {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::error::ProposalError;
 use super::limits::{JOINT_FENCE_MS_MAX, SESSION_GRACE_MS_MAX};
 use super::office::Office;
 use crate::base::{MonoMs, NodeId, Offset};
@@ -100,7 +101,7 @@ impl Sessions {
         &mut self,
         office: &mut Office,
         asked: &BrokerRegistrationRequest<'_>,
-    ) -> Result<BrokerRegistrationResponse, String> {
+    ) -> Result<BrokerRegistrationResponse, ProposalError> {
         let node = NodeId(asked.broker_id);
         let refusal = |code: ErrorCode| {
             Ok(BrokerRegistrationResponse {
@@ -126,7 +127,7 @@ impl Sessions {
             if self.replaced().len() > 1 {
                 self.fence(office, &[], "a new process has replaced it")?;
                 let again = office.decider().register(asked);
-                decided = again.map_err(|it| format!("internal error: {it:?}"))?;
+                decided = again.map_err(ProposalError::Registration)?;
             }
             self.all.remove(&node);
         }
@@ -175,7 +176,7 @@ impl Sessions {
         office: &mut Office,
         asked: &BrokerHeartbeatRequest,
         connection: u64,
-    ) -> Result<BrokerHeartbeatResponse, String> {
+    ) -> Result<BrokerHeartbeatResponse, ProposalError> {
         let (image, node) = (office.head.clone(), NodeId(asked.broker_id));
         let known = registered(&image, asked.broker_id, asked.broker_epoch);
         let broker = match check_heartbeat(asked).and(known) {
@@ -255,7 +256,7 @@ impl Sessions {
         &self,
         office: &mut Office,
         report: RinglogLogEndsRequest,
-    ) -> Result<RinglogLogEndsResponse, String> {
+    ) -> Result<RinglogLogEndsResponse, ProposalError> {
         let is_new = office.elections.take_report(&office.head, report);
         if is_new == Ok(true) {
             office.hold_elections(|node| self.has(node))?;
@@ -289,7 +290,7 @@ impl Sessions {
         office: &mut Office,
         node: NodeId,
         probed: MonoMs,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProposalError> {
         let Some(session) = self
             .all
             .get_mut(&node)
@@ -303,7 +304,7 @@ impl Sessions {
     }
 
     /// Fences the brokers whose ports have refused. If others have disconnected, too, this waits briefly to fence all together.
-    fn fence_refusing(&mut self, office: &mut Office) -> Result<(), String> {
+    fn fence_refusing(&mut self, office: &mut Office) -> Result<(), ProposalError> {
         let Some(first) = self.all.values().filter_map(|it| it.refused).min() else {
             return Ok(());
         };
@@ -319,7 +320,11 @@ impl Sessions {
     }
 
     /// Fences the brokers whose sessions have ended. `lost_ms` is a time in which the controller has kept them waiting.
-    pub(super) fn expire(&mut self, office: &mut Office, lost_ms: i64) -> Result<(), String> {
+    pub(super) fn expire(
+        &mut self,
+        office: &mut Office,
+        lost_ms: i64,
+    ) -> Result<(), ProposalError> {
         for session in self.all.values_mut() {
             session.grace_ms = (session.grace_ms + lost_ms).min(SESSION_GRACE_MS_MAX);
         }
@@ -342,7 +347,12 @@ impl Sessions {
     }
 
     /// Fences these brokers. Ringlog's are fenced in one step, together with those whose processes were replaced.
-    fn fence(&mut self, office: &mut Office, nodes: &[NodeId], why: &str) -> Result<(), String> {
+    fn fence(
+        &mut self,
+        office: &mut Office,
+        nodes: &[NodeId],
+        why: &str,
+    ) -> Result<(), ProposalError> {
         let image = office.head.clone();
         let unfenced = |node: &NodeId| image.registration(*node).filter(|it| !it.fenced);
         let may_join = |broker: &&RegisterBrokerRecord| {

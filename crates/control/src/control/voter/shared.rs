@@ -1,5 +1,6 @@
 //! What the threads of a controller share, and what they tell its machine.
 
+use std::io;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
@@ -9,6 +10,7 @@ use ringlog_security::audit::Audit;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{oneshot, watch};
 
+use super::error::CloseReason;
 use crate::access::{Access, Authorizer, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::admin::vitals::Vitals;
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
@@ -26,7 +28,7 @@ use crate::protocol::{ApiKey, Message, encode_response};
 use crate::quorum::log::Snapshot;
 
 /// A whole response, or the reason to close the connection.
-pub(super) type Frame = Result<Vec<u8>, String>;
+pub(super) type Frame = Result<Vec<u8>, CloseReason>;
 
 /// The latest call from a node of an existing cluster.
 #[derive(Clone, Debug)]
@@ -108,7 +110,7 @@ pub(super) enum Event {
     /// All first voters are fresh.
     Found,
     /// A snapshot is on disk, or has failed.
-    Snapshot(Result<Snapshot, String>),
+    Snapshot(io::Result<Snapshot>),
     Stop(oneshot::Sender<()>),
 }
 
@@ -162,16 +164,16 @@ pub(super) struct Audited {
 }
 
 impl Asked {
-    pub(super) fn decode<'a, M: Message<'a>>(&'a self) -> Result<M, String> {
-        M::from_bytes(&self.body, self.version)
-            .map_err(|why| format!("a malformed {}: {why}", M::NAME))
+    pub(super) fn decode<'a, M: Message<'a>>(&'a self) -> Result<M, CloseReason> {
+        M::from_bytes(&self.body, self.version).map_err(|why| CloseReason::MalformedMessage {
+            message: M::NAME,
+            why,
+        })
     }
 
     pub(super) fn frame<'a>(&self, response: &impl Message<'a>) -> Frame {
         let encoded = encode_response(self.correlation_id, self.version, response);
-        encoded
-            .map(|it| it.buf)
-            .map_err(|why| format!("its version cannot have the answer: {why}"))
+        encoded.map(|it| it.buf).map_err(CloseReason::Response)
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::chores::Chores;
+use super::error::ProposalError;
 use super::limits::{
     CONTACT_MS_MAX, EVENTS_PER_TURN_MAX, GREETING_TICKS, HAND_OVER_MS_MAX, SHORTAGE_PAUSE_MS,
 };
@@ -161,7 +162,7 @@ impl Machine {
                             .map_err(|why| self.cannot_write(why))?;
                     }
                     Err(why) => {
-                        tracing::warn!(target: "ringlog::control::voter", why, "cannot write a metadata snapshot: the log keeps growing")
+                        tracing::warn!(target: "ringlog::control::voter", why = why.to_string(), "cannot write a metadata snapshot: the log keeps growing")
                     }
                 }
             }
@@ -307,7 +308,8 @@ impl Machine {
             if self.active.is_some() || !self.replica.is_in_office() || !has_all {
                 break;
             }
-            self.take_office().map_err(VoterError::Office)?;
+            self.take_office()
+                .map_err(|why| VoterError::Office(why.to_string()))?;
         }
         self.note_leader().map_err(|why| self.cannot_write(why))?;
         self.serve_parked();
@@ -405,7 +407,7 @@ impl Machine {
         Ok(())
     }
 
-    fn take_office(&mut self) -> Result<(), String> {
+    fn take_office(&mut self) -> Result<(), ProposalError> {
         let (image, now) = (self.state.image.clone(), self.now);
         let mut office = Office::new(self.replica.epoch(), image.clone(), now);
         let mut records = Vec::new();
@@ -539,15 +541,15 @@ impl Machine {
                 bytes: bytes.into(),
                 quorum,
             });
-            shared.tell(Event::Snapshot(snapshot.map_err(|why| why.to_string())));
+            shared.tell(Event::Snapshot(snapshot));
         };
         self.unsaved_bytes = spawn("controller-save", write).is_err().then_some(0);
     }
 }
 
 /// Logs the failure of a change that no client has asked for.
-fn report(changed: Result<(), String>) {
+fn report(changed: Result<(), ProposalError>) {
     if let Err(why) = changed {
-        tracing::error!(target: "ringlog::control::voter", why, "the controller cannot make a change");
+        tracing::error!(target: "ringlog::control::voter", why = why.to_string(), "the controller cannot make a change");
     }
 }

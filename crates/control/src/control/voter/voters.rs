@@ -1,5 +1,6 @@
 //! How controllers become voters, and cease to be (KIP-853).
 
+use super::error::ProposalError;
 use super::limits::{CONTACT_CURRENT_MS, REPLACEMENT_MS};
 use super::links::Errand;
 use super::machine::{Contact, Machine};
@@ -68,7 +69,7 @@ impl Machine {
     }
 
     /// Registers this process, until the log has it.
-    pub(super) fn register(&mut self) -> Result<(), String> {
+    pub(super) fn register(&mut self) -> Result<(), ProposalError> {
         let image = self
             .active
             .as_ref()
@@ -133,11 +134,10 @@ impl Machine {
         contact.is_ringlog && contact.endpoints.iter().any(|it| it.name == *listener)
     }
 
-    fn write_voters(office: &mut Office, voters: Vec<QuorumVoter>) -> Result<(), ApiError> {
+    fn write_voters(office: &mut Office, voters: Vec<QuorumVoter>) -> Result<(), ProposalError> {
         let nodes = Vec::from_iter(voters.iter().map(|it| it.voter_id));
         tracing::info!(target: "ringlog::control::voter", ?nodes, "changing the voters, or their addresses");
-        let written = office.name_voters(&Quorum::of(voters), false);
-        written.map_err(|why| ApiError::new(ErrorCode::InvalidRequest, why))
+        office.name_voters(&Quorum::of(voters), false)
     }
 
     /// True if a process of Ringlog follows this leader, and has all committed records.
@@ -184,7 +184,7 @@ impl Machine {
             (ErrorCode::RequestTimedOut, why)
         } else {
             voters.push(voter(node, request.voter_directory_id, &endpoints));
-            return Machine::write_voters(office, voters);
+            return Ok(Machine::write_voters(office, voters)?);
         };
         Err(ApiError::new(code, why))
     }
@@ -212,7 +212,7 @@ impl Machine {
                 ));
             }
         }
-        Machine::write_voters(office, voters)
+        Ok(Machine::write_voters(office, voters)?)
     }
 
     /// Takes the addresses of a voter that runs Kafka.
@@ -265,7 +265,7 @@ impl Machine {
     }
 
     /// Makes the next change of the voters that nobody has to ask for.
-    pub(super) fn tend_voters(&mut self) -> Result<(), String> {
+    pub(super) fn tend_voters(&mut self) -> Result<(), ProposalError> {
         let Some(mut active) = self.active.take() else {
             return Ok(());
         };
@@ -276,9 +276,7 @@ impl Machine {
             .changeable(office)
             .map(|voters| self.next_voters(voters))
         {
-            Ok(Some(voters)) => {
-                Machine::write_voters(office, voters).map_err(|it| it.message.unwrap_or_default())
-            }
+            Ok(Some(voters)) => Machine::write_voters(office, voters),
             Err(_) if may_grow && office.head.kraft_version() == 0 => {
                 office.name_voters(&Quorum::of(vec![self.as_voter()]), true)
             }

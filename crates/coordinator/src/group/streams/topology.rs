@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::group::maps::map_of;
 use crate::group::sizes::record_bytes_max;
-use crate::limits::{STREAMS_TASK_RECORD_BYTES, STREAMS_TOPICS_MAX};
+use crate::limits::STREAMS_TASK_RECORD_BYTES;
 use crate::metadata::{ClusterImage, topic_name};
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -78,37 +78,39 @@ const SUBTOPOLOGY_RECORD_BYTES: usize = 8;
 /// The memory of a name or a list, without its content.
 const PART_BYTES: usize = 96;
 
-impl Topology {
-    /// Checks what does not depend on the topics that exist.
-    pub fn check(&self) -> Result<(), String> {
-        self.check_within(|named| named <= STREAMS_TOPICS_MAX)
-    }
+/// Why a topology is invalid, whichever topics exist.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum TopologyError {
+    #[error(
+        "The topology has {0} topics and subtopologies: raise ringlog.request.decoded.max.bytes."
+    )]
+    TooLarge(usize),
+    #[error("An application cannot use a topic with the name {0}.")]
+    TopicName(Arc<str>),
+    #[error("No subtopology writes the repartition topic {0}.")]
+    UnwrittenTopic(Arc<str>),
+}
 
-    /// The same with another limit on the number of subtopologies and of the topics that they name.
+impl Topology {
+    /// Checks what does not depend on the topics that exist. `allows` limits the number of subtopologies and of the topics
+    /// that they name.
     #[doc(hidden)]
-    pub fn check_within(&self, allows: impl FnOnce(usize) -> bool) -> Result<(), String> {
+    pub fn check_within(&self, allows: impl FnOnce(usize) -> bool) -> Result<(), TopologyError> {
         let all = || self.subtopologies.values();
         let named = all().map(|it| 1 + it.inputs().count() + it.sinks.len() + it.changelogs.len());
         let named = named.sum();
         if !allows(named) {
-            return Err(format!(
-                "The topology has {named} topics and subtopologies: raise ringlog.request.decoded.max.bytes."
-            ));
+            return Err(TopologyError::TooLarge(named));
         }
         let sinks: BTreeSet<&Arc<str>> = all().flat_map(|it| &it.sinks).collect();
         let is_wrong =
             |name: &str| topic_name::is_internal(name) || topic_name::validate(name).is_err();
         if let Some(name) = self.topics().union(&sinks).find(|name| is_wrong(name)) {
-            return Err(format!(
-                "An application cannot use a topic with the name {name}."
-            ));
+            return Err(TopologyError::TopicName(Arc::clone(name)));
         }
         let mut read = all().flat_map(|it| &it.repartition_sources);
         match read.find(|it| it.partitions == 0 && !sinks.contains(&it.name)) {
-            Some(topic) => Err(format!(
-                "No subtopology writes the repartition topic {}.",
-                topic.name
-            )),
+            Some(topic) => Err(TopologyError::UnwrittenTopic(topic.name.clone())),
             None => Ok(()),
         }
     }
@@ -368,6 +370,18 @@ fn summary(names: Vec<&str>) -> String {
     match names.len() {
         0..=3 => shown,
         all => format!("{shown} and {} additional topics", all - 3),
+    }
+}
+
+mod compat {
+    use crate::limits::STREAMS_TOPICS_MAX;
+
+    impl super::Topology {
+        /// Checks what does not depend on the topics that exist.
+        pub fn check(&self) -> Result<(), String> {
+            let checked = self.check_within(|named| named <= STREAMS_TOPICS_MAX);
+            checked.map_err(|why| why.to_string())
+        }
     }
 }
 

@@ -27,6 +27,7 @@ use super::threads::Employer;
 use super::uring::{self, ring::Ring};
 use super::{alarm, blocking};
 use crate::io::backend::{self, Backend, Seat};
+use crate::io::checks;
 
 /// The number of rounds of busy tasks after which the reactor gets a turn in any case.
 const BUSY_ROUNDS_MAX: u32 = 8;
@@ -123,7 +124,7 @@ fn install(
                 return Ok(Some(tasks));
             }
             // The rings of all processes of a user share one limit of locked memory, so a host may allow only some.
-            Err(error) => refusal = Some(backend::explain(&error)),
+            Err(error) => refusal = Some(checks::explain(&error)),
         }
     }
     if let Some(why) = refusal.as_ref().filter(|_| wanted.is_some()) {

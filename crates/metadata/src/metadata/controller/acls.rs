@@ -90,7 +90,7 @@ fn check_host(image: &ClusterImage, host: &str) -> Result<(), ApiError> {
         let message = "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher.";
         return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
     }
-    match Range::parse(host) {
+    match host.parse::<Range>() {
         Ok(_) => Ok(()),
         Err(why) => invalid_request(format!("Invalid CIDR notation '{host}': {why}")),
     }

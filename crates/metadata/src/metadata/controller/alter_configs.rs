@@ -234,7 +234,7 @@ fn alter_topic(
         return invalid_request("Default topic resources are not allowed.");
     }
     let invalid = |message| ApiError::new(ErrorCode::InvalidTopicException, message);
-    topic_name::validate(&resource.name).map_err(invalid)?;
+    topic_name::validate(&resource.name).map_err(|why| invalid(why.to_string()))?;
     let invalid = |why: InvalidValue| ApiError::new(ErrorCode::InvalidConfig, why.to_string());
     TopicConfig::resolve(&after, image.settings()).map_err(invalid)?;
     let Some(topic) = topic else {
@@ -264,7 +264,7 @@ fn alter_broker(
         // The other refusals point to server.properties, where such a setting would stop the start.
         if let Some(why) = differences(before, &after).find_map(|it| guards::refusal(&it.0, &it.1?))
         {
-            return invalid_request(why);
+            return invalid_request(why.to_string());
         }
         check_dynamic(&after, broker)?;
         check_protection(before, &after)?;

@@ -145,5 +145,5 @@ fn placements(
     let additional = i32::try_from(additional).expect("the count is an INT");
     let factor = i32::try_from(factor).unwrap_or(i32::MAX);
     place_replicas(image, topic.id, topic.partitions.len(), additional, factor)
-        .map_err(|why| ApiError::new(ErrorCode::InvalidReplicationFactor, why))
+        .map_err(|why| ApiError::new(ErrorCode::InvalidReplicationFactor, why.to_string()))
 }

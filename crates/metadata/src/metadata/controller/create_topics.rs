@@ -202,7 +202,7 @@ impl Request<'_> {
             return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
         }
         let invalid = |message| ApiError::new(ErrorCode::InvalidTopicException, message);
-        topic_name::validate(name).map_err(invalid)?;
+        topic_name::validate(name).map_err(|why| invalid(why.to_string()))?;
         match colliding(self.image, name) {
             Some(other) => Err(invalid(format!(
                 "Topic '{name}' collides with existing topic: {other}"

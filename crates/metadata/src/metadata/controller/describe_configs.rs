@@ -53,7 +53,7 @@ fn describe_topic(
     keys: Option<&[&str]>,
 ) -> Result<Vec<ConfigEntry>, ApiError> {
     let invalid = |message| ApiError::new(ErrorCode::InvalidTopicException, message);
-    topic_name::validate(name).map_err(invalid)?;
+    topic_name::validate(name).map_err(|why| invalid(why.to_string()))?;
     let unknown = ApiError::bare(ErrorCode::UnknownTopicOrPartition);
     let topic = image.topic(name).ok_or(unknown)?;
     Ok(describe_topic_config(

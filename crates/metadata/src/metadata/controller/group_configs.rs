@@ -109,8 +109,8 @@ pub(super) fn check_client_metrics(configs: &Configs) -> Result<(), ApiError> {
             "Invalid value {interval} for interval.ms, interval must be between 100 and 3600000 (1 hour)"
         ));
     }
-    match Subscription::parse(configs) {
+    match Subscription::from_configs(configs) {
         Ok(_) => Ok(()),
-        Err(wrong) => invalid(format!("Illegal client matching pattern: {wrong}")),
+        Err(why) => invalid(why.to_string()),
     }
 }

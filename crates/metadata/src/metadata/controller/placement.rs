@@ -63,18 +63,30 @@ impl Placement {
     }
 }
 
-/// Chooses replicas for `count` partitions of a topic, from index `start` on. Errors have Kafka's text.
+/// Why replicas cannot be placed, in Kafka's words.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub(super) enum PlacementError {
+    #[error("Invalid replication factor {0}: the replication factor must be positive.")]
+    InvalidFactor(i32),
+    #[error("All brokers are currently fenced, or have all their log directories cordoned.")]
+    NoBrokers,
+    #[error(
+        "The target replication factor of {factor} cannot be reached because only {brokers} broker(s) are \
+         registered or some brokers have all their log directories cordoned."
+    )]
+    TooFewBrokers { factor: i32, brokers: usize },
+}
+
+/// Chooses replicas for `count` partitions of a topic, from index `start` on.
 pub(super) fn place_replicas(
     image: &ClusterImage,
     topic: TopicId,
     start: usize,
     count: i32,
     factor: i32,
-) -> Result<Vec<Placement>, String> {
+) -> Result<Vec<Placement>, PlacementError> {
     let Ok(replicas @ 1..) = usize::try_from(factor) else {
-        return Err(format!(
-            "Invalid replication factor {factor}: the replication factor must be positive."
-        ));
+        return Err(PlacementError::InvalidFactor(factor));
     };
     let stripes = (!image.is_alone()).then(|| Stripes::of(image));
     let (brokers, running) = match &stripes {
@@ -83,14 +95,10 @@ pub(super) fn place_replicas(
         None => (1, image.brokers().len()),
     };
     if running == 0 {
-        let why = "All brokers are currently fenced, or have all their log directories cordoned.";
-        return Err(why.to_owned());
+        return Err(PlacementError::NoBrokers);
     }
     if replicas > brokers {
-        return Err(format!(
-            "The target replication factor of {factor} cannot be reached because only {brokers} broker(s) are \
-             registered or some brokers have all their log directories cordoned."
-        ));
+        return Err(PlacementError::TooFewBrokers { factor, brokers });
     }
     let partitions = start..start + usize::try_from(count).unwrap_or(0);
     let on = |replicas| Placement {

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use thiserror::Error;
+
 use super::{ApiError, Outcome, first_settings};
 use crate::base::CollectMap;
 use crate::kraft::{
@@ -22,8 +24,6 @@ const ELIGIBLE_LEADERS_SINCE: i16 = 23;
 /// The lowest `metadata.version` whose log can name the voters.
 #[doc(hidden)]
 pub const NAMED_VOTERS_SINCE: i16 = 21;
-
-const KRAFT_UPGRADE: &str = "Ringlog cannot upgrade kraft.version on a single node. Restart it with ringlog.quorum.enable=true, and upgrade it then.";
 
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
@@ -45,6 +45,66 @@ pub mod upgrade_type {
 
 type Levels<'a> = BTreeMap<&'a str, i16>;
 
+/// Why an update is rejected. The messages are Kafka's, except for `SingleNode`.
+#[derive(Debug, Error)]
+enum UpdateError {
+    #[error("Invalid update version {level} for feature {feature}. {why}")]
+    InvalidLevel {
+        feature: String,
+        level: i16,
+        why: LevelError,
+    },
+    #[error(
+        "Unsupported metadata.version downgrade from {from} to {to}. Unsafe metadata downgrade is not supported in this version."
+    )]
+    UnsafeDowngrade { from: i16, to: i16 },
+    #[error(
+        "Unsupported metadata.version downgrade from {from} to {to}. Refusing to perform the requested downgrade because it \
+         might delete metadata information."
+    )]
+    LossyDowngrade { from: i16, to: i16 },
+    #[error(
+        "Ringlog cannot upgrade kraft.version on a single node. Restart it with ringlog.quorum.enable=true, and upgrade it then."
+    )]
+    SingleNode,
+}
+
+/// Why a feature cannot have a level. `kind` is the role of the node.
+#[derive(Debug, Error)]
+enum LevelError {
+    #[error("The controller does not support the given upgrade type.")]
+    UpgradeType,
+    #[error("A feature version cannot be less than 0.")]
+    Negative,
+    #[error("Feature {0} not found.")]
+    UnknownFeature(String),
+    #[error("{kind} {node} does not support this feature.")]
+    Unsupported { kind: &'static str, node: i32 },
+    #[error("{kind} {node} only supports versions {lowest}-{highest}")]
+    OutOfRange {
+        kind: &'static str,
+        node: i32,
+        lowest: i16,
+        highest: i16,
+    },
+    #[error(
+        "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
+    )]
+    DowngradeAsUpgrade,
+    #[error("Can't downgrade to a newer version.")]
+    UpgradeAsDowngrade,
+    #[error("Can't downgrade the version of this feature.")]
+    Irreversible,
+    #[error(
+        "{feature} could not be set to {level} because it depends on {METADATA_VERSION} level {since}"
+    )]
+    Dependency {
+        feature: String,
+        level: i16,
+        since: i16,
+    },
+}
+
 /// Updates features, all or none. With `validate_only`, nothing changes.
 pub fn update_features(
     image: &ClusterImage,
@@ -56,7 +116,7 @@ pub fn update_features(
     before.insert(KRAFT_VERSION, image.kraft_version());
     let mut after = before.clone();
     after.extend(updates.iter().map(|update| (update.feature, update.level)));
-    let refuse = |why: &str| {
+    let refuse = |why: UpdateError| {
         let message = format!(
             "The update failed for all features since the following feature had an error: {why}"
         );
@@ -64,12 +124,12 @@ pub fn update_features(
     };
     for update in updates {
         if let Err(why) = check(image, update, &before, &after) {
-            return refuse(&why);
+            return refuse(why);
         }
     }
     let names_voters = after.remove(KRAFT_VERSION) != before.remove(KRAFT_VERSION);
     if names_voters && !validate_only && !image.is_of_controller {
-        return refuse(KRAFT_UPGRADE);
+        return refuse(UpdateError::SingleNode);
     }
     let changed = after
         .iter()
@@ -103,23 +163,21 @@ fn check(
     update: &FeatureUpdate<'_>,
     before: &Levels<'_>,
     after: &Levels<'_>,
-) -> Result<(), String> {
+) -> Result<(), UpdateError> {
     let FeatureUpdate { feature, level, .. } = update;
-    check_level(image, update, before)
-        .map_err(|why| format!("Invalid update version {level} for feature {feature}. {why}"))?;
+    let invalid = |why| UpdateError::InvalidLevel {
+        feature: (*feature).to_owned(),
+        level: *level,
+        why,
+    };
+    check_level(image, update, before).map_err(invalid)?;
     let now = before.get(feature).copied().unwrap_or(0);
     if *feature == METADATA_VERSION && loses_metadata(now, *level) {
-        let why = match update.upgrade_type {
-            upgrade_type::UNSAFE_DOWNGRADE => {
-                "Unsafe metadata downgrade is not supported in this version."
-            }
-            _ => {
-                "Refusing to perform the requested downgrade because it might delete metadata information."
-            }
-        };
-        return Err(format!(
-            "Unsupported metadata.version downgrade from {now} to {level}. {why}"
-        ));
+        let (from, to) = (now, *level);
+        return Err(match update.upgrade_type {
+            upgrade_type::UNSAFE_DOWNGRADE => UpdateError::UnsafeDowngrade { from, to },
+            _ => UpdateError::LossyDowngrade { from, to },
+        });
     }
     let metadata_version = after.get(METADATA_VERSION).copied().unwrap_or(0);
     let since = match *feature {
@@ -128,10 +186,11 @@ fn check(
         _ => 0,
     };
     if *level > 0 && metadata_version < since {
-        return Err(format!(
-            "Invalid update version {level} for feature {feature}. {feature} could not be set to {level} because it \
-             depends on {METADATA_VERSION} level {since}"
-        ));
+        return Err(invalid(LevelError::Dependency {
+            feature: (*feature).to_owned(),
+            level: *level,
+            since,
+        }));
     }
     Ok(())
 }
@@ -140,28 +199,31 @@ fn check_level(
     image: &ClusterImage,
     update: &FeatureUpdate<'_>,
     before: &Levels<'_>,
-) -> Result<(), String> {
+) -> Result<(), LevelError> {
     use upgrade_type::{SAFE_DOWNGRADE, UNSAFE_DOWNGRADE, UPGRADE};
-    let node = image.settings().node_id;
+    let (kind, node) = ("Local controller", image.settings().node_id.get());
     let name = update.feature;
     if ![UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE].contains(&update.upgrade_type) {
-        return Err("The controller does not support the given upgrade type.".to_owned());
+        return Err(LevelError::UpgradeType);
     }
     if update.level < 0 {
-        return Err("A feature version cannot be less than 0.".to_owned());
+        return Err(LevelError::Negative);
     }
     let known = supported_features().find(|(known, _)| *known == name);
     let Some((_, levels)) = known else {
         return Err(match update.level {
-            0 => format!("Feature {name} not found."),
-            _ => format!("Local controller {node} does not support this feature."),
+            0 => LevelError::UnknownFeature(name.to_owned()),
+            _ => LevelError::Unsupported { kind, node },
         });
     };
     if !levels.contains(&update.level) {
         let (lowest, highest) = levels.into_inner();
-        return Err(format!(
-            "Local controller {node} only supports versions {lowest}-{highest}"
-        ));
+        return Err(LevelError::OutOfRange {
+            kind,
+            node,
+            lowest,
+            highest,
+        });
     }
     if !image.is_alone() {
         check_nodes(image, name, update.level)?;
@@ -169,28 +231,30 @@ fn check_level(
     let now = before.get(name).copied().unwrap_or(0);
     let is_upgrade = update.upgrade_type == UPGRADE;
     if update.level < now && is_upgrade {
-        let why = "Can't downgrade the version of this feature without setting the upgrade type to either safe or \
-                   unsafe downgrade.";
-        return Err(why.to_owned());
+        return Err(LevelError::DowngradeAsUpgrade);
     }
     if update.level > now && !is_upgrade {
-        return Err("Can't downgrade to a newer version.".to_owned());
+        return Err(LevelError::UpgradeAsDowngrade);
     }
     match update.level < now && name == KRAFT_VERSION {
-        true => Err("Can't downgrade the version of this feature.".to_owned()),
+        true => Err(LevelError::Irreversible),
         false => Ok(()),
     }
 }
 
 /// Checks that all registered nodes of a cluster support a level, also those that do not run.
-fn check_nodes(image: &ClusterImage, name: &str, level: i16) -> Result<(), String> {
-    let check = |kind: &str, node: i32, levels: Option<(i16, i16)>| match levels.unwrap_or_default()
+fn check_nodes(image: &ClusterImage, name: &str, level: i16) -> Result<(), LevelError> {
+    let check = |kind: &'static str, node: i32, levels: Option<(i16, i16)>| match levels
+        .unwrap_or_default()
     {
         (lowest, highest) if (lowest..=highest).contains(&level) => Ok(()),
-        (_, 0) => Err(format!("{kind} {node} does not support this feature.")),
-        (lowest, highest) => Err(format!(
-            "{kind} {node} only supports versions {lowest}-{highest}"
-        )),
+        (_, 0) => Err(LevelError::Unsupported { kind, node }),
+        (lowest, highest) => Err(LevelError::OutOfRange {
+            kind,
+            node,
+            lowest,
+            highest,
+        }),
     };
     for broker in image.registrations() {
         let known = broker.features.iter().find(|it| it.name == name);

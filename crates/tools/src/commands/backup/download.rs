@@ -74,7 +74,7 @@ impl<'a> Download<'a> {
             && let Some((stretch, layout, window)) = self.unread.pop_front()
         {
             let extent = layout
-                .extent(window)
+                .locate(window)
                 .map_err(|why| self.objects.failed(why))?;
             let load = ask(|reply| {
                 self.objects

@@ -3,10 +3,20 @@
 use std::collections::BTreeMap;
 
 use ringlog_client::{ClientError, Cluster, Entity};
+use thiserror::Error;
 
 use crate::commands::CommandError;
 use crate::io::terminal;
 use crate::protocol::ErrorCode;
+
+/// The reasons why the records of a topic do not continue its backup.
+#[derive(Debug, Error)]
+pub(super) enum Discontinuity {
+    #[error("the topic {0} was deleted and created again")]
+    Recreated(String),
+    #[error("{topic}-{partition} has lost records that the backup has")]
+    LostRecords { topic: String, partition: i32 },
+}
 
 /// The reasons in the final error, so that it stays readable.
 const SHOWN_MAX: usize = 5;

@@ -8,12 +8,13 @@ use std::path::Path;
 use ringlog_client::values::some;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use thiserror::Error;
 
 use super::gaps::Gaps;
 use crate::commands::CommandError;
 use crate::commands::table::{Cell, Table};
 use crate::io::terminal;
-use crate::metadata::topic_name;
+use crate::metadata::topic_name::{self, TopicNameError};
 use crate::protocol::crc::crc32c;
 
 pub(super) const NAME: &str = "backup.json";
@@ -143,6 +144,19 @@ impl SavedTopic {
     }
 }
 
+/// The reasons why bytes are not a usable manifest.
+#[derive(Debug, Error)]
+enum ManifestError {
+    #[error("it is damaged: {0}")]
+    Damaged(serde_json::Error),
+    #[error("it has format {0}, which needs a later release")]
+    NewerFormat(u32),
+    #[error("it is damaged or edited: its checksum is wrong")]
+    WrongChecksum,
+    #[error(transparent)]
+    TopicName(#[from] TopicNameError),
+}
+
 impl Manifest {
     /// `None` if the directory has none.
     pub(super) fn read(directory: &Path) -> Result<Option<Manifest>, CommandError> {
@@ -263,22 +277,19 @@ impl Manifest {
         missing
     }
 
-    fn parse(bytes: &[u8]) -> Result<Manifest, String> {
-        let damaged = |why: serde_json::Error| format!("it is damaged: {why}");
+    fn parse(bytes: &[u8]) -> Result<Manifest, ManifestError> {
         // An editor may have added a byte order mark, or changed the end of the only line.
         let envelope: Envelope<'_> =
             serde_json::from_slice(bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes))
-                .map_err(damaged)?;
+                .map_err(ManifestError::Damaged)?;
         if envelope.format > FORMAT {
-            return Err(format!(
-                "it has format {}, which needs a later release",
-                envelope.format
-            ));
+            return Err(ManifestError::NewerFormat(envelope.format));
         }
         if crc32c(envelope.backup.get().as_bytes()) != envelope.checksum {
-            return Err("it is damaged or edited: its checksum is wrong".to_owned());
+            return Err(ManifestError::WrongChecksum);
         }
-        let manifest: Manifest = serde_json::from_str(envelope.backup.get()).map_err(damaged)?;
+        let manifest: Manifest =
+            serde_json::from_str(envelope.backup.get()).map_err(ManifestError::Damaged)?;
         // The names become those of files.
         (manifest.topics.keys().chain(manifest.drafts.keys()))
             .try_for_each(|it| topic_name::validate(it))?;
@@ -360,7 +371,7 @@ pub(in crate::commands) fn fuzz_manifest([backup]: [&str; 1]) -> bool {
             .keys()
             .all(|it| !it.contains('/') && it != "..")
     );
-    assert_eq!(Manifest::parse(&manifest.encode()), Ok(manifest));
+    assert_eq!(Manifest::parse(&manifest.encode()).ok(), Some(manifest));
     true
 }
 
@@ -379,8 +390,8 @@ fn no_changed_bit_passes_as_another_manifest() {
     };
     let bytes = manifest.encode();
     assert_eq!(
-        Manifest::parse(&[b"\xef\xbb\xbf", &bytes[..], b"\r\n"].concat()).as_ref(),
-        Ok(&manifest)
+        Manifest::parse(&[b"\xef\xbb\xbf", &bytes[..], b"\r\n"].concat()).unwrap(),
+        manifest
     );
     for bit in 0..8 * bytes.len() {
         let mut changed = bytes.clone();

@@ -3,14 +3,18 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::fmt::Display;
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, channel};
+
+use thiserror::Error;
 
 use super::scan::OnDamage;
 use crate::commands::CommandError;
 use crate::io::terminal;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::config::remote::Location;
+use crate::net::settings::error::SettingsFileError;
 use crate::net::settings::{self, Given, Variables};
 use crate::store::{Failure, Reply, Store, explained};
 
@@ -30,17 +34,31 @@ pub(crate) fn ask<T: Send + 'static>(start: impl FnOnce(Reply<T>)) -> Receiver<T
     receiver
 }
 
+/// The reasons why the settings of the store cannot be read.
+#[derive(Debug, Error)]
+enum StoreConfigError {
+    #[error("{}: {why}", file.display())]
+    Unreadable { file: PathBuf, why: io::Error },
+    #[error(transparent)]
+    Syntax(#[from] SettingsFileError),
+    #[error("{}", errors.join("\n"))]
+    Provider { errors: Vec<String> },
+}
+
 /// The settings of a broker's file, which `RINGLOG_CONFIG` may name.
-fn written(file: Option<&Path>, variables: &Variables) -> Result<Vec<Given>, String> {
+fn written(file: Option<&Path>, variables: &Variables) -> Result<Vec<Given>, StoreConfigError> {
     let Some(file) = file.or(variables.get("RINGLOG_CONFIG").map(Path::new)) else {
         return Ok(Vec::new());
     };
-    let text = settings::read_text(file).map_err(|why| format!("{}: {why}", file.display()))?;
-    settings::written(file, &text.text)
+    let text = settings::read_text(file).map_err(|why| StoreConfigError::Unreadable {
+        file: file.to_owned(),
+        why,
+    })?;
+    Ok(settings::parse_properties(file, &text.text)?)
 }
 
 /// The plugin's settings for its store, from a broker's file and from its variables. The URL replaces the class of the store.
-fn access(file: Option<&Path>) -> Result<Vec<Given>, String> {
+fn access(file: Option<&Path>) -> Result<Vec<Given>, StoreConfigError> {
     const STORAGE: &str = "rsm.config.storage.";
     let variables = Variables::of_process();
     let mut given = written(file, &variables)?;
@@ -58,7 +76,8 @@ fn access(file: Option<&Path>) -> Result<Vec<Given>, String> {
     }
     let is_access = |name: &str| name.starts_with(STORAGE) && !name.ends_with(".backend.class");
     given.retain(|it| is_access(&it.name) || it.name.starts_with("config.providers"));
-    settings::provide(&mut given, &variables).map_err(|all| all.join("\n"))?;
+    settings::provide(&mut given, &variables)
+        .map_err(|errors| StoreConfigError::Provider { errors })?;
     given.retain(|it| is_access(&it.name));
     Ok(given)
 }

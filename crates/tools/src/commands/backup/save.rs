@@ -17,7 +17,7 @@ use ringlog_client::{ClientError, Cluster};
 use super::directory::{self, Folders};
 use super::draft::draft;
 use super::files::{self, Appender, check_present};
-use super::gaps::{Gaps, note_outage};
+use super::gaps::{Discontinuity, Gaps, note_outage};
 use super::manifest::{Manifest, Part, SavedTopic, failed};
 use super::replay::Stream;
 use super::replay::view;
@@ -191,13 +191,11 @@ fn unsaved(
     (topic, is_compacted): (&Topic, bool),
     saved: &mut SavedTopic,
     finished: Option<&SavedTopic>,
-) -> Result<Result<BTreeMap<i32, Range<i64>>, String>, CommandError> {
+) -> Result<Result<BTreeMap<i32, Range<i64>>, Discontinuity>, CommandError> {
     let name = &topic.name;
     let folder = saved.folder(name);
     if saved.id != topic.id.to_string() {
-        return Ok(Err(format!(
-            "the topic {name} was deleted and created again"
-        )));
+        return Ok(Err(Discontinuity::Recreated(name.clone())));
     }
     let all = cluster.retry(|cluster| {
         let all = [
@@ -224,9 +222,10 @@ fn unsaved(
         check_present(files.directory, &folder, index, part)?;
         let old = earlier.get(index as usize);
         if forked == Some(index) || written < part.next.max(old.map_or(0, |it| it.next)) {
-            return Ok(Err(format!(
-                "{name}-{index} has lost records that the backup has"
-            )));
+            return Ok(Err(Discontinuity::LostRecords {
+                topic: name.clone(),
+                partition: index,
+            }));
         }
         carry_over(files, (&folder, index), old, part, start)?;
         held_back += usize::try_from(written - end).unwrap_or(0);
@@ -366,9 +365,9 @@ impl Copy<'_> {
         topic: &Topic,
         settings: Vec<Setting>,
         began_ms: i64,
-    ) -> Result<Result<Reader, String>, CommandError> {
+    ) -> Result<Result<Reader, Discontinuity>, CommandError> {
         let (name, directory) = (&topic.name, self.files.directory);
-        topic_name::validate(name).map_err(CommandError::Usage)?;
+        topic_name::validate(name).map_err(CommandError::usage)?;
         let policy = settings.iter().find(|it| it.name == "cleanup.policy");
         let is_compacted = policy
             .and_then(|it| it.value.as_ref())
@@ -378,9 +377,7 @@ impl Copy<'_> {
         let begun = self.manifest.drafts.get(name);
         // The draft may be all that is left of a deleted topic.
         if begun.is_some_and(|it| it.id != topic.id.to_string() && it.has_records()) {
-            return Ok(Err(format!(
-                "the topic {name} was deleted and created again"
-            )));
+            return Ok(Err(Discontinuity::Recreated(name.clone())));
         }
         draft.folder_suffix = match finished.or(begun) {
             Some(known) => known.folder_suffix,

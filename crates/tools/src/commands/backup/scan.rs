@@ -4,11 +4,13 @@ use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
+use thiserror::Error;
+
 use super::files::{check_length, extended, path_of};
 use super::manifest::{Part, failed};
 use super::replay::Stream;
 use crate::commands::CommandError;
-use crate::protocol::records::{BatchHeader, BatchView, HEADER_BYTES};
+use crate::protocol::records::{BatchFault, BatchHeader, BatchView, HEADER_BYTES};
 
 /// The bytes that are read at a time in the search for the batch after a damaged one.
 const SEARCH_BYTES: usize = 64 << 10;
@@ -21,7 +23,15 @@ pub(super) enum OnDamage {
 }
 
 /// An intact batch, or what is wrong with the bytes in its place.
-type Found = Result<Vec<u8>, String>;
+type Found = Result<Vec<u8>, BatchDamage>;
+
+#[derive(Debug, Error)]
+enum BatchDamage {
+    #[error("a batch reaches beyond its end")]
+    BeyondEnd,
+    #[error(transparent)]
+    Invalid(BatchFault),
+}
 
 pub(super) struct Scan {
     path: PathBuf,
@@ -91,10 +101,13 @@ impl Scan {
         Ok(())
     }
 
-    fn header_at(&mut self, position: u64) -> io::Result<(Vec<u8>, Result<BatchHeader, String>)> {
+    fn header_at(
+        &mut self,
+        position: u64,
+    ) -> io::Result<(Vec<u8>, Result<BatchHeader, BatchFault>)> {
         let mut bytes = Vec::with_capacity(HEADER_BYTES);
         self.read_at(position, HEADER_BYTES, &mut bytes)?;
-        let header = BatchHeader::parse(&bytes).map_err(|why| why.to_string());
+        let header = BatchHeader::parse(&bytes);
         Ok((bytes, header))
     }
 
@@ -104,8 +117,8 @@ impl Scan {
             Ok(header) if position + header.size_bytes() as u64 <= self.length => {
                 header.size_bytes()
             }
-            Ok(_) => return Ok(Err("a batch reaches beyond its end".to_owned())),
-            Err(why) => return Ok(Err(why)),
+            Ok(_) => return Ok(Err(BatchDamage::BeyondEnd)),
+            Err(why) => return Ok(Err(BatchDamage::Invalid(why))),
         };
         self.read_at(
             position + HEADER_BYTES as u64,
@@ -113,7 +126,7 @@ impl Scan {
             &mut batch,
         )?;
         let verified = BatchView::first(&batch).and_then(|it| it.verify_checksum());
-        Ok(verified.map(|()| batch).map_err(|why| why.to_string()))
+        Ok(verified.map(|()| batch).map_err(BatchDamage::Invalid))
     }
 
     /// The position of the first intact batch after the damaged one here, or the end.

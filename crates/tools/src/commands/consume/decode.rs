@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use thiserror::Error;
+
 use crate::commands::registry::{Answer, Failure, Registry};
 use crate::io::terminal;
 use crate::limits::INPUT_NOTES_MAX;
 use crate::protocol::records::Record;
 use crate::schemas::wire::{Framed, KEY_HEADER, SchemaName, VALUE_HEADER};
-use crate::schemas::{Schema, Style};
+use crate::schemas::{self, Schema, Style};
 
 /// The schemas that are kept, and their texts. Beyond either, the cache begins anew.
 const KEPT_MAX: usize = 2000;
@@ -19,11 +21,25 @@ pub(super) const JSON_BYTES_MAX: usize = 64 << 20;
 pub(super) struct Decoder {
     registry: Registry,
     /// By subject, because a subject can select a context. An error is the reason why the registry has no such schema.
-    kept: BTreeMap<(String, SchemaName), Result<Schema, String>>,
+    kept: BTreeMap<(String, SchemaName), Answer<Schema>>,
     kept_bytes: usize,
     noted: BTreeSet<(&'static str, Option<SchemaName>)>,
     /// After it, no record counts as decoded or as left out by a filter.
     failure: Option<Failure>,
+}
+
+/// The reasons why one key or value cannot be decoded.
+#[derive(Debug, Error)]
+enum DecodingError {
+    #[error("it names no schema")]
+    NoSchema,
+    #[error("its schema {name} is not available: {why}")]
+    Unavailable { name: SchemaName, why: Failure },
+    #[error("it does not fit its schema {name}: {why}")]
+    Mismatch {
+        name: SchemaName,
+        why: schemas::Error,
+    },
 }
 
 /// The key and the value, each with its schema if it has been decoded.
@@ -74,7 +90,7 @@ impl Decoder {
                 Some(framed) => self.json(format!("{topic}-{side}"), framed)?,
                 // Most topics have plain keys.
                 None if side == "key" => continue,
-                None => Err("it names no schema".to_owned()),
+                None => Err(DecodingError::NoSchema),
             };
             let name = framed.map(|it| it.schema);
             match json {
@@ -95,7 +111,11 @@ impl Decoder {
     }
 
     /// The inner error concerns only this record.
-    fn json(&mut self, subject: String, framed: &Framed<'_>) -> Answer<Result<String, String>> {
+    fn json(
+        &mut self,
+        subject: String,
+        framed: &Framed<'_>,
+    ) -> Answer<Result<String, DecodingError>> {
         let name = framed.schema;
         let key = (subject, name);
         if !self.kept.contains_key(&key) {
@@ -110,13 +130,13 @@ impl Decoder {
                 }
                 // Only a registry sends a code. Another web server lacks every schema.
                 Err(
-                    Failure::Refused {
+                    failure @ (Failure::Refused {
                         status: 403 | 404 | 422,
                         code: 1..,
-                        why,
+                        ..
                     }
-                    | Failure::Unusable(why),
-                ) => Err(why),
+                    | Failure::Unusable(_)),
+                ) => Err(failure),
                 Err(failure) => return Err(self.failure.insert(failure).clone()),
             };
             self.kept.insert(key.clone(), schema);
@@ -124,9 +144,12 @@ impl Decoder {
         Ok(match &self.kept[&key] {
             Ok(schema) => {
                 let json = schema.decode(framed, Style::Readable, JSON_BYTES_MAX);
-                json.map_err(|why| format!("it does not fit its schema {name}: {why}"))
+                json.map_err(|why| DecodingError::Mismatch { name, why })
             }
-            Err(why) => Err(format!("its schema {name} is not available: {why}")),
+            Err(why) => Err(DecodingError::Unavailable {
+                name,
+                why: why.clone(),
+            }),
         })
     }
 }

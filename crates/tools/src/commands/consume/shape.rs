@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ringlog_client::values;
 use serde_json::{Value, json};
+use thiserror::Error;
 
 use super::decode::Decoded;
 use crate::protocol::records::{BatchView, Record};
@@ -66,8 +67,21 @@ const ESCAPES: [(char, Part); 5] = [
     ('\\', Part::Char('\\')),
 ];
 
+/// A `%` or a backslash that is not followed by one of the `known` characters.
+#[derive(PartialEq, Eq, Debug, Error)]
+#[error("{first}{} has no meaning: write one of {}", String::from_iter(*second), spellings(*first, known))]
+pub(super) struct UnknownPlaceholder {
+    first: char,
+    second: Option<char>,
+    known: &'static [(char, Part)],
+}
+
+fn spellings(first: char, known: &[(char, Part)]) -> String {
+    Vec::from_iter(known.iter().map(|it| format!("{first}{}", it.0))).join(" ")
+}
+
 impl Format {
-    pub(super) fn parse(text: &str) -> Result<Format, String> {
+    pub(super) fn parse(text: &str) -> Result<Format, UnknownPlaceholder> {
         let (mut parts, mut chars) = (Vec::new(), text.chars());
         while let Some(first) = chars.next() {
             let known: &[_] = match first {
@@ -80,12 +94,11 @@ impl Format {
             };
             let second = chars.next();
             let Some((_, part)) = known.iter().find(|it| Some(it.0) == second) else {
-                let all = Vec::from_iter(known.iter().map(|it| format!("{first}{}", it.0)));
-                let second = String::from_iter(second);
-                return Err(format!(
-                    "{first}{second} has no meaning: write one of {}",
-                    all.join(" ")
-                ));
+                return Err(UnknownPlaceholder {
+                    first,
+                    second,
+                    known,
+                });
             };
             parts.push(*part);
         }
@@ -212,7 +225,10 @@ fn a_format_has_the_letters_of_kcat_and_rpk() {
     );
     for wrong in ["%x", "%", r"\q", "\\"] {
         assert!(
-            Format::parse(wrong).unwrap_err().starts_with(wrong),
+            Format::parse(wrong)
+                .unwrap_err()
+                .to_string()
+                .starts_with(wrong),
             "{wrong}"
         );
     }

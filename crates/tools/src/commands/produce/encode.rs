@@ -6,12 +6,13 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser as Name;
 use serde::Deserialize;
 use serde_json::value::RawValue;
+use thiserror::Error;
 
 use crate::commands::registry::{RegistryArgs, unexpected};
 use crate::commands::{CommandError, ServerArgs};
 use crate::schemas::json::Json;
 use crate::schemas::wire::{KEY_HEADER, VALUE_HEADER};
-use crate::schemas::{Budget, Schema, SchemaType, Style, short};
+use crate::schemas::{self, Budget, Schema, SchemaType, Style, short};
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct SubjectArgs {
@@ -42,6 +43,27 @@ pub struct Encoder {
     id: i32,
     schema: Arc<Schema>,
     message: Option<String>,
+}
+
+/// The reasons why a key or a value cannot be encoded. `side` says which of them, and `schema` has the subject and its version.
+#[derive(Debug, Error)]
+pub enum EncodingError {
+    #[error("the {side} is not UTF-8")]
+    NotUtf8 { side: &'static str },
+    #[error("the {side} for {schema} is {why}")]
+    NotJson {
+        side: &'static str,
+        schema: String,
+        why: schemas::Error,
+    },
+    #[error("the {side} does not fit {schema}: {field}{why}")]
+    Mismatch {
+        side: &'static str,
+        schema: String,
+        /// The path from [`field_of`], which may be empty.
+        field: String,
+        why: schemas::Error,
+    },
 }
 
 /// Those of the keys and of the values.
@@ -122,16 +144,20 @@ impl Encoder {
     }
 
     /// A part of a plain line. `ringlog consume` prints nothing for a missing key or value.
-    pub(super) fn text(&self, text: &[u8]) -> Result<Option<Vec<u8>>, String> {
+    pub(super) fn text(&self, text: &[u8]) -> Result<Option<Vec<u8>>, EncodingError> {
         if text.trim_ascii().is_empty() {
             return Ok(None);
         }
-        let text = str::from_utf8(text).map_err(|_| format!("the {} is not UTF-8", self.side))?;
+        let text = str::from_utf8(text).map_err(|_| EncodingError::NotUtf8 { side: self.side })?;
         self.encode(text).map(Some)
     }
 
     /// A field of a line of JSON. If it was not decoded, null is missing, and a string may hold the JSON.
-    pub(super) fn field(&self, json: &str, was_decoded: bool) -> Result<Option<Vec<u8>>, String> {
+    pub(super) fn field(
+        &self,
+        json: &str,
+        was_decoded: bool,
+    ) -> Result<Option<Vec<u8>>, EncodingError> {
         if json == "null" && !was_decoded {
             return Ok(None);
         }
@@ -144,10 +170,12 @@ impl Encoder {
         encoded.map(Some)
     }
 
-    pub fn encode(&self, text: &str) -> Result<Vec<u8>, String> {
-        let Encoder { side, name, .. } = self;
-        let json =
-            Json::parse_line(text).map_err(|why| format!("the {side} for {name} is {why}"))?;
+    pub fn encode(&self, text: &str) -> Result<Vec<u8>, EncodingError> {
+        let json = Json::parse_line(text).map_err(|why| EncodingError::NotJson {
+            side: self.side,
+            schema: self.name.clone(),
+            why,
+        })?;
         let encode = |json: &Json| {
             let (message, budget) = (self.message.as_deref(), &mut Budget::for_values(text.len()));
             self.schema
@@ -160,7 +188,12 @@ impl Encoder {
                 }
                 _ => String::new(),
             };
-            format!("the {side} does not fit {name}: {field}{why}")
+            EncodingError::Mismatch {
+                side: self.side,
+                schema: self.name.clone(),
+                field,
+                why,
+            }
         })
     }
 }

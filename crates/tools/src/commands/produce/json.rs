@@ -11,8 +11,8 @@ use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::Kept;
-use super::encode::Encoders;
-use crate::schemas::json::without_position;
+use super::encode::{Encoders, EncodingError};
+use super::error::{FieldError, LineError};
 
 /// The fields that `ringlog consume --json` prints.
 const FIELDS: [&str; 7] = [
@@ -24,10 +24,6 @@ const FIELDS: [&str; 7] = [
     "offset",
     "partitions",
 ];
-
-const FORM: &str = r#"--json needs lines such as {"key":"k","value":"v"}"#;
-
-const PAIRS: &str = r#"give pairs such as [["name","value"]], or an object"#;
 
 /// A record, and the fields of its line that are not in it.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -45,11 +41,14 @@ pub(super) fn parse(
     kept: &[Kept],
     partitions: u32,
     encoders: &Encoders,
-) -> Result<Parsed, String> {
-    let Fields(mut fields) = serde_json::from_slice(text).map_err(not_an_object)?;
+) -> Result<Parsed, LineError> {
+    let Fields(mut fields) = serde_json::from_slice(text).map_err(|why| match why.is_syntax() {
+        true => LineError::JsonSyntax { why },
+        false => LineError::NotAnObject,
+    })?;
     // A record without a value deletes its key from a compacted topic, so the line must ask for that.
     if !fields.iter().any(|(name, _)| name == "value") {
-        return Err(format!("{FORM}; omit --json to write the line as it is"));
+        return Err(LineError::NoValue);
     }
     let mut parsed = Parsed::default();
     let encoded = encode(&mut fields, encoders, &mut parsed)?;
@@ -78,7 +77,10 @@ pub(super) fn parse(
             }
         }
         let left_out = set(&mut parsed.line, name, raw);
-        let left_out = left_out.map_err(|why| format!("the field {name:?}: {why}"))?;
+        let left_out = left_out.map_err(|why| LineError::Field {
+            name: name.clone(),
+            why,
+        })?;
         // A record without its key or its headers would be wrong for good.
         let is_meant = |(known, at): &(&&str, Option<usize>)| {
             at.is_none() && strsim::osa_distance(&name.to_lowercase(), known) <= 1
@@ -109,7 +111,7 @@ fn encode(
     fields: &mut Vec<(String, &RawValue)>,
     encoders: &Encoders,
     parsed: &mut Parsed,
-) -> Result<[Option<Vec<u8>>; 2], String> {
+) -> Result<[Option<Vec<u8>>; 2], EncodingError> {
     let mut encoded = [None, None];
     if encoders.iter().all(Option::is_none) {
         return Ok(encoded);
@@ -139,20 +141,28 @@ fn encode(
 }
 
 /// Puts a field into the record, or returns why it has no place there.
-fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, String> {
+fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, FieldError> {
     match name {
         "key" => line.key = bytes_of(raw)?,
         "value" => line.value = bytes_of(raw)?,
         "headers" | "partition" | "time" if raw.get() == "null" => {}
-        "headers" if !raw.get().starts_with(['[', '{']) => return Ok(Some(PAIRS.into())),
+        "headers" if !raw.get().starts_with(['[', '{']) => {
+            return Ok(Some(FieldError::NotPairs.to_string()));
+        }
         "headers" => line.headers = headers(raw)?,
         "partition" => match raw.get().parse() {
             Ok(index) => line.partition = Some(index),
             Err(_) => return Ok(Some("it is no number, so the key decides".into())),
         },
-        "time" => match time_ms(raw) {
-            Ok(ms) => line.time_ms = Some(ms),
-            Err(why) => return Ok(Some(why)),
+        // A number is no time, because it may count seconds or milliseconds.
+        "time" => match serde_json::from_str::<String>(raw.get()).map(|it| timestamp(&it)) {
+            Ok(Ok(ms)) => line.time_ms = Some(ms),
+            Ok(Err(why)) => return Ok(Some(why.to_string())),
+            Err(_) => {
+                return Ok(Some(
+                    "it is no time such as 2026-12-24T18:00:00.123Z".into(),
+                ));
+            }
         },
         _ => {
             return Ok(Some(
@@ -164,12 +174,11 @@ fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, St
 }
 
 /// A key, a value or a header. Bytes that are no text come as `{"base64": "…"}`, and other JSON is written as it is.
-fn bytes_of(raw: &RawValue) -> Result<Option<Vec<u8>>, String> {
+fn bytes_of(raw: &RawValue) -> Result<Option<Vec<u8>>, FieldError> {
     let json = raw.get();
     if json.starts_with('"') {
         let text = serde_json::from_str::<String>(json);
-        let why = r#"it has half of a surrogate pair: write bytes as {"base64":"…"}"#;
-        return Ok(Some(text.map_err(|_| why)?.into()));
+        return Ok(Some(text.map_err(|_| FieldError::LoneSurrogate)?.into()));
     }
     if let Ok(Fields(fields)) = serde_json::from_str(json)
         && let [(name, encoded)] = &fields[..]
@@ -177,41 +186,28 @@ fn bytes_of(raw: &RawValue) -> Result<Option<Vec<u8>>, String> {
         && let Ok(encoded) = serde_json::from_str::<String>(encoded.get())
     {
         let bytes = BASE64_STANDARD.decode(encoded);
-        return Ok(Some(bytes.map_err(|why| format!("base64: {why}"))?));
+        return Ok(Some(bytes.map_err(FieldError::Base64)?));
     }
     Ok((json != "null").then(|| json.into()))
 }
 
 /// Pairs, as `ringlog consume` prints them, or an object, as most people write them.
-fn headers(raw: &RawValue) -> Result<Headers, String> {
+fn headers(raw: &RawValue) -> Result<Headers, FieldError> {
     if let Ok(Fields(fields)) = serde_json::from_str(raw.get()) {
         let header = |(name, value): (String, _)| Ok((name.into(), bytes_of(value)?));
         return fields.into_iter().map(header).collect();
     }
-    let pairs: Vec<Vec<&RawValue>> = serde_json::from_str(raw.get()).map_err(|_| PAIRS)?;
+    let pairs: Vec<Vec<&RawValue>> =
+        serde_json::from_str(raw.get()).map_err(|_| FieldError::NotPairs)?;
     let header = |pair: Vec<&RawValue>| match pair[..] {
-        [name] => Ok((bytes_of(name)?.ok_or(PAIRS)?, None)),
-        [name, value] => Ok((bytes_of(name)?.ok_or(PAIRS)?, bytes_of(value)?)),
-        _ => Err(PAIRS.to_owned()),
+        [name] => Ok((bytes_of(name)?.ok_or(FieldError::NotPairs)?, None)),
+        [name, value] => Ok((
+            bytes_of(name)?.ok_or(FieldError::NotPairs)?,
+            bytes_of(value)?,
+        )),
+        _ => Err(FieldError::NotPairs),
     };
     pairs.into_iter().map(header).collect()
-}
-
-/// A number is no time, because it may count seconds or milliseconds.
-fn time_ms(raw: &RawValue) -> Result<i64, String> {
-    let text = serde_json::from_str::<String>(raw.get());
-    timestamp(&text.map_err(|_| "it is no time such as 2026-12-24T18:00:00.123Z")?)
-}
-
-fn not_an_object(error: serde_json::Error) -> String {
-    if error.is_syntax() {
-        // The parser sees only this line, so its own count of lines would mislead.
-        let why = without_position(&error);
-        return format!("{why} in column {}: {FORM}", error.column());
-    }
-    format!(
-        "{FORM}, each a whole object: `jq -c .` writes them so, and `jq -c '.[]'` those of an array"
-    )
 }
 
 /// The fields of an object in their order, with repeated ones.
@@ -251,6 +247,7 @@ mod tests {
             &[None, None],
         )
         .map(|it| it.line)
+        .map_err(|why| why.to_string())
     }
 
     #[test]

@@ -1,22 +1,27 @@
 //! The way to a registry: its addresses, its login and its TLS, with the names of Confluent's clients.
 
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ringlog_http::client::{Bytes, HttpError, Limits, Request, Response, Uri, header};
-use ringlog_http::provider;
-use ringlog_security::tls;
+use ringlog_http::provider::{self, ProviderError};
+use ringlog_security::tls::{TlsConfigError, build_client_config};
+use thiserror::Error;
 
 use crate::admin::authorization;
-use crate::metadata::config::librdkafka::{self, Named};
+use crate::metadata::config::librdkafka::{self, Named, TranslationError};
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
-use crate::metadata::config::{PeerSecurity, PeerTls, client_security};
+use crate::metadata::config::{ClientSecurityError, PeerSecurity, PeerTls, read_client_security};
+use crate::net::settings::error::{ClientFileError, SettingsFileError};
 use crate::net::settings::{self, Given, Variables, client};
 
 const DEFAULT_PORT: u16 = 8081;
 const PREFIX: &str = "schema.registry.";
+/// Providers fill in only the settings of brokers, so each value takes the place of this password.
+const STAND_IN: &str = "ssl.key.password";
 const STORES: [&[&str]; 2] = [
     &["ssl.truststore.", "ssl.ca."],
     &["ssl.keystore.", "ssl.certificate.", "ssl.key."],
@@ -42,17 +47,63 @@ enum Login {
     Inherited(Box<PeerSecurity>),
 }
 
+/// The reasons why the address or the settings of a registry cannot be used.
+#[derive(Debug, Error)]
+pub(super) enum AccessError {
+    #[error("the address of the registry is no URL: write it like http://HOST:8081")]
+    InvalidUrl,
+    #[error("--command-config {}: {why}", file.display())]
+    Unreadable { file: PathBuf, why: io::Error },
+    #[error("--command-config {0}")]
+    Syntax(SettingsFileError),
+    #[error("--command-config {}", errors.join("; ").replace(STAND_IN, setting))]
+    Provider {
+        setting: String,
+        errors: Vec<String>,
+    },
+    #[error("--command-config {0}")]
+    BrokerSettings(ClientFileError),
+    #[error(transparent)]
+    Token(#[from] ProviderError),
+    #[error(
+        "{setting} asks for the credentials for the brokers, but {} has no password or token for them: set basic.auth.user.info instead",
+        file.display()
+    )]
+    NothingToInherit {
+        setting: &'static str,
+        file: PathBuf,
+    },
+    #[error(
+        "the credentials for the brokers would reach the registry without TLS: name its https:// address with --registry URL or schema.registry.url"
+    )]
+    CredentialsWithoutTls,
+    #[error(transparent)]
+    Librdkafka(#[from] TranslationError),
+    #[error("{setting}: cannot read {}: {why}", path.display())]
+    UnreadablePem {
+        setting: &'static str,
+        path: PathBuf,
+        why: io::Error,
+    },
+    #[error(transparent)]
+    TlsSettings(#[from] ClientSecurityError),
+    #[error("the settings for TLS are missing")]
+    NoTlsSettings,
+    #[error(transparent)]
+    Tls(#[from] TlsConfigError),
+}
+
 /// The addresses in `urls`, or else in the file, or else on the host of the first server.
 pub(super) fn doors(
     urls: Option<&str>,
     file: Option<&Path>,
     servers: &str,
-) -> Result<Vec<Door>, String> {
+) -> Result<Vec<Door>, AccessError> {
     let named = file.map(read).transpose()?.unwrap_or_default();
     let urls = urls.or(named.get("schema.registry.url").map(String::as_str));
     let login = login(&named, file)?;
     if urls.is_none() && matches!(&login, Some(Login::Inherited(it)) if it.tls.is_some()) {
-        return Err("the credentials for the brokers would reach the registry without TLS: name its https:// address with --registry URL or schema.registry.url".into());
+        return Err(AccessError::CredentialsWithoutTls);
     }
     let first = servers.split(',').next().unwrap_or_default().trim();
     let host = first.rsplit_once(':').map_or(first, |it| it.0);
@@ -60,7 +111,10 @@ pub(super) fn doors(
     for (url, account) in split(urls.unwrap_or(&format!("{host}:{DEFAULT_PORT}")))? {
         let login = account.map(|it| basic(&it)).or(login.clone());
         let tls = match url.starts_with("https") {
-            true => Some(Arc::new(tls::client_config(&encryption(&named, file)?)?)),
+            true => {
+                let config = build_client_config(&encryption(&named, file)?)?;
+                Some(Arc::new(config))
+            }
             false => None,
         };
         let has_login = login.is_some();
@@ -88,25 +142,29 @@ pub(super) fn doors(
 }
 
 /// The settings of the file that concern a registry, with the values from `config.providers`.
-fn read(file: &Path) -> Result<Named, String> {
-    let failed = |why| format!("--command-config {why}");
-    let text = settings::read_text(file).map_err(|it| failed(format!("{}: {it}", file.display())));
-    let given = settings::written(file, &librdkafka::as_properties(&text?.text));
-    let (mut given, mut named) = (given.map_err(failed)?, Named::new());
+fn read(file: &Path) -> Result<Named, AccessError> {
+    let text = settings::read_text(file).map_err(|why| AccessError::Unreadable {
+        file: file.to_owned(),
+        why,
+    })?;
+    let mut given = settings::parse_properties(file, &librdkafka::as_properties(&text.text))
+        .map_err(AccessError::Syntax)?;
+    let mut named = Named::new();
     let starts = [PREFIX, "basic.auth.", "bearer.auth.", "ssl."];
     let is_wanted = |it: &mut Given| starts.iter().any(|start| it.name.starts_with(start));
     let wanted = Vec::from_iter(given.extract_if(.., is_wanted));
     given.retain(|it| it.name.starts_with("config.providers"));
     for Given { place, name, value } in wanted {
-        // Providers fill in only the settings of brokers, so each value takes the place of a password.
-        const STAND_IN: &str = "ssl.key.password";
         given.push(Given {
             place,
             name: STAND_IN.to_owned(),
             value,
         });
         let provided = settings::provide(&mut given, &Variables::of_process());
-        provided.map_err(|all| failed(all.join("; ").replace(STAND_IN, &name)))?;
+        provided.map_err(|errors| AccessError::Provider {
+            setting: name.clone(),
+            errors,
+        })?;
         named.extend(given.pop().map(|it| (name, it.value.trim().to_owned())));
     }
     // An empty algorithm turns the check of the host off.
@@ -114,7 +172,7 @@ fn read(file: &Path) -> Result<Named, String> {
     Ok(named)
 }
 
-fn login(named: &Named, file: Option<&Path>) -> Result<Option<Login>, String> {
+fn login(named: &Named, file: Option<&Path>) -> Result<Option<Login>, AccessError> {
     let get = |name: &str| named.get(&format!("{PREFIX}{name}")).or(named.get(name));
     let inherits = |name| get(name).is_some_and(|it| it.to_uppercase().ends_with("_INHERIT"));
     let sources = [
@@ -125,10 +183,10 @@ fn login(named: &Named, file: Option<&Path>) -> Result<Option<Login>, String> {
         let security = of_brokers(file)?;
         provider::await_token(&security)?;
         if authorization(&security).is_none() {
-            return Err(format!(
-                "{source} asks for the credentials for the brokers, but {} has no password or token for them: set basic.auth.user.info instead",
-                file.display()
-            ));
+            return Err(AccessError::NothingToInherit {
+                setting: source,
+                file: file.to_owned(),
+            });
         }
         return Ok(Some(Login::Inherited(Box::new(security))));
     }
@@ -139,9 +197,10 @@ fn login(named: &Named, file: Option<&Path>) -> Result<Option<Login>, String> {
 }
 
 /// A command that connects to the brokers prints the warnings itself.
-fn of_brokers(file: &Path) -> Result<PeerSecurity, String> {
-    let read = client::read(file, &Variables::of_process());
-    Ok(read.map_err(|why| format!("--command-config {why}"))?.0)
+fn of_brokers(file: &Path) -> Result<PeerSecurity, AccessError> {
+    let read = client::load(file, &Variables::of_process());
+    let (security, _) = read.map_err(AccessError::BrokerSettings)?;
+    Ok(security)
 }
 
 fn basic(account: &[u8]) -> Login {
@@ -149,7 +208,7 @@ fn basic(account: &[u8]) -> Login {
 }
 
 /// The settings `schema.registry.ssl.*`, and `ssl.*` for the rest.
-fn encryption(all: &Named, file: Option<&Path>) -> Result<PeerTls, String> {
+fn encryption(all: &Named, file: Option<&Path>) -> Result<PeerTls, AccessError> {
     let own = all
         .iter()
         .filter_map(|(name, value)| Some((name.strip_prefix(PREFIX)?.to_owned(), value.clone())));
@@ -174,8 +233,11 @@ fn encryption(all: &Named, file: Option<&Path>) -> Result<PeerTls, String> {
             .get(name)
             .filter(|_| !named.contains_key("ssl.keystore.location"))
         {
-            let pem = settings::read_text(path)
-                .map_err(|why| format!("{name}: cannot read {path}: {why}"))?;
+            let pem = settings::read_text(path).map_err(|why| AccessError::UnreadablePem {
+                setting: name,
+                path: path.into(),
+                why,
+            })?;
             named.entry(javas.to_owned()).or_insert(pem.text);
         }
     }
@@ -184,14 +246,13 @@ fn encryption(all: &Named, file: Option<&Path>) -> Result<PeerTls, String> {
         location.or_insert(SYSTEM_AUTHORITIES.into());
     }
     named.insert("security.protocol".into(), "SSL".into());
-    let security = client_security(&Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1))))?;
-    security
-        .tls
-        .ok_or_else(|| "the settings for TLS are missing".to_owned())
+    let pairs = Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1)));
+    let security = read_client_security(&pairs)?;
+    security.tls.ok_or(AccessError::NoTlsSettings)
 }
 
 /// Each URL of a list, and its account. People write any character there, so no error repeats the text.
-fn split(list: &str) -> Result<Vec<(String, Option<Account>)>, String> {
+fn split(list: &str) -> Result<Vec<(String, Option<Account>)>, AccessError> {
     let mut urls: Vec<String> = Vec::new();
     let pieces = Vec::from_iter(list.split(','));
     for (at, piece) in pieces.iter().copied().enumerate() {
@@ -220,9 +281,8 @@ fn split(list: &str) -> Result<Vec<(String, Option<Account>)>, String> {
         (is_web && is_whole).then(|| (url, account.map(unescaped)))
     };
     let all: Option<Vec<_>> = urls.iter().map(one).collect();
-    let why = "the address of the registry is no URL: write it like http://HOST:8081";
     all.filter(|it| !it.is_empty())
-        .ok_or_else(|| why.to_owned())
+        .ok_or(AccessError::InvalidUrl)
 }
 
 fn unescaped(text: &str) -> Vec<u8> {
@@ -243,7 +303,7 @@ fn unescaped(text: &str) -> Vec<u8> {
 pub(in crate::commands) fn fuzz_urls([list]: [&str; 1]) -> bool {
     let Ok(urls) = split(list) else { return false };
     for (url, _) in urls.into_iter().filter(|it| !it.0.contains(',')) {
-        assert_eq!(split(&url), Ok(vec![(url, None)]));
+        assert_eq!(split(&url).ok(), Some(vec![(url, None)]));
     }
     true
 }

@@ -91,7 +91,7 @@ impl RegistryArgs {
         let urls = self.registry.as_deref().or(variable.as_deref());
         let doors = access::doors(urls, context.command_config.as_deref(), &context.server);
         Ok(Registry {
-            doors: doors.map_err(CommandError::Usage)?,
+            doors: doors.map_err(CommandError::usage)?,
             current: AtomicUsize::new(0),
             timeout: server.timeout,
         })

@@ -13,6 +13,7 @@ use clap::{Args, Subcommand};
 use ringlog_http::client::Method;
 use ringlog_http::client::percent_encoded;
 use serde_json::{Value, json};
+use thiserror::Error;
 
 use super::registry::{
     Answer, Failure, Reference, Registry, RegistryArgs, Stored, beside, optional, unexpected,
@@ -512,29 +513,40 @@ fn kind_of(file: &Path) -> Option<SchemaType> {
     kind(file.extension()?.to_str()?).ok()
 }
 
-fn kind(text: &str) -> Result<SchemaType, String> {
+/// The kind of argument that cannot be parsed.
+#[derive(Debug, Error)]
+enum SchemaArgError {
+    #[error("give avro, protobuf or json")]
+    Type,
+    #[error("give a number from 1, or latest")]
+    Version,
+    #[error("write NAME=SUBJECT or NAME=SUBJECT:VERSION")]
+    Reference,
+}
+
+fn kind(text: &str) -> Result<SchemaType, SchemaArgError> {
     match text.to_lowercase().as_str() {
         "avro" | "avsc" => Ok(SchemaType::Avro),
         "protobuf" | "proto" => Ok(SchemaType::Protobuf),
         "json" | "jsonschema" => Ok(SchemaType::Json),
-        _ => Err("give avro, protobuf or json".to_owned()),
+        _ => Err(SchemaArgError::Type),
     }
 }
 
-fn version(text: &str) -> Result<Version, String> {
+fn version(text: &str) -> Result<Version, SchemaArgError> {
     match text.parse() {
         Ok(number @ 1..) => Ok(Some(number)),
         _ if text == "latest" => Ok(None),
-        _ => Err("give a number from 1, or latest".to_owned()),
+        _ => Err(SchemaArgError::Version),
     }
 }
 
 /// The name of a subject may have colons, too.
-fn reference(text: &str) -> Result<(String, String, Version), String> {
+fn reference(text: &str) -> Result<(String, String, Version), SchemaArgError> {
     let parts = text
         .split_once('=')
         .filter(|it| !it.0.is_empty() && !it.1.is_empty());
-    let (name, target) = parts.ok_or("write NAME=SUBJECT or NAME=SUBJECT:VERSION")?;
+    let (name, target) = parts.ok_or(SchemaArgError::Reference)?;
     let numbered = target
         .rsplit_once(':')
         .and_then(|it| Some((it.0, version(it.1).ok()?)));

@@ -6,6 +6,7 @@ use clap::Args;
 use ringlog_http::client::Method;
 use ringlog_http::client::percent_encoded;
 use serde_json::{Value, json};
+use thiserror::Error;
 
 use crate::commands::registry::{Answer, Failure, Registry, optional};
 use crate::commands::table::{Cell, Table};
@@ -60,7 +61,7 @@ impl Set {
             pairs => (None, pairs),
         };
         let changes: Result<Vec<_>, _> = pairs.iter().map(|it| change(it, subject)).collect();
-        let mut changes = changes.map_err(CommandError::Usage)?;
+        let mut changes = changes.map_err(CommandError::usage)?;
         // A subject that is read-only takes no other settings.
         changes.sort_by_key(|(at, value)| match *at == MODE {
             true if value.starts_with("READONLY") => 3,
@@ -138,40 +139,60 @@ impl Set {
     }
 }
 
+/// The reasons why a `NAME=VALUE` pair is rejected.
+#[derive(Debug, Error)]
+enum ChangeError {
+    #[error("{pair}: write compatibility=LEVEL, mode=MODE or validation=none|id|strict")]
+    UnknownSetting { pair: String },
+    #[error("{pair}: give one of {allowed}")]
+    UnknownValue { pair: String, allowed: &'static str },
+    #[error("validation is set for one subject, as in `ringlog schema set orders-value {pair}`")]
+    NoSubject { pair: String },
+    #[error("{pair}: write {}=STRATEGY", NAMES[STRATEGY])]
+    StrategyPrefix { pair: String },
+    #[error("{pair}: set it for the subject TOPIC{}", endings.join(" or TOPIC"))]
+    StrategySubject {
+        pair: String,
+        endings: &'static [&'static str],
+    },
+}
+
 /// The place of a setting in [`NAMES`], and its value.
-fn change(pair: &str, subject: Option<&str>) -> Result<(usize, String), String> {
+fn change(pair: &str, subject: Option<&str>) -> Result<(usize, String), ChangeError> {
     let strategy = pair
         .split_once('=')
         .and_then(|(name, value)| Some((name.strip_suffix(NAMES[STRATEGY])?, value)));
     if let Some((prefix, value)) = strategy {
-        let checked = checked_strategy(prefix, value, subject);
-        return checked
-            .map(|it| (STRATEGY, it.to_owned()))
-            .map_err(|why| format!("{pair}: {why}"));
+        return checked_strategy(pair, prefix, value, subject).map(|it| (STRATEGY, it.to_owned()));
     }
     let known = pair
         .split_once('=')
         .and_then(|(name, value)| Some((NAMES.iter().position(|it| *it == name)?, value)));
-    let (at, value) = known.ok_or_else(|| {
-        format!("{pair}: write compatibility=LEVEL, mode=MODE or validation=none|id|strict")
+    let (at, value) = known.ok_or_else(|| ChangeError::UnknownSetting {
+        pair: pair.to_owned(),
     })?;
     let value = value.to_uppercase().replace('-', "_");
     match (at, value.as_str()) {
-        (VALIDATION, _) if subject.is_none() => Err(format!(
-            "validation is set for one subject, as in `ringlog schema set orders-value {pair}`"
-        )),
+        (VALIDATION, _) if subject.is_none() => Err(ChangeError::NoSubject {
+            pair: pair.to_owned(),
+        }),
         (VALIDATION, "") => Ok((at, "NONE".to_owned())),
         _ if value.is_empty() || VALUES[at].split(", ").any(|it| it == value) => Ok((at, value)),
-        _ => Err(format!("{pair}: give one of {}", VALUES[at])),
+        _ => Err(ChangeError::UnknownValue {
+            pair: pair.to_owned(),
+            allowed: VALUES[at],
+        }),
     }
 }
 
 /// Also accepts the spellings of Confluent Server and Redpanda, such as the prefix `confluent.value.` and the name of a Java class.
 fn checked_strategy(
+    pair: &str,
     prefix: &str,
     value: &str,
     subject: Option<&str>,
-) -> Result<&'static str, String> {
+) -> Result<&'static str, ChangeError> {
+    let pair = pair.to_owned();
     let vendor = |name| prefix.strip_prefix(name);
     let endings: &[&str] = match vendor("confluent.")
         .or(vendor("redpanda."))
@@ -180,19 +201,19 @@ fn checked_strategy(
         "" => &["-key", "-value"],
         "key." => &["-key"],
         "value." => &["-value"],
-        _ => return Err(format!("write {}=STRATEGY", NAMES[STRATEGY])),
+        _ => return Err(ChangeError::StrategyPrefix { pair }),
     };
     if !subject.is_some_and(|subject| endings.iter().any(|it| subject.ends_with(it))) {
-        return Err(format!(
-            "set it for the subject TOPIC{}",
-            endings.join(" or TOPIC")
-        ));
+        return Err(ChangeError::StrategySubject { pair, endings });
     }
     let name = value.trim_start_matches("io.confluent.kafka.serializers.subject.");
     let mut known = VALUES[STRATEGY].split(", ").chain([""]);
     known
         .find(|it| it.eq_ignore_ascii_case(name))
-        .ok_or_else(|| format!("give one of {}", VALUES[STRATEGY]))
+        .ok_or(ChangeError::UnknownValue {
+            pair,
+            allowed: VALUES[STRATEGY],
+        })
 }
 
 /// No list shows a subject without versions, but its validation still holds.

@@ -9,6 +9,7 @@ use rcgen::{
 use ringlog_auth::certificates::{self, x509::Certificate};
 use time::{Duration, OffsetDateTime};
 
+use super::error::InputError;
 use super::supplied::read_pem;
 use super::{CA_CERTIFICATE, CA_KEY, ClusterError, Identity};
 use crate::base::TimestampMs;
@@ -51,33 +52,24 @@ impl Authority {
         now: TimestampMs,
     ) -> Result<Authority, ClusterError> {
         let [certificate_path, key_path] = [CA_CERTIFICATE, CA_KEY].map(|it| directory.join(it));
-        let unusable = |path: &Path, why: String| ClusterError::Unusable {
-            path: path.to_owned(),
-            why,
-        };
         let certificate = read_pem(&certificate_path)?;
         let all = certificates::read_trusted(certificate.as_bytes(), "");
-        let all = all.map_err(|why| unusable(&certificate_path, why))?;
+        let all = all.map_err(|why| InputError::InvalidPem(why).at(&certificate_path))?;
         let own = all.iter().filter_map(|it| Certificate::parse(it));
         let own = Vec::from_iter(own.filter_map(|it| Some((ca_name(&it)?, it))));
         if own.is_empty() {
-            let why = "ringlog generate cluster has not created this CA: issue the certificates with the CA's own tools";
-            return Err(unusable(&certificate_path, why.to_owned()));
+            return Err(InputError::ForeignCa.at(&certificate_path));
         }
         let key = KeyPair::from_pem(&read_pem(&key_path)?);
-        let key = key.map_err(|why| unusable(&key_path, why.to_string()))?;
+        let key = key.map_err(|why| InputError::InvalidCaKey(why).at(&key_path))?;
         let public_key = key.subject_public_key_info();
         let Some((name, parsed)) = own.iter().find(|it| it.1.key_info() == public_key) else {
-            let why = format!("it is not the key of {CA_CERTIFICATE}");
-            return Err(unusable(&key_path, why));
+            return Err(InputError::WrongCaKey.at(&key_path));
         };
         let end = parsed.not_after().unwrap_or_default().cast_signed();
         let days_left = Duration::seconds(end - now.0 / 1000).whole_days().max(0);
         if days_left < days.into() {
-            let why = format!(
-                "the CA expires in {days_left} days, before the new certificates would: lower --days, or replace the CA"
-            );
-            return Err(unusable(&certificate_path, why));
+            return Err(InputError::CaExpires { days_left }.at(&certificate_path));
         }
         let issuer = Issuer::new(ca_params(name), key);
         Ok(Authority {

@@ -3,10 +3,13 @@
 use std::net::{IpAddr, Ipv6Addr};
 use std::path::PathBuf;
 
+use thiserror::Error;
+
 const DEFAULT_PORT: u16 = 9092;
 
 /// The client, controller and inter-broker listeners have consecutive ports.
 const PORTS: u16 = 3;
+const CLIENT_PORT_MAX: u16 = u16::MAX - (PORTS - 1);
 
 /// Far above the size of real clusters. The settings of each node can list all nodes.
 const NODES_MAX: usize = 1000;
@@ -21,6 +24,31 @@ pub(super) struct Node {
     pub host: String,
     /// The port of the client listener.
     pub port: u16,
+}
+
+/// The reasons why the list of nodes is invalid.
+#[derive(PartialEq, Eq, Debug, Error)]
+pub enum HostError {
+    #[error("name at least one host")]
+    NoNodes,
+    #[error("name at most {NODES_MAX} nodes")]
+    TooManyNodes,
+    #[error("{word:?} is not a host: write only HOST or HOST:PORT")]
+    Url { word: String },
+    #[error("{word:?} needs a port from 1 to {CLIENT_PORT_MAX}")]
+    InvalidPort { word: String },
+    #[error("{word:?} is no address that clients can connect to: name the host")]
+    UnspecifiedAddress { word: String },
+    #[error("{word:?} is neither a DNS name nor an IP address")]
+    InvalidName { word: String },
+    #[error(
+        "{first} and {second} would share a port, because each node uses {PORTS} consecutive ports: name each node once"
+    )]
+    SharedPort { first: String, second: String },
+    #[error(
+        "{public} cannot reach {private} from another host: name each node as the other nodes reach it"
+    )]
+    Unreachable { public: String, private: String },
 }
 
 impl Node {
@@ -68,64 +96,62 @@ impl Node {
 }
 
 /// Each argument may list several nodes, separated by commas or blanks.
-pub(super) fn parse(arguments: &[String]) -> Result<Vec<Node>, String> {
+pub(super) fn parse(arguments: &[String]) -> Result<Vec<Node>, HostError> {
     let is_separator = |c: char| c == ',' || c.is_whitespace() || c == '\u{feff}';
     let words = arguments.iter().flat_map(|it| it.split(is_separator));
     let mut nodes: Vec<Node> = Vec::new();
     for word in words.filter(|it| !it.is_empty()) {
-        let node = parse_node(word).map_err(|why| format!("{word:?} {why}"))?;
+        let node = parse_node(word)?;
         let mut neighbors = nodes.iter().filter(|it| it.host == node.host);
         if let Some(other) = neighbors.find(|it| it.port.abs_diff(node.port) < PORTS) {
-            return Err(format!(
-                "{} and {} would share a port, because each node uses {PORTS} consecutive ports: name each node once",
-                other.client_address(),
-                node.client_address()
-            ));
+            return Err(HostError::SharedPort {
+                first: other.client_address(),
+                second: node.client_address(),
+            });
         }
         if nodes.len() == NODES_MAX {
-            return Err(format!("name at most {NODES_MAX} nodes"));
+            return Err(HostError::TooManyNodes);
         }
         nodes.push(node);
     }
     match nodes.is_empty() {
-        true => Err("name at least one host".to_owned()),
+        true => Err(HostError::NoNodes),
         false => Ok(nodes),
     }
 }
 
 /// A node on another host would look for a loopback node on its own host.
-pub(super) fn check_reachable(nodes: &[Node]) -> Result<(), String> {
+pub(super) fn check_reachable(nodes: &[Node]) -> Result<(), HostError> {
     let [private, public] =
         [true, false].map(|wanted| nodes.iter().find(|it| it.is_loopback() == wanted));
     match private.zip(public) {
-        Some((private, public)) => Err(format!(
-            "{} cannot reach {} from another host: name each node as the other nodes reach it",
-            public.host, private.host
-        )),
+        Some((private, public)) => Err(HostError::Unreachable {
+            public: public.host.clone(),
+            private: private.host.clone(),
+        }),
         None => Ok(()),
     }
 }
 
-fn parse_node(word: &str) -> Result<Node, String> {
+fn parse_node(word: &str) -> Result<Node, HostError> {
     if word.contains(['/', '@']) {
-        return Err("is not a host: write only HOST or HOST:PORT".to_owned());
+        return Err(HostError::Url { word: word.into() });
     }
     let (host, port) = match word.rsplit_once(':') {
         Some(_) if word.ends_with(']') || word.parse::<Ipv6Addr>().is_ok() => (word, None),
         Some((host, port)) => (host, Some(port)),
         None => (word, None),
     };
-    let port_max = u16::MAX - (PORTS - 1);
     let port = port.map_or(Some(DEFAULT_PORT), |it| it.parse().ok());
-    let port = port.filter(|it| (1..=port_max).contains(it));
-    let port = port.ok_or_else(|| format!("needs a port from 1 to {port_max}"))?;
+    let port = port.filter(|it| (1..=CLIENT_PORT_MAX).contains(it));
+    let port = port.ok_or_else(|| HostError::InvalidPort { word: word.into() })?;
     let bare = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
     let host = match bare.unwrap_or(host).parse::<IpAddr>() {
         Ok(address) if address.is_unspecified() => {
-            return Err("is no address that clients can connect to: name the host".to_owned());
+            return Err(HostError::UnspecifiedAddress { word: word.into() });
         }
         Ok(address) => address.to_string(),
-        Err(_) => dns_name(host).ok_or("is neither a DNS name nor an IP address")?,
+        Err(_) => dns_name(host).ok_or_else(|| HostError::InvalidName { word: word.into() })?,
     };
     Ok(Node { host, port })
 }

@@ -4,6 +4,7 @@
 //! know its password, and no node should store one.
 
 mod authority;
+mod error;
 mod hosts;
 mod output;
 mod settings;
@@ -15,12 +16,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use thiserror::Error;
 
 use crate::commands::table::{Cell, Table};
 use crate::io::{clock, random, terminal};
 use crate::sasl::verifier;
 use authority::{Authority, CA_DAYS};
+pub(super) use error::ClusterError;
 use hosts::Node;
 use output::File;
 use settings::Layout;
@@ -84,25 +85,6 @@ struct Validity {
     days: u32,
 }
 
-/// The reasons why the files are not written.
-#[derive(Debug, Error)]
-pub enum ClusterError {
-    #[error("{0}")]
-    Argument(String),
-    #[error("cannot read {}: {why}", path.display())]
-    Unreadable { path: PathBuf, why: io::Error },
-    #[error("cannot use {}: {why}", path.display())]
-    Unusable { path: PathBuf, why: String },
-    #[error("cannot issue a certificate: {0}")]
-    Issue(#[from] rcgen::Error),
-    #[error("{} is not empty: name a new directory with --to. To renew certificates, run ringlog generate certificate", .0.display())]
-    NotEmpty(PathBuf),
-    #[error("cannot write {}: {why}", path.display())]
-    Unwritable { path: PathBuf, why: io::Error },
-    #[error("cannot print the result: {0}")]
-    Print(#[from] io::Error),
-}
-
 /// A node's private key and certificate chain in PEM, and the subject by which other nodes know it.
 struct Identity {
     key: String,
@@ -121,9 +103,9 @@ impl Identity {
 }
 
 pub(super) fn write_cluster(args: &ClusterArgs) -> Result<(), ClusterError> {
-    let nodes = hosts::parse(&args.hosts).map_err(ClusterError::Argument)?;
-    hosts::check_reachable(&nodes).map_err(ClusterError::Argument)?;
-    let controllers = args.check(nodes.len()).map_err(ClusterError::Argument)?;
+    let nodes = hosts::parse(&args.hosts)?;
+    hosts::check_reachable(&nodes)?;
+    let controllers = args.check(nodes.len())?;
     let mut files = Vec::new();
     let (ca, identities) = match args.certificates.as_ref().zip(args.ca.as_ref()) {
         Some((directory, ca)) => supplied::read(directory, ca, &nodes)?,
@@ -155,7 +137,7 @@ pub(super) fn write_cluster(args: &ClusterArgs) -> Result<(), ClusterError> {
 }
 
 pub(super) fn write_certificates(args: &CertificateArgs) -> Result<(), ClusterError> {
-    let nodes = hosts::parse(&args.hosts).map_err(ClusterError::Argument)?;
+    let nodes = hosts::parse(&args.hosts)?;
     let now = clock::now().wall;
     let authority = Authority::open(&args.to, args.validity.days, now)?;
     for node in &nodes {
@@ -174,24 +156,22 @@ pub(super) fn write_certificates(args: &CertificateArgs) -> Result<(), ClusterEr
 
 impl ClusterArgs {
     /// Returns the number of controllers.
-    fn check(&self, nodes: usize) -> Result<usize, String> {
+    fn check(&self, nodes: usize) -> Result<usize, ClusterError> {
         // `super.users` separates its principals with semicolons, and a JAAS value has quotes.
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-@".contains(c);
         if !verifier::can_name(&self.admin_user) || !self.admin_user.chars().all(is_plain) {
-            return Err("--admin-user may contain only ASCII letters, digits and ._-@".to_owned());
+            return Err(ClusterError::InvalidAdminUser);
         }
         if self.config_dir.trim().is_empty() || self.config_dir.contains([':', '}']) {
-            return Err("--config-dir must be a path without : and }".to_owned());
+            return Err(ClusterError::InvalidConfigDir);
         }
         if self.data_dir.trim().is_empty() {
-            return Err("--data-dir must not be empty".to_owned());
+            return Err(ClusterError::EmptyDataDir);
         }
         match self.controllers {
             None => Ok(if nodes < 3 { 1 } else { 3 }),
             Some(count) if count % 2 == 1 && count <= nodes => Ok(count),
-            Some(count) => Err(format!(
-                "--controllers is {count}, but it must be an odd number of at most {nodes}, the number of nodes"
-            )),
+            Some(count) => Err(ClusterError::ControllerCount { count, nodes }),
         }
     }
 }

@@ -1,11 +1,13 @@
 //! The user's own certificates. They are tried in a handshake here, so that a mistake does not show as a cluster that never forms.
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ringlog_auth::certificates::{self, subject};
-use ringlog_security::tls::{own_certificate, server_config, shake_hands};
+use ringlog_security::tls::{build_server_config, read_own_certificate, shake_hands};
 
+use super::error::InputError;
 use super::hosts::Node;
 use super::{ClusterError, Identity};
 use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Place, Tls};
@@ -32,17 +34,10 @@ pub(super) fn read(
         let [chain_path, key_path] = find(directory, &node.host)?;
         let (chain, key) = (read_certificates(&chain_path)?, read_pem(&key_path)?);
         if key.contains("ENCRYPTED") {
-            let why = "the key is encrypted, but no node stores a password: decrypt it with `openssl pkey`";
-            return Err(ClusterError::Unusable {
-                path: key_path,
-                why: why.to_owned(),
-            });
+            return Err(InputError::EncryptedKey.at(&key_path));
         }
         let subject = verify(&node.host, [&key_path, &chain_path], ca_path);
-        let subject = subject.map_err(|why| ClusterError::Unusable {
-            path: chain_path,
-            why,
-        })?;
+        let subject = subject.map_err(|why| why.at(&chain_path))?;
         Ok(Identity {
             key,
             chain,
@@ -64,13 +59,10 @@ pub(super) fn read_pem(path: &Path) -> Result<String, ClusterError> {
 
 /// Returns only the certificates of a file, so that a private key beside them never reaches a public file.
 fn read_certificates(path: &Path) -> Result<String, ClusterError> {
-    let unusable = |why: String| ClusterError::Unusable {
-        path: path.to_owned(),
-        why,
-    };
-    let all = certificates::read_trusted(read_pem(path)?.as_bytes(), "").map_err(unusable)?;
+    let all = certificates::read_trusted(read_pem(path)?.as_bytes(), "");
+    let all = all.map_err(|why| InputError::InvalidPem(why).at(path))?;
     if all.is_empty() {
-        return Err(unusable("it contains no certificate".to_owned()));
+        return Err(InputError::NoCertificate.at(path));
     }
     let blocks = Vec::from_iter(all.into_iter().map(|der| pem::Pem::new("CERTIFICATE", der)));
     let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
@@ -81,14 +73,11 @@ fn find(directory: &Path, host: &str) -> Result<[PathBuf; 2], ClusterError> {
     let paths = |names: &[&str; 2]| names.map(|it| directory.join(it.replace("HOST", host)));
     let mut candidates = NAMES.iter().map(paths);
     let found = candidates.find(|pair| pair.iter().all(|it| it.exists()));
-    found.ok_or_else(|| ClusterError::Unusable {
-        path: directory.to_owned(),
-        why: format!("it needs the files {host}.crt and {host}.key"),
-    })
+    found.ok_or_else(|| InputError::MissingFiles { host: host.into() }.at(directory))
 }
 
 /// Connects the node to itself with mTLS, and returns its subject.
-fn verify(host: &str, key_and_chain: [&Path; 2], ca: &Path) -> Result<String, String> {
+fn verify(host: &str, key_and_chain: [&Path; 2], ca: &Path) -> Result<String, InputError> {
     let store = |place| Keystore {
         place,
         password: Secret::default(),
@@ -97,14 +86,14 @@ fn verify(host: &str, key_and_chain: [&Path; 2], ca: &Path) -> Result<String, St
     let [key, chain] = key_and_chain.map(Place::reference);
     let identity = store(Place::Text(Secret(format!("{key}\n{chain}"))));
     let authorities = store(Place::File(ca.display().to_string()));
-    let own = own_certificate(&identity)?;
+    let own = read_own_certificate(&identity).map_err(InputError::InvalidIdentity)?;
     let client = PeerTls {
         identity: Some(identity.clone()),
         authorities: authorities.clone(),
         ..PeerTls::of_system()
     };
     let connect = |client_certificates| {
-        let server = server_config(&Tls {
+        let server = build_server_config(&Tls {
             identity: identity.clone(),
             authorities: Some(authorities.clone()),
             client_certificates,
@@ -112,19 +101,14 @@ fn verify(host: &str, key_and_chain: [&Path; 2], ca: &Path) -> Result<String, St
             versions: Vec::new(),
             suites: Vec::new(),
             allows_kernel: false,
-        })?;
-        shake_hands(&client, host, Arc::new(server)).map_err(|why| why.to_string())
+        });
+        shake_hands(&client, host, Arc::new(server.map_err(io::Error::other)?))
     };
-    connect(ClientCertificates::Ignored)
-        .map_err(|why| format!("a client of {host} would reject it: {why}"))?;
-    connect(ClientCertificates::Required).map_err(|why| {
-        format!(
-            "the nodes also use it as a client certificate, and would reject it: {why}. \
-             To use it only for clients, see docs/reference/generated-cluster.md"
-        )
+    connect(ClientCertificates::Ignored).map_err(|why| InputError::RejectedAsServer {
+        host: host.into(),
+        why,
     })?;
+    connect(ClientCertificates::Required).map_err(InputError::RejectedAsClient)?;
     let subject = subject(&own).filter(|it| !it.is_empty() && !it.contains(';'));
-    subject.ok_or_else(|| {
-        "super.users must name its subject, which is empty or contains a semicolon: issue it with a common name".to_owned()
-    })
+    subject.ok_or(InputError::InvalidSubject)
 }

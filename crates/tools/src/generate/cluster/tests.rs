@@ -42,7 +42,7 @@ fn node(home: &TempDir, name: &str) -> BrokerConfig {
     let variables = Variables::default();
     assert_eq!(settings::provide(&mut given, &variables), Ok(Vec::new()));
     let parsed = settings::parse(&file, &mut given, &variables).unwrap();
-    crate::net::listeners::load(&parsed.config).unwrap();
+    crate::net::listeners::load_certificates(&parsed.config).unwrap();
     parsed.config
 }
 
@@ -92,7 +92,7 @@ fn secrets_are_private_and_only_the_client_file_has_the_password() {
     let file = home.path().join("out").join(CLIENT_FILE);
     let (security, warnings) = client::read(&file, &Variables::default()).unwrap();
     assert_eq!(warnings, [""; 0]);
-    ringlog_security::tls::client_config(&security.tls.unwrap()).unwrap();
+    ringlog_security::tls::build_client_config(&security.tls.unwrap()).unwrap();
     let client = read(&home, CLIENT_FILE);
     let password = client.split("password=\"").nth(1).unwrap();
     let password = password.split('"').next().unwrap();
@@ -240,7 +240,7 @@ fn only_an_encrypted_key_is_called_encrypted() {
 #[test]
 fn hosts_are_read_as_people_write_them() {
     let addresses = |text: &str| {
-        let nodes = hosts::parse(&[text.to_owned()])?;
+        let nodes = hosts::parse(&[text.to_owned()]).map_err(|why| why.to_string())?;
         Ok::<_, String>(Vec::from_iter(nodes.iter().map(Node::client_address)).join(" "))
     };
     for (text, expected) in [

@@ -11,6 +11,7 @@ use super::scout;
 use super::story::Story;
 use super::survey::{Measured, Report, Survey};
 use crate::base::{MonoMs, NodeId};
+use crate::control::voter::error::ProposalError;
 use crate::control::voter::office::Office;
 use crate::control::voter::sessions::Sessions;
 use crate::metadata::ClusterImage;
@@ -66,7 +67,7 @@ impl Balancer {
         &mut self,
         office: &mut Office,
         sessions: &Sessions,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, ProposalError> {
         let (image, now) = (office.head.clone(), office.now.mono);
         if now < self.next_step {
             return Ok(false);
@@ -143,7 +144,7 @@ impl Planning {
         }
     }
 
-    fn survey(&mut self, office: &Office, scout: Scout) -> Result<(), String> {
+    fn survey(&mut self, office: &Office, scout: Scout) -> Result<(), ProposalError> {
         let now = office.now.mono;
         let is_due = self.surveyed.is_none() || self.latest.is_some_and(|it| now >= it);
         if !is_due || now < self.earliest {
@@ -157,9 +158,7 @@ impl Planning {
             measured: std::mem::take(&mut self.measured),
             now,
         });
-        self.pending = Some(
-            started.map_err(|why| format!("cannot start the thread that plans moves: {why}"))?,
-        );
+        self.pending = Some(started.map_err(ProposalError::Planner)?);
         Ok(())
     }
 
@@ -168,7 +167,7 @@ impl Planning {
         report: Report,
         round: &mut Round,
         office: &mut Office,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, ProposalError> {
         let (Report { survey, mut plan }, image, now) =
             (report, office.head.clone(), office.now.mono);
         (self.pending, self.measured) = (None, survey.measured);
@@ -209,7 +208,7 @@ impl Planning {
         office: &mut Office,
         sessions: &Sessions,
         brokers: &[Broker],
-    ) -> Result<(), String> {
+    ) -> Result<(), ProposalError> {
         if self.drained.is_empty() {
             return Ok(());
         }

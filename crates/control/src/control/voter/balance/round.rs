@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::limits::{SLOW_ROUND_MS, TARGET_DOWN_MS_MAX};
 use crate::base::{MonoMs, NodeId, PartitionIndex, TopicId};
+use crate::control::voter::error::ProposalError;
 use crate::control::voter::office::Office;
 use crate::metadata::balance::{Broker, Move};
 use crate::metadata::controller::cluster::steering::{begin, give_up, has_failed, is_paused};
@@ -54,7 +55,7 @@ impl Round {
         &mut self,
         office: &mut Office,
         moves: &mut Vec<Move>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ProposalError> {
         let records = begin(office.decider(), moves, |it, why| {
             tracing::warn!(target: "ringlog::control::balance", partition = %it.place, ?why, "a planned move is rejected, and is left out of its round");
         });
@@ -71,7 +72,11 @@ impl Round {
     }
 
     /// Ends the throttles of moves that are over, and cancels those that cannot end. True while records are copied.
-    pub(super) fn tend(&mut self, office: &mut Office, brokers: &[Broker]) -> Result<bool, String> {
+    pub(super) fn tend(
+        &mut self,
+        office: &mut Office,
+        brokers: &[Broker],
+    ) -> Result<bool, ProposalError> {
         self.doubtful
             .retain(|it| !added(&office.head, *it).is_empty());
         if self.topics.is_empty() {
@@ -131,7 +136,7 @@ impl Round {
     }
 
     /// Removes the brokers' rates. They stay between rounds, because each change makes all nodes read their settings again.
-    pub(super) fn end_rates(&mut self, office: &mut Office) -> Result<(), String> {
+    pub(super) fn end_rates(&mut self, office: &mut Office) -> Result<(), ProposalError> {
         match self.doubtful.is_empty() && std::mem::take(&mut self.may_have_rates) {
             true => office.change(throttle_brokers(&office.head, None)),
             false => Ok(()),

@@ -160,7 +160,7 @@ pub(in crate::commands) fn read_index(
                 partition: PartitionIndex(piece.partition),
             };
             let from = piece.batch.header().base_offset;
-            let page = Page::read(from, piece.batch.bytes()).map_err(CommandError::Usage)?;
+            let page = Page::decode(from, piece.batch.bytes()).map_err(CommandError::usage)?;
             catalog.continue_at(ledger, from);
             // The brokers skip an unreadable record, too. Its segment is then among the missing ones.
             catalog.apply(ledger, page);
