@@ -45,3 +45,27 @@ pub(super) fn bench(mut args: BenchArgs) -> Result<ExitCode, CliError> {
     output.end(outcome)?;
     Ok(code)
 }
+
+#[test]
+fn every_mode_takes_the_address_under_both_names() {
+    use clap::Parser;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: BenchArgs,
+    }
+
+    for mode in "produce consume e2e catchup connections partitions".split(' ') {
+        for (options, expected) in [
+            ("", "127.0.0.1:9092"),
+            ("--server kafka1:9093", "kafka1:9093"),
+            ("--bootstrap-server kafka1:9093", "kafka1:9093"),
+        ] {
+            let line = format!("bench {mode} {options}");
+            let parsed = Line::try_parse_from(line.split_whitespace()).unwrap();
+            let address = &parsed.args.mode.common().bootstrap_server;
+            assert_eq!(address, expected, "{line}");
+        }
+    }
+}

@@ -72,7 +72,12 @@ pub struct CommonArgs {
     #[command(flatten)]
     pub output: OutputArgs,
     /// The address of the broker, or of any broker of a cluster.
-    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9092")]
+    #[arg(
+        long,
+        visible_alias = "server",
+        value_name = "HOST:PORT",
+        default_value = "127.0.0.1:9092"
+    )]
     pub bootstrap_server: String,
     /// A file with TLS and authentication settings, in the format that Kafka's tools use.
     #[arg(long, value_name = "FILE")]
