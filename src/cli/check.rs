@@ -307,7 +307,7 @@ fn own_findings(seen: &Preview) -> Vec<Finding> {
     for directory in &seen.indirect {
         findings.push(Finding {
             cost: Cost::High,
-            is: format!("O_DIRECT is refused in {}", directory.display()),
+            is: format!("O_DIRECT is not supported in {}", directory.display()),
             should_be: "possible, as on ext4 and XFS".to_owned(),
             costs: "writes go through the page cache, which needs more CPU time and memory",
             fixed_by: None,
@@ -330,7 +330,7 @@ fn own_findings(seen: &Preview) -> Vec<Finding> {
             cost: Cost::Medium,
             is: format!("the limit of open files is {have}"),
             should_be: format!("{NOFILE_ENOUGH} or more (ulimit -n, LimitNOFILE=)"),
-            costs: "the broker refuses connections and partitions above it",
+            costs: "the broker rejects connections and partitions above it",
             fixed_by: None,
         });
     }

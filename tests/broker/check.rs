@@ -39,7 +39,7 @@ fn a_made_up_host_is_judged() {
             .unwrap_or_else(|| panic!("{part} in {said}"))
     };
     let somaxconn = place(
-        "medium: /proc/sys/net/core/somaxconn is 128, should be 4096: the broker refuses clients when many connect at the same time (ringlog tune backlog)",
+        "medium: /proc/sys/net/core/somaxconn is 128, should be 4096: the broker rejects clients when many connect at the same time (ringlog tune backlog)",
     );
     let noatime = place("low: an option of the mount / is strictatime, should be noatime");
     assert!(somaxconn < noatime && place("transparent_hugepage/enabled is always") < noatime);

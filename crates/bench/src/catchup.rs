@@ -141,8 +141,10 @@ fn send_backlog(site: &mut Site, args: &CatchupArgs) -> Result<(), BenchError> {
     let sent = site.prepare(crew)?;
     match sent.errors.first_key_value() {
         None => Ok(()),
-        Some((name, times)) => {
-            Err(ClientError::refused("the backlog", format!("{name}, {times} times")).into())
-        }
+        Some((name, times)) => Err(ClientError::refused(
+            "producing the backlog",
+            format!("{name}, {times} times"),
+        )
+        .into()),
     }
 }

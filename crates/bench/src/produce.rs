@@ -214,7 +214,7 @@ fn init_producer(
     patience: Duration,
 ) -> Result<(ProducerId, ProducerEpoch), BenchError> {
     let producer = retry_until(Instant::now() + patience, || client.init_producer());
-    Ok(producer.map_err(|error| error.during("a producer id".to_owned()))?)
+    Ok(producer.map_err(|error| error.during("getting a producer id".to_owned()))?)
 }
 
 /// The batches of this thread's connections.

@@ -253,3 +253,18 @@ fn released_errors_keep_their_variants_texts_and_codes() {
         assert!(released.is(code) && released.into_typed().is(code));
     }
 }
+
+#[test]
+fn a_failed_authentication_keeps_its_text_and_code() {
+    let code = ErrorCode::SaslAuthenticationFailed;
+    let typed = Typed::Authentication {
+        what: "authentication with PLAIN".to_owned(),
+        why: crate::error::explained(code.code(), Some("no")),
+        failure: crate::LoginFailure::Credentials,
+    };
+    let text = "authentication with PLAIN failed: SASL_AUTHENTICATION_FAILED: no";
+    assert_eq!(typed.to_string(), text);
+    let released = ClientError::from(typed);
+    assert_eq!(released.to_string(), text);
+    assert!(released.is(code) && released.into_typed().is(code));
+}

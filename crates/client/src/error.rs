@@ -49,7 +49,7 @@ pub enum ClientError {
     #[error("{address} supports no version of {api} that this program supports")]
     Unsupported { address: String, api: &'static str },
     /// SASL authentication failed. The request itself was not sent.
-    #[error("{what} was refused: {why}")]
+    #[error("{what} failed: {why}")]
     Authentication {
         what: String,
         why: String,
@@ -71,7 +71,7 @@ pub enum ClientError {
         hint: &'static str,
     },
     /// The broker refused the request.
-    #[error("{what} was refused: {why}")]
+    #[error("{what} failed: {why}")]
     Refused {
         what: String,
         why: String,

@@ -300,7 +300,7 @@ impl Client {
 fn unrepeatable(topic: &str, index: i32) -> ClientError {
     ClientError::refused(
         format!("repeating a write to {topic}-{index}"),
-        "it may have succeeded, and the cluster has given this command no producer id to tell",
+        "the first attempt may have succeeded, and without a producer id the broker cannot detect a duplicate",
     )
 }
 

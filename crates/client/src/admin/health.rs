@@ -175,7 +175,7 @@ impl Health {
         let warnings = [
             told(lacking.count(), "lack a replica"),
             self.is_guess().then(|| {
-                "this user may not read min.insync.replicas, so acks=all may be refused".to_owned()
+                "this user may not read min.insync.replicas, so acks=all may be rejected".to_owned()
             }),
             are_down("broker", &self.down),
             are_down("controller", &silent),

@@ -38,7 +38,7 @@ pub enum Fault {
     Protocol(String),
     #[error("it supports no version of {0} that this program supports")]
     Unsupported(&'static str),
-    #[error("{what} was refused: {why}")]
+    #[error("{what} failed: {why}")]
     Refused { what: String, why: String },
 }
 
@@ -235,7 +235,7 @@ impl Session {
                 Mechanism::OAuthBearer => LoginFailure::Token,
                 _ => LoginFailure::Negotiation,
             });
-            let (what, why) = (login_as(&account), why.to_string());
+            let (what, why) = (authentication_as(&account), why.to_string());
             Fault::Refused { what, why }
         })?;
         let Some(auth_bytes) = &message else {
@@ -256,7 +256,7 @@ impl Session {
             Some(ErrorCode::SaslAuthenticationFailed) => Some(LoginFailure::Credentials),
             _ => Some(LoginFailure::Negotiation),
         };
-        check(code, message, || login_as(account))
+        check(code, message, || authentication_as(account))
     }
 
     fn login_request<'m, Q: Message<'m>>(&mut self, request: &Q) -> Result<Vec<u8>, Fault> {
@@ -346,10 +346,10 @@ fn encoding_fault(api: &str, error: EncodeError) -> Fault {
     }
 }
 
-fn login_as(account: &Account) -> String {
+fn authentication_as(account: &Account) -> String {
     match account.user.as_str() {
-        "" => format!("the login with {}", account.mechanism),
-        user => format!("the login as {user} with {}", account.mechanism),
+        "" => format!("authentication with {}", account.mechanism),
+        user => format!("authentication as {user} with {}", account.mechanism),
     }
 }
 

@@ -56,7 +56,7 @@ pub enum ClientError {
         hint: &'static str,
     },
     /// The broker refused the request.
-    #[error("{what} was refused: {why}")]
+    #[error("{what} failed: {why}")]
     Refused {
         what: String,
         /// Kafka's name of the error, and the broker's message if it sent one.

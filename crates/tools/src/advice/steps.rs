@@ -53,7 +53,7 @@ pub static STEPS: &[Step] = &[
         fixes: "the scheduler does not suit the disk, and delays writes and flushes",
         risk: "I/O priorities of other programs on this disk may lose their effect" },
     Step { name: "backlog", kind: Safe, cost: Medium,
-        fixes: "the broker refuses clients when many connect at the same time",
+        fixes: "the broker rejects clients when many connect at the same time",
         risk: "waiting connections need a little memory",
         wants: |_| vec![at_least("net/core/somaxconn", &[4096]), at_least("net/ipv4/tcp_max_syn_backlog", &[4096])] },
     Step { name: "transparent-huge-pages", kind: Safe, cost: Medium,

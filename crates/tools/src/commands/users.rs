@@ -276,7 +276,9 @@ pub fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientErro
             true => Some("the cluster lets everyone do everything: set authorizer.class.name"),
             false => it.error_message,
         };
-        check_with(it.error_code, said, || format!("the rule {}", rule(acl)))
+        check_with(it.error_code, said, || {
+            format!("adding the rule {}", rule(acl))
+        })
     })
 }
 

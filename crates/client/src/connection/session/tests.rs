@@ -71,7 +71,7 @@ fn a_refused_login_says_why_and_is_never_ready() {
         .to_string();
     assert_eq!(
         told,
-        "the login as ann with PLAIN was refused: SASL_AUTHENTICATION_FAILED: no"
+        "authentication as ann with PLAIN failed: SASL_AUTHENTICATION_FAILED: no"
     );
     assert!(!session.is_ready(START));
 }

@@ -220,7 +220,7 @@ fn hanging(
     found.gap().into_iter().for_each(terminal::note);
     if found.young > 0 {
         terminal::note(format!(
-            "Left out: {} with a record in the last {}, of which no coordinator tells this user. --older-than 0s counts all.",
+            "Left out: {} with a record in the last {}, which no coordinator lists for this user. Add --older-than 0s to include them.",
             values::some(found.young, "transaction"),
             values::duration(found.idle_ms)
         ));

@@ -88,7 +88,7 @@ fn unknown(
     let known = BTreeSet::from_iter(known);
     open.retain(|it| !known.contains(&(it.producer, &it.place)));
     if !open.is_empty() && !requests::sees_all(cluster)? {
-        let why = "this user may not describe all transactional ids, so open transactions cannot be told from those that hang";
+        let why = "this user may not describe all transactional ids, so open transactions cannot be distinguished from hanging transactions";
         return Err(CommandError::Usage(why.to_owned()));
     }
     // A transaction that has ended meanwhile is unknown to its coordinator, too.
@@ -123,6 +123,6 @@ fn coordinators(cluster: &mut Cluster) -> Result<Vec<i32>, CommandError> {
     );
     match cluster.absences().is_empty() && leaders.iter().all(|it| cluster.is_up(*it)) {
         true => Ok(leaders),
-        false => Err(CommandError::Usage("a coordinator of transactions is down, so open ones cannot be told from those that hang".to_owned())),
+        false => Err(CommandError::Usage("a transaction coordinator is down, so open transactions cannot be distinguished from hanging transactions".to_owned())),
     }
 }
