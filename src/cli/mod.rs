@@ -257,6 +257,21 @@ mod tests {
     }
 
     #[test]
+    fn every_visible_argument_has_help() {
+        let mut missing = Vec::new();
+        let mut commands = vec![("ringlog".to_owned(), Cli::command())];
+        while let Some((path, command)) = commands.pop() {
+            let visible = command.get_arguments().filter(|it| !it.is_hide_set());
+            let without_help = visible.filter(|it| it.get_help().is_none());
+            missing.extend(without_help.map(|it| format!("{path}: {}", it.get_id())));
+            for child in command.get_subcommands().filter(|it| !it.is_hide_set()) {
+                commands.push((format!("{path} {}", child.get_name()), child.clone()));
+            }
+        }
+        assert!(missing.is_empty(), "add a doc comment to {missing:#?}");
+    }
+
+    #[test]
     fn flags_work_with_and_without_the_command() {
         for line in [
             &["ringlog", "--cores", "2", "--admin", "127.0.0.1:0"][..],

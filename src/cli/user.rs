@@ -47,6 +47,7 @@ enum UserCommand {
     List,
     /// Delete a user's password and Allow ACLs.
     Remove {
+        /// The user name.
         name: String,
         /// Apply the change. Without --yes, the command only prints its plan.
         #[arg(long)]

@@ -49,7 +49,10 @@ enum ConfigCommand {
         yes: bool,
     },
     /// Show which settings in a server.properties file have an effect in Ringlog.
-    Explain { file: PathBuf },
+    Explain {
+        /// The server.properties file.
+        file: PathBuf,
+    },
 }
 
 pub(crate) fn run(args: &ConfigArgs) -> Result<ExitCode, CommandError> {

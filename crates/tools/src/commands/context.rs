@@ -31,12 +31,16 @@ enum ContextCommand {
     List,
     /// Save the addresses of a cluster under a name, or update a saved context.
     Set {
+        /// The context name, for use with --on.
         name: String,
         #[command(flatten)]
         context: Context,
     },
     /// Remove a saved context.
-    Remove { name: String },
+    Remove {
+        /// The context name.
+        name: String,
+    },
 }
 
 /// The way to a cluster.

@@ -48,6 +48,7 @@ struct View {
 
 #[derive(Clone, Debug, Args)]
 struct Reset {
+    /// The group ID.
     name: String,
     /// Reset only this topic [default: all topics that the group has read].
     #[arg(long)]
@@ -85,6 +86,7 @@ enum GroupCommand {
     List,
     /// Describe a group. Same as `ringlog group NAME`.
     Describe {
+        /// The group ID.
         name: String,
         #[command(flatten)]
         view: View,
@@ -93,7 +95,9 @@ enum GroupCommand {
     ///
     /// The group does not have to exist yet.
     Set {
+        /// The group ID.
         name: String,
+        /// The settings to change, such as share.record.lock.duration.ms=45s.
         #[arg(value_name = "NAME=VALUE", required = true)]
         settings: Vec<String>,
     },
@@ -101,6 +105,7 @@ enum GroupCommand {
     Reset(Reset),
     /// Delete a group and its offsets, or only its offsets for one topic.
     Delete {
+        /// The group ID.
         name: String,
         #[command(flatten)]
         offsets: delete_offsets::OffsetSelection,

@@ -38,11 +38,15 @@ enum TopicCommand {
     /// List all topics (the default).
     List,
     /// Describe a topic. Same as `ringlog topic NAME`.
-    Describe { name: String },
+    Describe {
+        /// The topic name.
+        name: String,
+    },
     /// Create one or more topics.
     Create(create::CreateArgs),
     /// Change the settings of a topic. NAME= restores the default.
     Set {
+        /// The topic name.
         name: String,
         /// The settings to change, such as retention=7d.
         #[arg(value_name = "NAME=VALUE", required = true)]
@@ -52,7 +56,12 @@ enum TopicCommand {
         yes: bool,
     },
     /// Increase the number of partitions of a topic to the given total.
-    Grow { name: String, partitions: i32 },
+    Grow {
+        /// The topic name.
+        name: String,
+        /// The new total number of partitions.
+        partitions: i32,
+    },
     /// Delete the oldest records of a topic.
     Trim(Trim),
     /// Delete topics and their records.
@@ -61,6 +70,7 @@ enum TopicCommand {
 
 #[derive(Clone, Debug, Args)]
 struct Trim {
+    /// The topic name.
     name: String,
     /// Trim only these partitions.
     #[arg(short, long, value_name = "N,…", value_delimiter = ',')]

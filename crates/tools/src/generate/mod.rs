@@ -53,7 +53,10 @@ pub enum GenerateCommand {
         to: PathBuf,
     },
     /// Print the completion script for a shell.
-    Completion { shell: Shell },
+    Completion {
+        /// The shell that will load the script.
+        shell: Shell,
+    },
     /// Print the man page of ringlog, or write the man pages of all commands.
     Man {
         /// Write the man pages of all commands to this directory.

@@ -68,6 +68,7 @@ enum Operation {
     },
     /// Move the replicas of a topic to other brokers.
     Move {
+        /// The topic name.
         topic: String,
         /// Move only these partitions. Their replicas become exactly the brokers in --to, and the first broker becomes
         /// the preferred leader.
@@ -82,6 +83,7 @@ enum Operation {
     },
     /// Change the replication factor of a topic.
     Replicas {
+        /// The topic name.
         topic: String,
         /// The new replication factor.
         #[arg(value_parser = clap::value_parser!(u16).range(1..))]

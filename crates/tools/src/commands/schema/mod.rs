@@ -57,6 +57,7 @@ enum SchemaCommand {
     Check(Proposal),
     /// Compare two versions, or a version and a file.
     Diff {
+        /// The subject, such as orders-value.
         #[arg(value_parser = Name::new())]
         subject: String,
         /// A version or a file. If you give only a file, it is compared with the latest version [default: the version
@@ -73,6 +74,7 @@ enum SchemaCommand {
 
 #[derive(Clone, Debug, Args)]
 struct Show {
+    /// The subject, such as orders-value. Required unless you pass --id.
     #[arg(required_unless_present = "id", value_parser = Name::new())]
     subject: Option<String>,
     /// Show this version [default: the latest].
@@ -91,6 +93,7 @@ struct Show {
 
 #[derive(Clone, Debug, Args)]
 struct Proposal {
+    /// The subject, such as orders-value.
     #[arg(value_parser = Name::new())]
     subject: String,
     /// The schema file, or - for standard input.
@@ -110,6 +113,7 @@ struct Proposal {
 
 #[derive(Clone, Debug, Args)]
 struct Delete {
+    /// The subject, such as orders-value.
     #[arg(value_parser = Name::new())]
     subject: String,
     /// Delete only this version: a number, or latest.

@@ -39,7 +39,10 @@ enum TxnCommand {
         open: bool,
     },
     /// Describe a transactional ID. Same as `ringlog txn NAME`.
-    Describe { name: String },
+    Describe {
+        /// The transactional ID.
+        name: String,
+    },
     /// Find hanging transactions.
     ///
     /// A hanging transaction is open in a partition, but no coordinator will commit or abort it. It blocks consumers
