@@ -1,6 +1,5 @@
 //! The way to a registry: its addresses, its login and its TLS, with the names of Confluent's clients.
 
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -12,10 +11,10 @@ use ringlog_security::tls::{TlsConfigError, build_client_config};
 use thiserror::Error;
 
 use crate::admin::authorization;
-use crate::metadata::config::librdkafka::{self, Named, TranslationError};
+use crate::metadata::config::librdkafka::{self, Named};
 use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
-use crate::metadata::config::{ClientSecurityError, PeerSecurity, PeerTls, read_client_security};
-use crate::net::settings::error::{ClientFileError, SettingsFileError};
+use crate::metadata::config::{PeerSecurity, PeerTls, read_client_security};
+use crate::net::settings::error::{ClientFileError, ClientSettingsError};
 use crate::net::settings::{self, Given, Variables, client};
 
 const DEFAULT_PORT: u16 = 8081;
@@ -52,17 +51,13 @@ enum Login {
 pub(super) enum AccessError {
     #[error("the address of the registry is no URL: write it like http://HOST:8081")]
     InvalidUrl,
-    #[error("--command-config {}: {why}", file.display())]
-    Unreadable { file: PathBuf, why: io::Error },
     #[error("--command-config {0}")]
-    Syntax(SettingsFileError),
+    File(#[from] ClientFileError),
     #[error("--command-config {}", errors.join("; ").replace(STAND_IN, setting))]
     Provider {
         setting: String,
         errors: Vec<String>,
     },
-    #[error("--command-config {0}")]
-    BrokerSettings(ClientFileError),
     #[error(transparent)]
     Token(#[from] ProviderError),
     #[error(
@@ -78,15 +73,7 @@ pub(super) enum AccessError {
     )]
     CredentialsWithoutTls,
     #[error(transparent)]
-    Librdkafka(#[from] TranslationError),
-    #[error("{setting}: cannot read {}: {why}", path.display())]
-    UnreadablePem {
-        setting: &'static str,
-        path: PathBuf,
-        why: io::Error,
-    },
-    #[error(transparent)]
-    TlsSettings(#[from] ClientSecurityError),
+    TlsSettings(#[from] ClientSettingsError),
     #[error("the settings for TLS are missing")]
     NoTlsSettings,
     #[error(transparent)]
@@ -143,12 +130,12 @@ pub(super) fn doors(
 
 /// The settings of the file that concern a registry, with the values from `config.providers`.
 fn read(file: &Path) -> Result<Named, AccessError> {
-    let text = settings::read_text(file).map_err(|why| AccessError::Unreadable {
+    let text = settings::read_text(file).map_err(|why| ClientFileError::Unreadable {
         file: file.to_owned(),
         why,
     })?;
     let mut given = settings::parse_properties(file, &librdkafka::as_properties(&text.text))
-        .map_err(AccessError::Syntax)?;
+        .map_err(ClientFileError::Syntax)?;
     let mut named = Named::new();
     let starts = [PREFIX, "basic.auth.", "bearer.auth.", "ssl."];
     let is_wanted = |it: &mut Given| starts.iter().any(|start| it.name.starts_with(start));
@@ -198,8 +185,7 @@ fn login(named: &Named, file: Option<&Path>) -> Result<Option<Login>, AccessErro
 
 /// A command that connects to the brokers prints the warnings itself.
 fn of_brokers(file: &Path) -> Result<PeerSecurity, AccessError> {
-    let read = client::load(file, &Variables::of_process());
-    let (security, _) = read.map_err(AccessError::BrokerSettings)?;
+    let (security, _) = client::load(file, &Variables::of_process())?;
     Ok(security)
 }
 
@@ -227,17 +213,18 @@ fn encryption(all: &Named, file: Option<&Path>) -> Result<PeerTls, AccessError> 
         }
     }
     named.extend(own);
-    librdkafka::translate(&mut named)?;
+    librdkafka::translate(&mut named).map_err(ClientSettingsError::Translation)?;
     for (name, javas) in librdkafka::FILES {
         if let Some(path) = named
             .get(name)
             .filter(|_| !named.contains_key("ssl.keystore.location"))
         {
-            let pem = settings::read_text(path).map_err(|why| AccessError::UnreadablePem {
-                setting: name,
-                path: path.into(),
-                why,
-            })?;
+            let pem =
+                settings::read_text(path).map_err(|why| ClientSettingsError::UnreadablePem {
+                    setting: name,
+                    path: path.clone(),
+                    why,
+                })?;
             named.entry(javas.to_owned()).or_insert(pem.text);
         }
     }
@@ -247,7 +234,7 @@ fn encryption(all: &Named, file: Option<&Path>) -> Result<PeerTls, AccessError> 
     }
     named.insert("security.protocol".into(), "SSL".into());
     let pairs = Vec::from_iter(named.iter().map(|it| (&**it.0, &**it.1)));
-    let security = read_client_security(&pairs)?;
+    let security = read_client_security(&pairs).map_err(ClientSettingsError::Security)?;
     security.tls.ok_or(AccessError::NoTlsSettings)
 }
 
