@@ -19,8 +19,11 @@ use crate::net::settings::{self, Given, Variables, client};
 
 const DEFAULT_PORT: u16 = 8081;
 const PREFIX: &str = "schema.registry.";
-/// Providers fill in only the settings of brokers, so each value takes the place of this password.
-const STAND_IN: &str = "ssl.key.password";
+const CREDENTIALS: [&str; 2] = ["basic.auth.user.info", "bearer.auth.token"];
+/// Providers fill in only the settings of brokers, so credentials take the place of this secret. Its references must have values.
+const REQUIRED_STAND_IN: &str = "delegation.token.secret.key";
+/// The same for other settings, which a command may not use. A reference without a value stays as it is.
+const OPTIONAL_STAND_IN: &str = "ssl.key.password";
 const STORES: [&[&str]; 2] = [
     &["ssl.truststore.", "ssl.ca."],
     &["ssl.keystore.", "ssl.certificate.", "ssl.key."],
@@ -53,7 +56,7 @@ pub(super) enum AccessError {
     InvalidUrl,
     #[error("--command-config {0}")]
     File(#[from] ClientFileError),
-    #[error("--command-config {}", errors.join("; ").replace(STAND_IN, setting))]
+    #[error("--command-config {}", errors.join("; ").replace(REQUIRED_STAND_IN, setting))]
     Provider {
         setting: String,
         errors: Vec<String>,
@@ -142,9 +145,13 @@ fn read(file: &Path) -> Result<Named, AccessError> {
     let wanted = Vec::from_iter(given.extract_if(.., is_wanted));
     given.retain(|it| it.name.starts_with("config.providers"));
     for Given { place, name, value } in wanted {
+        let stand_in = match CREDENTIALS.iter().any(|it| name.ends_with(it)) {
+            true => REQUIRED_STAND_IN,
+            false => OPTIONAL_STAND_IN,
+        };
         given.push(Given {
             place,
-            name: STAND_IN.to_owned(),
+            name: stand_in.to_owned(),
             value,
         });
         let provided = settings::provide(&mut given, &Variables::of_process());
@@ -293,6 +300,20 @@ pub(in crate::commands) fn fuzz_urls([list]: [&str; 1]) -> bool {
         assert_eq!(split(&url).ok(), Some(vec![(url, None)]));
     }
     true
+}
+
+#[test]
+fn a_reference_without_a_value_is_never_sent_as_credentials() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let with_reference = |name: &str| {
+        std::fs::write(file.path(), format!("{name}=${{env:ACCOUNT}}\n")).unwrap();
+        read(file.path())
+    };
+    for name in ["basic.auth.user.info", "schema.registry.bearer.auth.token"] {
+        let error = with_reference(name).unwrap_err().to_string();
+        assert!(error.contains(&format!(":1: {name} has ")), "{error}");
+    }
+    assert!(with_reference("ssl.keystore.password").is_ok());
 }
 
 #[test]
