@@ -33,7 +33,7 @@ use crate::protocol::ErrorCode;
 use crate::protocol::partitioner::partition_of;
 use crate::protocol::records::BatchBuilder;
 use encode::{Encoders, SubjectArgs};
-use error::{LineError, UnnamedHeader};
+use error::{RecordError, UnnamedHeader};
 use lines::{Encoding, Lines};
 
 #[derive(Clone, Debug, Args)]
@@ -214,7 +214,7 @@ struct Reading<'a> {
 
 impl Reading<'_> {
     /// The record of a line. An empty line may have none.
-    fn parse(&mut self, text: Vec<u8>) -> Result<Option<Line>, LineError> {
+    fn parse(&mut self, text: Vec<u8>) -> Result<Option<Line>, RecordError> {
         let is_blank = text.trim_ascii().is_empty();
         if self.args.server.json {
             return (!is_blank).then(|| self.parse_json(&text)).transpose();
@@ -232,7 +232,7 @@ impl Reading<'_> {
             Some(separator) => match split(&text, separator.as_bytes(), key_end) {
                 Some((key, value)) => (Some(key.to_vec()), value.to_vec()),
                 None if is_blank => return Ok(None),
-                None => return Err(LineError::NoSeparator(separator.clone())),
+                None => return Err(RecordError::NoSeparator(separator.clone())),
             },
             None if is_blank && self.args.skip_empty_lines => return Ok(None),
             None => (None, text),
@@ -251,7 +251,7 @@ impl Reading<'_> {
         }))
     }
 
-    fn parse_json(&mut self, text: &[u8]) -> Result<Line, LineError> {
+    fn parse_json(&mut self, text: &[u8]) -> Result<Line, RecordError> {
         let json::Parsed {
             mut line,
             left_out,

@@ -9,7 +9,7 @@ const FORM: &str = r#"--json needs lines such as {"key":"k","value":"v"}"#;
 
 /// The reasons why a line is not a record.
 #[derive(Debug, Error)]
-pub(super) enum LineError {
+pub(super) enum RecordError {
     #[error("the key separator {0:?} is missing")]
     NoSeparator(String),
     // The parser sees only one line, so its own count of lines would mislead.

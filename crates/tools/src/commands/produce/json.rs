@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 
 use super::Kept;
 use super::encode::{Encoders, EncodingError};
-use super::error::{FieldError, LineError};
+use super::error::{FieldError, RecordError};
 
 /// The fields that `ringlog consume --json` prints.
 const FIELDS: [&str; 7] = [
@@ -41,14 +41,14 @@ pub(super) fn parse(
     kept: &[Kept],
     partitions: u32,
     encoders: &Encoders,
-) -> Result<Parsed, LineError> {
+) -> Result<Parsed, RecordError> {
     let Fields(mut fields) = serde_json::from_slice(text).map_err(|why| match why.is_syntax() {
-        true => LineError::JsonSyntax { why },
-        false => LineError::NotAnObject,
+        true => RecordError::JsonSyntax { why },
+        false => RecordError::NotAnObject,
     })?;
     // A record without a value deletes its key from a compacted topic, so the line must ask for that.
     if !fields.iter().any(|(name, _)| name == "value") {
-        return Err(LineError::NoValue);
+        return Err(RecordError::NoValue);
     }
     let mut parsed = Parsed::default();
     let encoded = encode(&mut fields, encoders, &mut parsed)?;
@@ -77,7 +77,7 @@ pub(super) fn parse(
             }
         }
         let left_out = set(&mut parsed.line, name, raw);
-        let left_out = left_out.map_err(|why| LineError::Field {
+        let left_out = left_out.map_err(|why| RecordError::Field {
             name: name.clone(),
             why,
         })?;
