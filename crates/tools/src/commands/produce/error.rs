@@ -32,7 +32,8 @@ pub(super) enum RecordError {
 pub(super) enum FieldError {
     #[error(r#"it has half of a surrogate pair: write bytes as {{"base64":"…"}}"#)]
     LoneSurrogate,
-    #[error("base64: {0}")]
+    // The caller ends the sentence.
+    #[error("base64: {}", .0.to_string().trim_end_matches('.'))]
     Base64(base64::DecodeError),
     #[error(r#"give pairs such as [["name","value"]], or an object"#)]
     NotPairs,

@@ -281,9 +281,11 @@ mod tests {
             (r#"{"key":"k","price":1}"#, "omit --json"),
             (r#"{"value":1,"headers":[["a","b","c"]]}"#, "give pairs"),
             (r#"{"value":1}{"value":2}"#, "trailing characters"),
+            (r#"{"value":{"base64":"!"}}"#, "base64: Invalid symbol"),
         ] {
             let told = line(wrong).unwrap_err();
             assert!(told.contains(cause), "{wrong}: {told}");
+            assert!(!told.ends_with('.'), "{wrong}: {told}");
         }
         for (field, cause) in [
             (r#""value":2"#, "twice"),
