@@ -9,6 +9,8 @@
     reason = "the paths only have to exist"
 )]
 
+mod signatures;
+
 fn any<T>() -> T {
     unreachable!("nothing here is called")
 }

@@ -86,7 +86,8 @@ fn chain<'a>(
 ///
 /// A log without a tier loses its segments only if the topic's settings say so (`discards_all`). Its start proves nothing: the
 /// metadata may be a copy from before the topic was tiered.
-pub fn unneeded(
+#[doc(hidden)]
+pub fn deletable(
     remote: &RemoteLog,
     log: &Log,
     epoch: LeaderEpoch,
@@ -106,6 +107,12 @@ pub fn unneeded(
     let expired = copied.take_while(|it| discards_all || is_tiered && it.0.end <= lineage.start);
     let all = remote.unfinished().filter(is_left_over).chain(expired);
     some_of(all.filter(|it| it.0.last_epoch() <= Some(epoch)))
+}
+
+/// The next segments that the log does not need. A log without a tier needs none, so check first that the topic's settings ask
+/// for the deletion of its remote segments.
+pub fn unneeded(remote: &RemoteLog, log: &Log, epoch: LeaderEpoch) -> Vec<Condemned> {
+    deletable(remote, log, epoch, log.tier().is_none())
 }
 
 /// True if the objects of a segment without a record may be deleted after their report.

@@ -20,7 +20,13 @@ pub struct Stretch {
 }
 
 /// The segment whose history counts. Any with a lower epoch at its end is a part of that, or was abandoned.
-pub fn newest<'a>(
+pub fn newest(segments: &[RemoteSegment]) -> Option<&RemoteSegment> {
+    newest_of(segments)
+}
+
+/// [`newest`], for segments that are not in a slice.
+#[doc(hidden)]
+pub fn newest_of<'a>(
     segments: impl IntoIterator<Item = &'a RemoteSegment>,
 ) -> Option<&'a RemoteSegment> {
     (segments.into_iter()).max_by_key(|it| (it.last_epoch(), it.end, it.begun))

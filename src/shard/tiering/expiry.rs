@@ -93,7 +93,7 @@ impl Tiering {
                 return Vec::new();
             }
             let discards_all = hosted.topic.borrow().discards_remote_segments();
-            rules::unneeded(remote, hosted.state.borrow().log(), epoch, discards_all)
+            rules::deletable(remote, hosted.state.borrow().log(), epoch, discards_all)
         };
         let has_unneeded = !unneeded(self.remote.catalog().of(hosted.id)).is_empty();
         if has_unneeded || retained_start().get() > hosted.log_start() {

@@ -68,7 +68,7 @@ impl Tiering {
             return None;
         }
         let catalog = self.remote.catalog();
-        let newest = salvage::newest(catalog.of(hosted.id).reaching(end).map(Arc::as_ref))?;
+        let newest = salvage::newest_of(catalog.of(hosted.id).reaching(end).map(Arc::as_ref))?;
         // A later epoch than its own means that another broker leads.
         let is_possible = (last_epoch..=Some(epoch)).contains(&newest.last_epoch());
         is_possible.then(|| Arc::new(newest.clone()))

@@ -101,7 +101,7 @@ fn only_segments_that_the_log_does_not_need_are_deleted() {
         (0, None, false, &[]),
     ] {
         let log = log(start, LogConfig::default(), tier);
-        let found = unneeded(&remote, &log, LeaderEpoch(1), discards_all);
+        let found = deletable(&remote, &log, LeaderEpoch(1), discards_all);
         assert_eq!(
             Vec::from_iter(found.iter().map(|it| it.0.id.0.0[0])),
             expected

@@ -42,13 +42,10 @@ pub enum VoterError {
     Early(PathBuf),
     /// Two different majorities could each elect a leader.
     #[error(
-        "the cluster's voters are the nodes {stored}, but controller.quorum.voters has {given}: restore that setting. {advice}"
+        "the cluster's voters are the nodes {stored}, but controller.quorum.voters has {given}: restore that setting. {}",
+        voters_advice(stored)
     )]
-    OtherVoters {
-        stored: String,
-        given: String,
-        advice: &'static str,
-    },
+    OtherVoters { stored: String, given: String },
     #[error(
         "the metadata has diverged: node {leader} leads the controllers in epoch {epoch}, but lacks changes that {} has committed, at \
          or before offset {offset}. The other controllers seem to run on empty or old volumes, so this node stops and keeps its \
@@ -72,6 +69,16 @@ pub enum VoterError {
     Office(String),
     #[error("cannot start the controller's threads: {0}")]
     Threads(io::Error),
+}
+
+/// How to change the voters. `stored` is their list, with commas between the node ids.
+fn voters_advice(stored: &str) -> &'static str {
+    if stored.contains(',') {
+        "To change the voters, raise kraft.version to 1 and use `ringlog cluster voter`, as docs/operate/dynamic-quorum.md describes. If most \
+         voters are lost, use `ringlog quorum recover`"
+    } else {
+        "To let a single node grow, remove the setting, and name all nodes in controller.quorum.bootstrap.servers"
+    }
 }
 
 impl From<MetadataLogError> for VoterError {
@@ -220,19 +227,9 @@ fn settled(
         Some(Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", "))
             .filter(|it| !it.is_empty())
     };
-    let advice = if stored.len() == 1 {
-        "To let a single node grow, remove the setting, and name all nodes in controller.quorum.bootstrap.servers"
-    } else {
-        "To change the voters, raise kraft.version to 1 and use `ringlog cluster voter`, as docs/operate/dynamic-quorum.md describes. If most \
-         voters are lost, use `ringlog quorum recover`"
-    };
     let [stored, given] =
         [&stored, &given].map(|it| listed(it).unwrap_or_else(|| "none".to_owned()));
-    Err(VoterError::OtherVoters {
-        stored,
-        given,
-        advice,
-    })
+    Err(VoterError::OtherVoters { stored, given })
 }
 
 /// Reads a controller's folder as its start would, and changes nothing. Returns the state after its whole log.
