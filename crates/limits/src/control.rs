@@ -67,10 +67,12 @@ pub const LEAVE_WITHOUT_QUORUM_MS_MAX: u64 = 3_000;
 
 /// A broker repeats the report about its leaderless replicas this often, because a new active controller has none. An election
 /// waits five times as long for it.
+#[doc(hidden)]
 pub const LOG_END_REPEAT_MS: i64 = 2_000;
 
 /// The starts that a data directory remembers. Only a registration that arrives after this many further starts is mistaken for a
 /// rollback of the directory.
+#[doc(hidden)]
 pub const STARTS_REMEMBERED_MAX: usize = 32;
 
 /// The pause after a broker has stored its metadata position. It bounds the syncs that a burst of metadata changes causes.

@@ -19,13 +19,17 @@ pub mod checkpoints;
 mod compat;
 pub mod ids;
 pub mod journal_folder;
+#[doc(hidden)]
 pub mod leaderless;
 pub mod log_dirs;
 pub mod mailbox;
 pub mod metrics;
 pub mod services;
+#[doc(hidden)]
 pub mod skipped_damage;
+#[doc(hidden)]
 pub mod split;
+#[doc(hidden)]
 pub mod start_history;
 pub mod turns;
 mod used_producer_ids;

@@ -19,6 +19,7 @@ pub mod limits;
 pub mod log;
 pub mod message;
 pub mod replica;
+#[doc(hidden)]
 pub mod timers;
 
 #[cfg(test)]

@@ -19,24 +19,31 @@ pub const URGE_TICKS: usize = 60;
 pub const VOTING_TICKS: usize = 6;
 
 /// The same as a number of syncs. The candidate, a voter and the winner each replace `quorum-state`, which takes two.
+#[doc(hidden)]
 pub const VOTING_SYNCS: u64 = 6;
 
 /// The leader's timeout as a number of syncs. A new follower needs up to five before its first response.
+#[doc(hidden)]
 pub const LEADER_TIMEOUT_SYNCS: u64 = 8;
 
 /// The shortest timeout of a leader that the settings can ask for. It must outlast one late heartbeat.
+#[doc(hidden)]
 pub const LEADER_TIMEOUT_MS_MIN: u64 = 500;
 
 /// The slowest sync to which the timeouts adapt. A disk that is slower hangs, and its node should be replaced.
+#[doc(hidden)]
 pub const SYNC_MS_MAX: u64 = 5_000;
 
 /// The latest syncs whose median counts. An election has enough syncs to replace most of them.
+#[doc(hidden)]
 pub const SYNC_SAMPLES: usize = 3;
 
 /// How long a voter remembers that another voter has committed records that it lacks. That voter repeats it in each election.
+#[doc(hidden)]
 pub const REPORTED_COMMIT_TICKS: usize = 100;
 
 /// The epochs that a recovery skips. The lost voters may have used later epochs than the surviving node knows.
+#[doc(hidden)]
 pub const RECOVERY_EPOCH_LEAP: i32 = 1_000;
 
 /// Batches in one message. A larger batch travels alone.

@@ -76,6 +76,7 @@ const KINDS: [Kind; 13] = [
 
 /// The facts that a controller reports with each request. They travel as a message, whose kind earlier releases ignore.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
 pub struct SenderState {
     /// The epoch in which the quorum was last recovered from one node, or 0.
     pub recovery_epoch: LeaderEpoch,
@@ -159,6 +160,7 @@ impl Message {
     }
 
     /// True if the message answers one of the receiver.
+    #[doc(hidden)]
     pub fn is_response(&self) -> bool {
         use MessageType::*;
         matches!(
@@ -172,6 +174,7 @@ impl Message {
         )
     }
 
+    #[doc(hidden)]
     pub fn is_from_leader(&self) -> bool {
         use MessageType::*;
         matches!(
@@ -181,6 +184,7 @@ impl Message {
     }
 
     /// True if the sender belongs to a quorum that has held an election. The first voters of a new cluster only ask for pre-votes.
+    #[doc(hidden)]
     pub fn shows_history(&self) -> bool {
         match self.kind {
             Kind::Join | Kind::State => false,

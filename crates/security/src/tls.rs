@@ -29,12 +29,15 @@ use crate::io::kernel_tls;
 use crate::io::tls::faults::Fault;
 use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Tls};
 pub use compat::{client_config, own_certificate, server_config};
+#[doc(hidden)]
 pub use error::{IdentityError, TlsConfigError};
+#[doc(hidden)]
 pub use expiry::{Expiry, expiry};
 use identities::Identities;
 use offer::Offer;
 use trust::{Clients, Servers, Trust};
 
+#[doc(hidden)]
 pub fn build_server_config(settings: &Tls) -> Result<ServerConfig, TlsConfigError> {
     let identities = Identities::read(&settings.identity)?;
     let offer = Offer::new(&settings.versions, &settings.suites)?;
@@ -98,6 +101,7 @@ pub fn server_name(host: &str) -> io::Result<ServerName<'static>> {
     })
 }
 
+#[doc(hidden)]
 pub fn build_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfigError> {
     let offer = Offer::new(&settings.versions, &settings.suites)?;
     let builder = ClientConfig::builder_with_provider(offer.provider);
@@ -152,6 +156,7 @@ fn exchange(client: ClientConnection, server: Arc<ServerConfig>) -> io::Result<(
 }
 
 /// The certificate that belongs to the first usable key of a keystore.
+#[doc(hidden)]
 pub fn read_own_certificate(store: &Keystore) -> Result<Vec<u8>, TlsConfigError> {
     Ok(Identities::read(store)?.first_certificate())
 }

@@ -60,6 +60,7 @@ impl Store {
     }
 
     /// Replies with the directory that the store's path leads to now. `None` for a bucket.
+    #[doc(hidden)]
     pub fn identify(&self, reply: Outcome<Option<DirectoryIdentity>>) {
         let Some(path) = self.directory.clone() else {
             return reply(Ok(None));
@@ -90,6 +91,7 @@ impl Store {
     }
 
     /// Checks that the segment's manifest and records exist, without downloading its indexes.
+    #[doc(hidden)]
     pub fn check_exists(&self, segment: Arc<RemoteSegment>, reply: Outcome<()>) {
         (self.copies).run(reply, |it| async move { it.check_exists(&segment).await });
     }

@@ -36,6 +36,7 @@ use ringlog_tier as tier;
 use {ringlog_base as base, ringlog_io::io, ringlog_log::log};
 
 pub use failure::Failure;
+#[doc(hidden)]
 pub use identity::DirectoryIdentity;
 pub use jobs::{Reply, Store};
 #[cfg(feature = "sim")]

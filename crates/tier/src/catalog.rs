@@ -35,6 +35,7 @@ impl Catalog {
     }
 
     /// The number of segments, including unfinished ones.
+    #[doc(hidden)]
     pub fn segment_count(&self) -> usize {
         self.segment_count
     }

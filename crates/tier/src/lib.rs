@@ -23,8 +23,10 @@ pub mod keys;
 pub mod layout;
 pub mod limits;
 pub mod manifest;
+#[doc(hidden)]
 pub mod markers;
 pub mod packer;
+#[doc(hidden)]
 pub mod reindex;
 pub mod remote_log;
 pub mod rules;

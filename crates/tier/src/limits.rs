@@ -28,4 +28,5 @@ pub const INDEXES_BYTES_MAX: u64 = 128 << 20;
 pub const DELETED_TOGETHER_MAX: usize = 100;
 
 /// The failed copies whose ids a node remembers, in 1 MiB. The late objects of earlier ones stay until retention passes them.
+#[doc(hidden)]
 pub const ABANDONED_COPIES_MAX: usize = 1 << 16;

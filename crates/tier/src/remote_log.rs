@@ -127,6 +127,7 @@ impl RemoteLog {
     }
 
     /// The finished copy with the highest offsets. Retention deletes it last.
+    #[doc(hidden)]
     pub fn last_copy(&self) -> Option<&Arc<RemoteSegment>> {
         self.copied.values().next_back()
     }

@@ -119,6 +119,7 @@ pub fn unneeded(remote: &RemoteLog, log: &Log, epoch: LeaderEpoch) -> Vec<Condem
 ///
 /// That the log has the same offsets proves nothing: after a restore of all brokers, it has other records there. So an object with
 /// records also needs a recorded deletion, or a log start that has passed it.
+#[doc(hidden)]
 pub fn is_disposable(catalog: &Catalog, log: &Log, stray: &Listed) -> bool {
     let segment = &stray.segment;
     let is_given_up = || {

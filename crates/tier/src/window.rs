@@ -105,6 +105,7 @@ impl Window {
     }
 
     /// The aborts that have both records and their marker in this window.
+    #[doc(hidden)]
     pub fn aborts(&self) -> &[SeenAbort] {
         &self.aborts
     }

@@ -32,6 +32,7 @@ pub struct Entry {
     pub options: BTreeMap<String, String>,
 }
 
+#[doc(hidden)]
 impl FromStr for Entry {
     type Err = JaasError;
 

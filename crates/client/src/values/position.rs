@@ -56,6 +56,7 @@ pub(crate) struct TimeAsOffset {
     ms: i64,
 }
 
+#[doc(hidden)]
 impl FromStr for Position {
     type Err = PositionError;
 

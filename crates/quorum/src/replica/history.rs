@@ -121,6 +121,7 @@ impl Replica {
 
     /// Takes the news that the quorum was recovered from one node in this epoch. Unless its log has that epoch, this node belongs
     /// to the voters from before the recovery, and gives up its vote. Returns true in that case.
+    #[doc(hidden)]
     pub fn hear_of_recovery(&mut self, epoch: LeaderEpoch) -> bool {
         if self.log().has_epoch(epoch) {
             return false;

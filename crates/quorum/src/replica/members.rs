@@ -102,6 +102,7 @@ impl Replica {
     }
 
     /// The message with which a voter that follows shows the other followers that it lives.
+    #[doc(hidden)]
     pub fn greeting(&self) -> Option<Message> {
         let follows = self.is_voter() && self.leader().is_some() && !self.leads();
         (follows && !has(Defect::FollowersDoNotGreet))

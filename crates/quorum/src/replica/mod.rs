@@ -27,6 +27,7 @@ use crate::log::{Log, Snapshot, Stored};
 use crate::message::{Message, Peer};
 use crate::timers::{ElectionClock, Timeouts};
 use exchange::Carried;
+#[doc(hidden)]
 pub use history::Divergence;
 use history::ReportedCommit;
 use members::Visitor;
@@ -168,6 +169,7 @@ impl Replica {
         self.node.raft.state == StateRole::Leader
     }
 
+    #[doc(hidden)]
     pub fn set_timeouts(&mut self, timeouts: Timeouts) {
         self.timeouts = timeouts;
     }

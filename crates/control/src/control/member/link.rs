@@ -302,6 +302,7 @@ pub async fn votes(address: &str, config: &BrokerConfig) -> io::Result<bool> {
 }
 
 /// Any node answers this, even before authentication. The response has its metadata offset.
+#[doc(hidden)]
 pub fn versions_request() -> ApiVersionsRequest<'static> {
     ApiVersionsRequest {
         client_software_name: "ringlog",

@@ -16,10 +16,12 @@ pub(super) mod connection;
 mod follow;
 pub mod link;
 mod log_ends;
+#[doc(hidden)]
 pub mod position;
 mod presence;
 pub(super) mod probe;
 mod requests;
+#[doc(hidden)]
 pub mod split;
 mod stand_in;
 

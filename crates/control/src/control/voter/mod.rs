@@ -39,12 +39,14 @@ mod listener;
 mod local;
 mod machine;
 mod office;
+#[doc(hidden)]
 pub mod recovery;
 mod requests;
 mod sessions;
 mod shared;
 #[cfg(feature = "sim")]
 pub mod simulated;
+#[doc(hidden)]
 pub mod standby;
 mod state;
 mod timing;
@@ -78,9 +80,9 @@ pub use founding::{Greeting, greet};
 use limits::{FIRST_VOTE_MS_MAX, FIRST_VOTE_PAUSE_MS, HAND_OVER_MS_MAX};
 use machine::Machine;
 use shared::{Event, Shared, Status};
+pub use state::{Home, VoterError, check, has_vote, logged_voters};
 #[doc(hidden)]
-pub use state::formatted_records;
-pub use state::{Home, VoterError, check, committed_position, has_vote, logged_voters};
+pub use state::{committed_position, formatted_records};
 
 /// A socket for controllers and brokers.
 pub struct VoterSocket {

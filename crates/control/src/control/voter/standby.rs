@@ -50,11 +50,13 @@ impl Voter {
     }
 
     /// The listener authenticates and authorizes its callers by the images in this channel.
+    #[doc(hidden)]
     pub fn images(&self) -> watch::Sender<Arc<ClusterImage>> {
         self.shared.image.clone()
     }
 
     /// Answers for a single node. The result fires when another node wants to join its cluster.
+    #[doc(hidden)]
     pub fn stand_by(&mut self, cluster_id: &str) -> io::Result<oneshot::Receiver<()>> {
         let mut events = self.events.take().expect("a controller begins once");
         let shared = self.shared.clone();

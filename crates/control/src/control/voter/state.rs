@@ -46,6 +46,7 @@ pub enum VoterError {
         voters_advice(stored)
     )]
     OtherVoters { stored: String, given: String },
+    #[doc(hidden)]
     #[error(
         "the metadata has diverged: node {leader} leads the controllers in epoch {epoch}, but lacks changes that {} has committed, at \
          or before offset {offset}. The other controllers seem to run on empty or old volumes, so this node stops and keeps its \
