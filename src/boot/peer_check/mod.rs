@@ -115,7 +115,6 @@ pub(super) fn log_obstacles(config: &BrokerConfig, first_users: Vec<Record>) {
         let calls_itself = is_empty || !config.listeners.is_empty();
         let to_controllers = Link::to_controllers(&config).filter(|_| calls_itself);
         log(to_controllers.and_then(|it| it.check(initial.as_ref()).err()));
-        log(Link::to_brokers(&config).and_then(|it| it.check(None).err()));
         let mut problems = Problems::default();
         if let Some(own) = OwnAddress::of(&config) {
             own.check(&mut problems);
@@ -124,10 +123,18 @@ pub(super) fn log_obstacles(config: &BrokerConfig, first_users: Vec<Record>) {
     });
 }
 
-/// Logs if the cluster's users or ACLs keep this broker from copying partitions.
+/// Logs if the settings, or the cluster's users or ACLs, keep brokers from copying partitions.
 pub(super) fn log_replication_obstacle(image: &ClusterImage) {
-    let link = Link::to_brokers(image.settings()).filter(|it| it.check(None).is_ok());
-    log(link.and_then(|it| it.check(Some(image)).err()));
+    let config = image.settings();
+    let Some(Err(why)) = Link::to_brokers(config).map(|it| it.check(Some(image))) else {
+        return;
+    };
+    let is_one_of_several_voters = config.voter().is_some() && has_other_voters(config);
+    if is_one_of_several_voters || has_other_brokers(config, Some(image)) {
+        log([why]);
+    } else {
+        tracing::warn!(target: "ringlog::boot", "{why}. This matters only once a second broker joins");
+    }
 }
 
 fn log(obstacles: impl IntoIterator<Item = impl Display>) {

@@ -341,12 +341,18 @@ fn check_compares_the_inter_broker_user_with_those_of_the_running_cluster() {
 
 #[test]
 fn the_inter_broker_listener_fails_the_check_only_if_there_are_other_brokers() {
-    for (brokers, label) in [(1, "warning"), (2, "cannot run")] {
+    for (brokers, label, level) in [(1, "warning", "WARN"), (2, "cannot run", "ERROR")] {
         let mut cluster = Cluster::with_controller(brokers);
         cluster.stop(1);
         cluster.configure(1, AUTHORIZER);
         let found = check(&cluster, 1, label).concat();
         assert!(found.contains("inter-broker listener"), "{label}: {found}");
         assert_eq!(obstacles(&cluster, 1).is_empty(), brokers == 1);
+
+        cluster.launch(1);
+        cluster.await_log(1, "no replica would get in sync");
+        let log = cluster.log(1);
+        let mut lines = log.lines().filter(|it| it.contains("no replica would"));
+        assert!(lines.all(|it| it.contains(level)), "{log}");
     }
 }
