@@ -1,10 +1,11 @@
 //! Connects to the other controllers as this controller would.
 
 use std::collections::BTreeSet;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 
 use super::addresses::{Location, OwnAddress};
 use super::problems::Problems;
+use super::silence::is_silent;
 use crate::boot::parallel;
 use crate::control::member::causes::is_rejection;
 use crate::control::voter::{Greeting, greet};
@@ -37,7 +38,7 @@ pub(super) fn check(
         .chain(config.bootstrap_controllers.clone());
     let addresses = BTreeSet::from_iter(addresses).into_iter();
     let others = Vec::from_iter(addresses.filter(|it| !own.is_named_by(it)));
-    let answers = parallel::map(&others, THREADS_MAX, |it| block_on(greet(it, config)));
+    let answers = parallel::map(&others, THREADS_MAX, |it| ask(it, config));
 
     let (mut cluster, mut is_accepted, mut rejections) = (None, false, Vec::new());
     for (address, answer) in others.iter().zip(answers) {
@@ -76,6 +77,17 @@ pub(super) fn check(
         check_founders(&config.bootstrap_controllers, own, problems);
     }
     cluster
+}
+
+/// A closed connection counts as a rejection only if something at the address answers.
+fn ask(address: &str, config: &BrokerConfig) -> io::Result<Greeting> {
+    match block_on(greet(address, config)) {
+        Err(why) if is_silent(address, &why) => Err(io::Error::new(
+            ErrorKind::ConnectionAborted,
+            "it closes every connection, like a proxy in front of a stopped controller",
+        )),
+        answer => answer,
+    }
 }
 
 /// The reason why a controller that answers is not the one that the settings mean.

@@ -7,12 +7,14 @@
 //! | TLS, SASL and ACLs between nodes, tried in memory against this node's own listeners | [`link`] |
 //! | controller addresses that do not lead to this node | [`addresses`] |
 //! | what the other controllers answer | [`controllers`] |
+//! | whether a closed connection is a rejection | [`silence`] |
 
 mod addresses;
 mod controllers;
 mod error;
 mod link;
 mod problems;
+mod silence;
 
 use std::fmt::Display;
 use std::sync::Arc;

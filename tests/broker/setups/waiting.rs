@@ -1,6 +1,7 @@
 //! Mistakes with which a node starts, but waits forever.
 
-use std::fs;
+use std::net::TcpListener;
+use std::{fs, thread};
 
 use serde_json::json;
 
@@ -236,6 +237,19 @@ fn check_finds_addresses_that_do_not_lead_to_the_controller() {
             found.contains(expected) && found.contains(&own.port().to_string()),
             "{found}"
         );
+    }
+}
+
+#[test]
+fn a_proxy_in_front_of_a_stopped_controller_does_not_fail_the_check() {
+    let (cluster, [_, other]) = two_voters();
+    let proxy = TcpListener::bind(other).expect("a free port");
+    thread::spawn(move || proxy.incoming().for_each(drop));
+    for protocol in ["PLAINTEXT", "SSL"] {
+        cluster.configure(1, &(protocols(protocol, "PLAINTEXT") + &stores()));
+        assert_eq!(obstacles(&cluster, 1), "");
+        let notes = check(&cluster, 1, "note").concat();
+        assert!(notes.contains("closes every connection"), "{notes}");
     }
 }
 

@@ -98,7 +98,10 @@ fn explain_close(error: io::Error, hint: &str) -> io::Error {
         kind @ (ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe) => {
             io::Error::new(
                 kind,
-                format!("the other node closed the connection {hint}: {SAME_PROTOCOL}"),
+                format!(
+                    "the other node closed the connection {hint}: {SAME_PROTOCOL}. If the address leads to a proxy, also check \
+                     that the node behind it is running"
+                ),
             )
         }
         _ => error,
