@@ -42,8 +42,10 @@ pub(crate) fn record_outgoing(config: &BrokerConfig) {
     }
     let stamps = Some(stamps([keystore, &tls.authorities]));
     if std::mem::replace(&mut *lock(&OUTGOING_STAMPS), stamps.clone()) != stamps {
-        // Each new connection reads the files, so no certificate is in use while they are unreadable.
-        let expiry = expiry(keystore, Some(&tls.authorities));
-        record(&listener, expiry.unwrap_or_default());
+        // While the files are unusable, new connections still present the old certificate.
+        let Ok(expiry) = expiry(keystore, Some(&tls.authorities)) else {
+            return;
+        };
+        record(&listener, expiry);
     }
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use ringlog_security::tls::{
-    Expiry, TlsConfigError, build_client_config, build_server_config, expiry, listener_warnings,
+    Expiry, TlsConfigError, build_server_config, expiry, listener_warnings, load_client_config,
     peer_warnings, read_own_certificate, shake_hands,
 };
 use rustls::ServerConfig;
@@ -79,7 +79,7 @@ pub fn load_certificates(config: &BrokerConfig) -> Result<Certificates, NodeTlsE
         ("brokers", &peers.brokers),
         ("controllers", &peers.controllers),
     ] {
-        let checked = security.tls.as_ref().map(build_client_config).transpose();
+        let checked = security.tls.as_ref().map(load_client_config).transpose();
         checked.map_err(|why| NodeTlsError::Outgoing { others, why })?;
     }
     // Connections to brokers have the settings of a listener here, which has its own warnings.
@@ -150,6 +150,7 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
             Ok(()) => {
                 warn_of(listener, settings);
                 record(listener, old.expiry);
+                reload_outgoing(config);
                 tracing::info!(
                     target: "ringlog::shard::clients::certificates", listener,
                     "new connections get the changed certificate"
@@ -163,6 +164,15 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
         }
     }
     all
+}
+
+/// Makes the current files those that connections to other nodes fall back on in the middle of the next renewal.
+fn reload_outgoing(config: &BrokerConfig) {
+    let peers = config.peers();
+    for settings in peers.brokers.tls.iter().chain(&peers.controllers.tls) {
+        // The next connection logs a failure.
+        let _ = load_client_config(settings);
+    }
 }
 
 fn tls_of<'a>(config: &'a BrokerConfig, listener: &str) -> Option<&'a Tls> {

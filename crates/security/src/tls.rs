@@ -6,11 +6,13 @@
 //! | which key a handshake uses | [`identities`] |
 //! | whom a truststore lets in, and what a refusal says | [`trust`], [`refusal`] |
 //! | when the certificates expire | [`expiry`](mod@expiry) |
+//! | what connections to other nodes use during a renewal | [`fallback`] |
 //! | versions, cipher suites and signatures | [`offer`], [`secp521r1`] |
 
 mod compat;
 mod error;
 mod expiry;
+mod fallback;
 mod identities;
 mod offer;
 mod refusal;
@@ -84,9 +86,23 @@ pub fn peer_warnings(settings: &PeerTls) -> Vec<String> {
     offer.map(|it| it.warnings).unwrap_or_default()
 }
 
-/// A session with another node. Such connections are few and last long, so each one reads the newest files.
+/// A session with another node. Such connections are few and last long, so each one reads the newest files. While those are
+/// unusable, it has the last ones that worked.
 pub fn client_session(settings: &PeerTls, host: &str) -> io::Result<ClientConnection> {
-    let config = build_client_config(settings).map_err(io::Error::other)?;
+    let config =
+        load_client_config(settings).or_else(|why| fallback::recall(settings, &why).ok_or(why));
+    start_session(config.map_err(io::Error::other)?, host)
+}
+
+/// Reads the files, and keeps the result for [`client_session`].
+#[doc(hidden)]
+pub fn load_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfigError> {
+    let config = build_client_config(settings)?;
+    fallback::remember(settings, config.clone());
+    Ok(config)
+}
+
+fn start_session(config: ClientConfig, host: &str) -> io::Result<ClientConnection> {
     Ok(ClientConnection::new(Arc::new(config), server_name(host)?).map_err(Fault)?)
 }
 
@@ -134,7 +150,8 @@ pub fn build_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfig
 
 /// Tries in memory whether a node with these settings could connect to a listener on this host.
 pub fn shake_hands(client: &PeerTls, host: &str, server: Arc<ServerConfig>) -> io::Result<()> {
-    exchange(client_session(client, host)?, server)
+    let config = build_client_config(client).map_err(io::Error::other)?;
+    exchange(start_session(config, host)?, server)
 }
 
 /// Passes the messages of a handshake back and forth.

@@ -45,6 +45,29 @@ fn connects(client: &PeerTls, host: &str, listener: &Tls) -> bool {
     shake_hands(client, host, Arc::new(server)).is_ok()
 }
 
+#[test]
+fn a_node_connects_with_its_old_key_while_the_new_one_is_unusable() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("node.pem");
+    let mut settings = client(Some("by-root.pem"), "root.pem", "TLSv1.3");
+    let place = &mut settings.identity.as_mut().unwrap().place;
+    let own = Place::File(path.display().to_string());
+    let Place::File(original) = std::mem::replace(place, own) else {
+        panic!("not a file");
+    };
+    assert!(client_session(&settings, "localhost").is_err());
+
+    std::fs::copy(original, &path).unwrap();
+    load_client_config(&settings).unwrap();
+    std::fs::write(&path, "half of a file").unwrap();
+    let server = build_server_config(&listener("by-root.pem", Some("root.pem")));
+    let server = Arc::new(server.unwrap());
+    let session = client_session(&settings, "localhost").unwrap();
+    exchange(session, server.clone()).unwrap();
+    // A validation judges the files as they are.
+    assert!(shake_hands(&settings, "localhost", server).is_err());
+}
+
 /// The truststore, the peer's keystore, and whether the peer gets in. Kafka decides the same, except where a comment says so.
 const CASES: &[(&str, &str, bool)] = &[
     ("root.pem", "by-root.pem", true),
