@@ -48,6 +48,11 @@ pub enum AddressError {
         "cannot open the controller's listener {listener}: {why}: choose another address in listeners"
     )]
     BindController { listener: String, why: io::Error },
+    #[doc(hidden)]
+    #[error(
+        "the listener {0} would serve both clients and controllers: set controller.listener.names={0}"
+    )]
+    UnnamedControllerListener(String),
     /// The ports of the cores do not exist. They follow the listener's port.
     #[error(
         "--advertise per-core needs the ports from {first} to {last}, one for each core: choose a lower port with --listen (port 0 takes free ports)"
@@ -112,6 +117,11 @@ impl Addresses {
         let kafka: Result<_, AddressError> =
             config.listeners.iter().map(look_up_listener).collect();
         let of_voter = config.voter().into_iter().flat_map(|it| &it.listeners);
+        // Otherwise, the node would report that its own process has taken the port.
+        let mut fixed = of_voter.clone().filter(|it| it.port != 0);
+        if let Some(both) = fixed.find(|it| config.listeners.contains(it)) {
+            return Err(AddressError::UnnamedControllerListener(both.name.clone()));
+        }
         Ok(Addresses {
             kafka: kafka?,
             controller: of_voter

@@ -238,6 +238,13 @@ fn check_finds_addresses_that_do_not_lead_to_the_controller() {
             "{found}"
         );
     }
+
+    let path = cluster.path(2, "server.properties");
+    let settings = fs::read_to_string(&path).expect("readable");
+    let unnamed = settings.replace("controller.listener.names=CONTROLLER\n", "");
+    fs::write(&path, unnamed).expect("writable");
+    let found = obstacles(&cluster, 2);
+    assert!(found.contains("set controller.listener.names="), "{found}");
 }
 
 #[test]
