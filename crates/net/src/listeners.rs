@@ -13,6 +13,7 @@ use thiserror::Error;
 
 use crate::certificates::{MappingRuleError, Rules, alternative_names, subject};
 use crate::expiry::{record, record_outgoing};
+use crate::io::clock;
 use crate::metadata::config::{BrokerConfig, PeerTls, Tls};
 use crate::stamps::{Stamp, stamps};
 pub use compat::{check_renewal, load};
@@ -97,14 +98,21 @@ pub fn load_certificates(config: &BrokerConfig) -> Result<Certificates, NodeTlsE
             name: name.clone(),
             why,
         })?;
-        warn_of(&name, tls);
+        warn_of(&name, tls, loaded.expiry);
         record(&name, loaded.expiry);
         Ok((name, loaded))
     });
     loaded.collect()
 }
 
-fn warn_of(listener: &str, settings: &Tls) {
+fn warn_of(listener: &str, settings: &Tls, expiry: Expiry) {
+    let now_seconds = u64::try_from(clock::now().wall.0 / 1000).unwrap_or_default();
+    if expiry.certificate.is_some_and(|it| it < now_seconds) {
+        tracing::warn!(
+            target: "ringlog::shard::clients::certificates", listener,
+            "the listener's certificate has expired, so clients and other nodes reject it: renew it, or correct the clock"
+        );
+    }
     for why in listener_warnings(settings) {
         tracing::warn!(target: "ringlog::shard::clients::certificates", listener, "{why}");
     }
@@ -148,7 +156,7 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
         match Loaded::new(settings.clone()).map(|new| *old = new) {
             _ if !logs => {}
             Ok(()) => {
-                warn_of(listener, settings);
+                warn_of(listener, settings, old.expiry);
                 record(listener, old.expiry);
                 reload_outgoing(config);
                 tracing::info!(

@@ -1,5 +1,6 @@
 //! The renewal of separate key and certificate files, and the metric of their expiry.
 
+use std::fs;
 use std::net::SocketAddr;
 use std::time::SystemTime;
 
@@ -7,7 +8,7 @@ use super::LIMIT;
 use super::generated::Generated;
 use crate::common::alerts::assert_firing;
 use crate::common::metrics::value;
-use crate::common::tls::connect_with;
+use crate::common::tls::{certificate, connect_with};
 use crate::common::wait_until;
 
 const METRIC: &str = "ringlog_certificate_expiry_timestamp_seconds";
@@ -91,4 +92,12 @@ fn renewed_files_take_effect_without_a_restart() {
     let [expiring, renewed] = [expiring, page(&generated, 1)].map(|it| as_if_at_epoch(&it));
     assert_firing(&[[&expiring, &expiring]], &["RinglogCertificateExpires"]);
     assert_firing(&[[&renewed, &renewed]], &[]);
+
+    let cluster = &mut generated.cluster;
+    cluster.kill(&[2]);
+    for name in ["tls.crt", "tls.key"] {
+        fs::copy(certificate("trust/expired.pem"), cluster.path(2, name)).expect("writable");
+    }
+    cluster.launch(2);
+    cluster.await_log(2, "the listener's certificate has expired");
 }
