@@ -20,6 +20,8 @@ const STORE_PASSWORD: &str = "KAFKA_CERTIFICATE_PASSWORD";
 const STORE_TYPE: &str = "KAFKA_TLS_TYPE";
 const TRUSTSTORE: &str = "KAFKA_TLS_TRUSTSTORE_FILE";
 const CLIENT_AUTH: &str = "KAFKA_TLS_CLIENT_AUTH";
+const BOOTSTRAP_SERVERS: &str = "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS";
+const INITIAL_CONTROLLERS: &str = "KAFKA_INITIAL_CONTROLLERS";
 const JAAS_OPTION: &str = "-Djava.security.auth.login.config";
 const JAAS_FILE: &str = "kafka_jaas.conf";
 
@@ -27,7 +29,7 @@ const JAAS_FILE: &str = "kafka_jaas.conf";
 pub(super) const OWN_FOLDER: &str = "/opt/bitnami/kafka/config";
 
 /// For each of these, `NAME_FILE` names a file with the value.
-const WITH_FILES: [&str; 14] = [
+const WITH_FILES: [&str; 17] = [
     USERS,
     PASSWORDS,
     STORE_PASSWORD,
@@ -35,7 +37,10 @@ const WITH_FILES: [&str; 14] = [
     TRUSTSTORE,
     CLIENT_AUTH,
     JAVA_OPTIONS,
+    BOOTSTRAP_SERVERS,
+    INITIAL_CONTROLLERS,
     "KAFKA_CFG_SASL_ENABLED_MECHANISMS",
+    "KAFKA_CLUSTER_ID",
     "KAFKA_CONTROLLER_PASSWORD",
     "KAFKA_CONTROLLER_USER",
     "KAFKA_INTER_BROKER_PASSWORD",
@@ -144,7 +149,12 @@ pub(super) fn check_unreadable(draft: &mut Draft, all: Vec<Unreadable>) -> Resul
     for Unreadable { variable, error } in all {
         let is_needed = match variable {
             STORE_PASSWORD | STORE_TYPE | TRUSTSTORE | CLIENT_AUTH => has_tls,
-            JAVA_OPTIONS | "KAFKA_KRAFT_CLUSTER_ID" | "KAFKA_MOUNTED_CONF_DIR" => true,
+            JAVA_OPTIONS
+            | BOOTSTRAP_SERVERS
+            | INITIAL_CONTROLLERS
+            | "KAFKA_CLUSTER_ID"
+            | "KAFKA_KRAFT_CLUSTER_ID"
+            | "KAFKA_MOUNTED_CONF_DIR" => true,
             _ => has_users,
         };
         if is_needed {

@@ -44,6 +44,32 @@ fn an_unreadable_file_stops_only_a_node_that_needs_it() {
 }
 
 #[test]
+fn files_can_name_the_cluster_and_its_controllers() {
+    let servers = "controller.quorum.bootstrap.servers";
+    for (name, content, setting, expected) in [
+        ("KAFKA_CLUSTER_ID", "shop\n", "ringlog.cluster.id", "shop"),
+        (
+            "KAFKA_INITIAL_CONTROLLERS",
+            "1@a:1,2@b:1\n",
+            servers,
+            "a:1,b:1",
+        ),
+        (
+            "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS",
+            "a:1,b:1\n",
+            servers,
+            "a:1,b:1",
+        ),
+    ] {
+        let container = Container::new().with("value", content);
+        let variable = format!("{name}_FILE=@/value");
+        let found = container.setting(&["KAFKA_CFG_PROCESS_ROLES=controller", &variable], setting);
+        assert_eq!(found.as_deref(), Some(expected), "{name}");
+        assert!(container.start(&[&format!("{name}_FILE=@/none")]).is_err());
+    }
+}
+
+#[test]
 fn variables_that_the_node_can_do_without_have_a_warning() {
     let container = Container::new();
     for (variable, needless_with) in [
