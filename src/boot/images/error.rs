@@ -46,6 +46,13 @@ pub(super) enum ImageError {
     #[error("{variable}: Ringlog does not run this command: set KAFKA_CFG_NODE_ID instead")]
     NodeIdCommand { variable: &'static str },
     #[error(
+        "{variable}: Ringlog does not run this command, so the node would not find its cluster: set {replacement} instead"
+    )]
+    QuorumCommand {
+        variable: &'static str,
+        replacement: &'static str,
+    },
+    #[error(
         "KAFKA_INITIAL_CONTROLLERS has {voter}, but a controller is written id@host:port:directory-id"
     )]
     InvalidController { voter: String },

@@ -181,12 +181,49 @@ pub(super) fn check_scripts(draft: &mut Draft) -> Result<(), ImageError> {
         ));
         draft.understand(variable);
     }
+    check_quorum_commands(draft)?;
     let scripts = draft.path("/docker-entrypoint-initdb.d");
     if scripts.read_dir().is_ok_and(|mut it| it.next().is_some()) {
         let scripts = scripts.display();
         draft.warn(format!(
             "Ringlog does not run the scripts in {scripts}: run them in a container of their own"
         ));
+    }
+    Ok(())
+}
+
+/// Without the controllers that these commands print, each node would found a cluster of its own.
+fn check_quorum_commands(draft: &mut Draft) -> Result<(), ImageError> {
+    let has_voters = draft.setting("controller.quorum.voters").is_some()
+        || draft.variable(INITIAL_CONTROLLERS).is_some();
+    let servers = draft.setting("controller.quorum.bootstrap.servers");
+    let is_broker = draft.setting("process.roles") == Some("broker");
+    let commands = [
+        (
+            "KAFKA_INITIAL_CONTROLLERS_COMMAND",
+            INITIAL_CONTROLLERS,
+            has_voters || is_broker || servers.is_some_and(|it| it.contains(',')),
+        ),
+        (
+            "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND",
+            BOOTSTRAP_SERVERS,
+            has_voters || servers.is_some(),
+        ),
+    ];
+    for (variable, replacement, is_replaced) in commands {
+        if draft.variable(variable).is_none() {
+            continue;
+        }
+        if !is_replaced {
+            return Err(ImageError::QuorumCommand {
+                variable,
+                replacement,
+            });
+        }
+        draft.warn(format!(
+            "{variable}: Ringlog does not run this command, so the node takes the controllers from its settings"
+        ));
+        draft.understand(variable);
     }
     Ok(())
 }

@@ -75,6 +75,14 @@ fn variables_that_the_node_can_do_without_have_a_warning() {
     for (variable, needless_with) in [
         ("KAFKA_NODE_ID_COMMAND", "KAFKA_CFG_NODE_ID=3"),
         (
+            "KAFKA_INITIAL_CONTROLLERS_COMMAND",
+            "KAFKA_INITIAL_CONTROLLERS=1@a:1",
+        ),
+        (
+            "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND",
+            "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=a:1",
+        ),
+        (
             "KAFKA_INITIAL_CONTROLLERS",
             "KAFKA_CFG_PROCESS_ROLES=broker",
         ),
