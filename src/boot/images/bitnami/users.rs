@@ -63,12 +63,18 @@ pub(in crate::boot::images) fn apply_users(draft: &mut Draft) -> Result<Vec<NewU
         ));
     }
     draft.fill(DEFAULT, MECHANISMS, DEFAULT_MECHANISMS);
-    let mut scram = BTreeMap::new();
+    let mut scram = BTreeMap::<String, String>::new();
     if creates_scram_users(draft) {
         scram.extend(users.of_cluster(draft).cloned());
     }
     for listener in &listeners {
         scram.extend(users.apply_to(draft, listener));
+    }
+    // As in the image, a node's password wins over that of a client with the same name. Both are called `user` by default.
+    for (name, password) in users.of_nodes(draft) {
+        if let Some(stored) = scram.get_mut(name) {
+            stored.clone_from(password);
+        }
     }
     let user = |(name, password)| NewUser {
         name,
@@ -92,21 +98,30 @@ fn is_only_controller(draft: &Draft) -> bool {
     draft.setting("process.roles") == Some("controller")
 }
 
+fn has_scram(draft: &Draft, setting: &str) -> bool {
+    draft
+        .setting(setting)
+        .is_some_and(|it| it.contains("SCRAM"))
+}
+
 impl Users {
     /// The users that the image passes to `kafka-storage.sh format --add-scram`.
     fn of_cluster(&self, draft: &Draft) -> impl Iterator<Item = &Login> + use<'_> {
-        let has_scram = |name| draft.setting(name).is_some_and(|it| it.contains("SCRAM"));
-        let clients = has_scram(MECHANISMS).then_some(&self.clients);
-        let broker = self.broker.as_ref().filter(|_| has_scram(OF_BROKERS));
+        let clients = has_scram(draft, MECHANISMS).then_some(&self.clients);
+        clients.into_iter().flatten().chain(self.of_nodes(draft))
+    }
+
+    /// The users as whom nodes authenticate with SCRAM.
+    fn of_nodes(&self, draft: &Draft) -> impl Iterator<Item = &Login> + use<'_> {
+        let broker = self
+            .broker
+            .as_ref()
+            .filter(|_| has_scram(draft, OF_BROKERS));
         let controller = self
             .controller
             .as_ref()
-            .filter(|_| has_scram(OF_CONTROLLERS));
-        clients
-            .into_iter()
-            .flatten()
-            .chain(broker)
-            .chain(controller)
+            .filter(|_| has_scram(draft, OF_CONTROLLERS));
+        broker.into_iter().chain(controller)
     }
 
     /// Sets the login modules of a listener. Returns the SCRAM users that it needs.

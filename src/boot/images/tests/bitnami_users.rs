@@ -115,6 +115,21 @@ fn a_separate_controller_has_the_scram_users_of_all_nodes() {
 }
 
 #[test]
+fn the_brokers_keep_their_scram_password_beside_a_client_of_the_same_name() {
+    let start = Container::new().start(&[
+        KRAFT,
+        "KAFKA_CFG_LISTENERS=INTERNAL://:1,OUTSIDE://:2",
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_PLAINTEXT,OUTSIDE:SASL_PLAINTEXT",
+        "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512",
+        "KAFKA_CLIENT_PASSWORDS=example",
+        "KAFKA_INTER_BROKER_PASSWORD=copies",
+    ]);
+    let users = start.unwrap().duties.users;
+    let logins = Vec::from_iter(users.iter().map(|it| (&*it.name, &*it.password.0)));
+    assert_eq!(logins, [("user", "copies")]);
+}
+
+#[test]
 fn a_jaas_file_counts_only_where_the_image_would_read_it() {
     let jaas = r#"KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_old="a"; };"#;
     let named = "KAFKA_OPTS=-Djava.security.auth.login.config=@/etc/jaas.conf";
