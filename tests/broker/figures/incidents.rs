@@ -79,6 +79,7 @@ fn status_gives_its_full_report_in_every_incident() {
         "{said}"
     );
     check_plans_without_coordinators(&cluster);
+    check_group_without_coordinator(&cluster, if reader == "a" { "b" } else { "a" });
 
     cluster.kill(&[CONTROLLER]);
     let (code, said) = cluster.run(1, "status --timeout 3");
@@ -103,6 +104,19 @@ fn check_plans_without_coordinators(cluster: &Cluster) {
     assert_eq!(columns(&plan, names), json!([[1, null]]));
     let expected = json!(["Some groups could not be checked for unread records."]);
     assert_eq!(emptying_warnings(cluster.admin(1), "near"), expected);
+}
+
+/// The group exists, but its coordinator is on the fenced one of two brokers.
+fn check_group_without_coordinator(cluster: &Cluster, name: &str) {
+    for line in [
+        format!("group {name} --timeout 1"),
+        format!("group reset {name} --topic near --to latest --timeout 1"),
+    ] {
+        eventually((1, true), || {
+            let (code, said) = cluster.run(1, &line);
+            (code, said.contains("COORDINATOR_NOT_AVAILABLE"))
+        });
+    }
 }
 
 /// Restarts the only replica of `orders` with records beyond its high watermark. It then answers OFFSET_NOT_AVAILABLE until the other

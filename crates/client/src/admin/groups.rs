@@ -171,10 +171,9 @@ impl Cluster {
     pub fn find_group(&mut self, name: &str) -> Result<Option<Group>, ClientError> {
         let find = |groups: Vec<Group>| groups.into_iter().find(|it| it.name == name);
         let list = self.survey_coordinators(&[])?;
-        let is_complete = list.gap.is_none() && self.is_one_host();
-        match find(list.groups) {
-            None if !is_complete => {}
-            found => return Ok(found),
+        let found = find(list.groups);
+        if found.is_some() || (list.gap.is_none() && self.has_all_groups_on_one_host()?) {
+            return Ok(found);
         }
         let listed = self.retry(|cluster| {
             let node = cluster.find_coordinator(CoordinatorKind::Group, name)?;
@@ -184,6 +183,15 @@ impl Cluster {
             Err(error) if error.is(ErrorCode::GroupAuthorizationFailed) => Ok(None),
             listed => Ok(find(listed?)),
         }
+    }
+
+    /// True if the only host that is up has all coordinators. Metadata omits fenced brokers, which may have some of them.
+    fn has_all_groups_on_one_host(&mut self) -> Result<bool, ClientError> {
+        if !self.is_one_host() {
+            return Ok(false);
+        }
+        let topics = self.topics()?;
+        Ok(!self.lacks_coordinator(&topics) && !self.may_hide_offline_coordinator(&topics)?)
     }
 
     /// The node that coordinates a group, even if the group does not exist yet.
