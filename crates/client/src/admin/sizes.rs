@@ -69,12 +69,7 @@ impl Cluster {
         &mut self,
         topics: Option<&[Topic]>,
     ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
-        let mut sizes = BTreeMap::new();
-        let disks = self.each_size(topics, &mut |_, place, bytes| {
-            let largest: &mut u64 = sizes.entry(place).or_default();
-            *largest = bytes.max(*largest);
-        })?;
-        Ok((sizes, disks))
+        self.largest_sizes(topics, |_, _| false)
     }
 
     /// Like [`sizes`](Self::sizes), but a partition of these topics has no size if only replicas that are out of sync report it. They may
@@ -89,10 +84,18 @@ impl Cluster {
             let partition = at.and_then(|at| topics[at].partition(*index));
             partition.is_some_and(|it| it.replicas.contains(&node) && !it.isr.contains(&node))
         };
+        self.largest_sizes((scope == SizeScope::Given).then_some(topics), is_behind)
+    }
+
+    /// The size of each partition's largest replica that is not ignored, and the data directories.
+    fn largest_sizes(
+        &mut self,
+        topics: Option<&[Topic]>,
+        is_ignored: impl Fn(i32, &Place) -> bool,
+    ) -> Result<(BTreeMap<Place, u64>, Vec<Disk>), ClientError> {
         let mut sizes = BTreeMap::new();
-        let asked = (scope == SizeScope::Given).then_some(topics);
-        let disks = self.each_size(asked, &mut |node, place, bytes| {
-            if !is_behind(node, &place) {
+        let disks = self.each_size(topics, &mut |node, place, bytes| {
+            if !is_ignored(node, &place) {
                 let largest: &mut u64 = sizes.entry(place).or_default();
                 *largest = bytes.max(*largest);
             }
@@ -100,7 +103,7 @@ impl Cluster {
         Ok((sizes, disks))
     }
 
-    /// The same without the directories. A user who may not describe the cluster gets no sizes.
+    /// Like [`in_sync_sizes`](Self::in_sync_sizes), without the directories. A user who may not describe the cluster gets no sizes.
     pub fn visible_in_sync_sizes(
         &mut self,
         topics: &[Topic],
