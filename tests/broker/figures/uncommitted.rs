@@ -6,11 +6,13 @@ use kafka_protocol::messages::{GroupId, SyncGroupRequest};
 use serde_json::{Value, json};
 
 use super::{columns, emptying_warnings, eventually, fields, has_words, reported_lags};
+use crate::common::alerts::assert_fire;
 use crate::common::broker::{Broker, Kind, Options};
 use crate::common::groups::{
     await_commit, await_coordinator, classic_join, commit_request, consumer_join,
 };
 use crate::common::http::Http;
+use crate::common::metrics::get;
 use crate::common::wire::{Connection, batch, text};
 use crate::common::{PATIENCE, wait_for, wait_until};
 
@@ -81,6 +83,11 @@ fn a_partition_without_a_commit_has_an_unknown_lag_unless_it_is_empty() {
         let read = || reported_lags(&[broker.admin()], group, "orders");
         eventually(vec![(records, unknown)], read);
     }
+    // The group `manual` has no unknown partitions, so its series must not make the alert pending.
+    let page = get(broker.admin(), "/metrics");
+    let manual = page.lines().filter(|it| it.contains(r#"group="manual""#));
+    let pages = [Vec::from_iter(manual).join("\n"), page.clone()];
+    assert_fire(&pages, 0, &["RinglogGroupLagUnknown"]);
 }
 
 #[test]

@@ -191,6 +191,15 @@ groups:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           description: Run ringlog group NAME to see which partitions lag. Start the group's consumers, or add more. If the group is no longer used, delete it.
 
+      - alert: RinglogGroupLagUnknown
+        # RinglogGroupLags cannot see these partitions, however far behind the group is.
+        expr: ringlog_group_lag_unknown_partitions{group!~"ringlog-(dead-letters|redrive) .*"} > 0 or ringlog_share_lag_unknown_partitions > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lag of the group {{ $labels.group }} is unknown in {{ $value }} partitions of {{ $labels.topic }}"
+          description: Run ringlog group NAME. If a partition has no offset, check why its consumer does not commit. If its end is unknown, run ringlog status.
+
       - alert: RinglogGroupRebalancesOften
         expr: changes(ringlog_group_rebalances_total[15m]) > 5
         for: 15m
