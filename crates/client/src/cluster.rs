@@ -51,6 +51,8 @@ pub struct Cluster {
     pub(crate) moved: BTreeMap<String, Topic>,
     /// The nodes that overviews no longer ask, each with its failure.
     pub(crate) absent: BTreeMap<i32, String>,
+    /// How long overviews have waited for share groups whose offsets came late, or not at all.
+    pub(crate) share_wait: Duration,
 }
 
 #[derive(Debug)]
@@ -193,6 +195,7 @@ impl Cluster {
             report_wait: |_| {},
             moved: BTreeMap::new(),
             absent: BTreeMap::new(),
+            share_wait: Duration::ZERO,
         }
     }
 
@@ -200,6 +203,7 @@ impl Cluster {
     pub fn end_at(&mut self, deadline: Instant) {
         self.deadline = Some(deadline);
         self.absent.clear();
+        self.share_wait = Duration::ZERO;
     }
 
     /// Changes the time limit of answers and the patience, and asks for the nodes again: some may have come back.

@@ -102,9 +102,10 @@ impl Cluster {
         &self.absent
     }
 
-    /// Lets overviews ask all nodes again.
+    /// Lets overviews ask all nodes and share coordinators again.
     pub fn forget_absences(&mut self) {
         self.absent.clear();
+        self.share_wait = Duration::ZERO;
     }
 
     /// The leader of a partition, as far as it is known now.

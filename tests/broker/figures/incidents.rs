@@ -142,12 +142,18 @@ fn a_group_whose_offsets_cannot_be_read_is_not_omitted_silently() {
     cluster.create("__share_group_state", [2], "1");
     cluster.write(1, "orders", 3);
     reset_share_group(&mut cluster.connect(1), "workers", "orders", 0);
+    succeed(
+        &cluster,
+        "group reset shop --topic orders --to earliest --yes --timeout 60",
+    );
     cluster.stop(2);
     await_brokers(&cluster, 1);
 
     // Broker 1 waits 10 s for the share coordinator, and then responds without a start offset.
     for (line, words) in [
         ("topic --timeout 3", "offsets of 1 group could not be read"),
+        // The wait does not affect the other groups of the same coordinator.
+        ("topic --timeout 3", "shop (3)"),
         ("topic --timeout 60", "workers (unknown)"),
     ] {
         eventually(true, || has_words(&cluster.run(1, line).1, words));
@@ -155,7 +161,7 @@ fn a_group_whose_offsets_cannot_be_read_is_not_omitted_silently() {
     let console = Http::at(cluster.admin(1));
     eventually((200, true), || {
         let (status, topic) = console.call("GET /api/topic?name=orders", Value::Null);
-        let is_marked = topic["has_all_groups"] == false || topic["group_count"] == 1;
+        let is_marked = topic["has_all_groups"] == false || topic["group_count"] == 2;
         (status, is_marked)
     });
 }

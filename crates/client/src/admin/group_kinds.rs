@@ -1,6 +1,7 @@
 //! The requests that depend on the kind of a group: the offsets of share groups, and the lag.
 
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 use crate::admin::groups::Group;
 use crate::leaders::Place;
@@ -12,7 +13,15 @@ use crate::protocol::messages::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
 };
-use crate::{ClientError, Cluster, check_with};
+use crate::{Client, ClientError, Cluster, check_with};
+
+/// Faster responses do not count as a wait, so an overview reads any number of healthy share groups.
+const SHARE_ANSWER_USUAL_MAX: Duration = Duration::from_secs(1);
+
+/// With less time than this, a request would fail even if its share coordinators are up.
+const SHARE_LIMIT_MIN: Duration = Duration::from_millis(100);
+
+pub(super) type SharePartitions = BTreeMap<Place, Option<Share>>;
 
 /// The progress of a share group in a partition.
 #[derive(Clone, Copy, Debug)]
@@ -45,41 +54,40 @@ impl Cluster {
     pub(super) fn share_partitions(
         &mut self,
         group: &Group,
-    ) -> Result<BTreeMap<Place, Option<Share>>, ClientError> {
-        let mut shares = BTreeMap::new();
-        if !group.is_share() {
-            return Ok(shares);
+    ) -> Result<SharePartitions, ClientError> {
+        match group.is_share() {
+            true => self.at_group(group, |client| describe_shares(client, group)),
+            false => Ok(SharePartitions::new()),
         }
-        let request = DescribeShareGroupOffsetsRequest {
-            groups: vec![DescribeShareGroupOffsetsRequestGroup {
-                group_id: &group.name,
-                topics: None,
-            }],
+    }
+
+    /// The same for an overview, or `None` if the offsets do not come in time. A broker holds each request for 10 seconds while a
+    /// share coordinator is offline, so all groups of an overview share one timeout.
+    pub(super) fn survey_shares(
+        &mut self,
+        group: &Group,
+    ) -> Result<Option<SharePartitions>, ClientError> {
+        let (timeout, began) = (self.timeout(), Instant::now());
+        let Some(limit) = share_limit(timeout, self.share_wait) else {
+            return Ok(None);
         };
-        let what = || format!("reading the offsets of the group {}", group.name);
-        let answer = self.at_group(group, |client| {
-            let answer = client.send(&request)?;
-            for it in answer
-                .read::<DescribeShareGroupOffsetsResponse<'_>>()?
-                .groups
-            {
-                check_with(it.error_code, it.error_message, what)?;
+        let shares = self.at_group(group, |client| {
+            client.set_timeout(limit);
+            let described = describe_shares(client, group);
+            client.set_timeout(timeout);
+            match described {
+                Err(ClientError::Slow { .. }) => Ok(None),
+                described => described.map(Some),
             }
-            Ok(answer)
-        })?;
-        let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
-        for described in &response.groups {
-            for topic in &described.topics {
-                for it in &topic.partitions {
-                    let (start, lag) = (it.start_offset, Some(it.lag).filter(|lag| *lag >= 0));
-                    shares.insert(
-                        (topic.topic_name.to_owned(), it.partition_index),
-                        (it.error_code == 0 && start >= 0).then_some(Share { start, lag }),
-                    );
-                }
-            }
+        });
+        let (is_late, waited) = (matches!(shares, Ok(None)), began.elapsed());
+        if is_late || waited > SHARE_ANSWER_USUAL_MAX {
+            self.share_wait += waited;
         }
-        Ok(shares)
+        if is_late && self.is_cut_off() {
+            self.replace_first(|_| None::<()>);
+        }
+        shares
     }
 
     /// The records that a group has not finished, in each partition whose end is known.
@@ -130,5 +138,55 @@ impl Cluster {
             let mut partitions = response.responses.iter().flat_map(|it| &it.partitions);
             partitions.try_for_each(|it| check_with(it.error_code, it.error_message, what))
         })
+    }
+}
+
+/// The time limit for the next share group of an overview. It gets a third of the rest, which leaves time for the groups after it.
+fn share_limit(timeout: Duration, waited: Duration) -> Option<Duration> {
+    let limit = timeout.saturating_sub(waited) / 3;
+    (waited.is_zero() || limit >= SHARE_LIMIT_MIN).then_some(limit.max(SHARE_LIMIT_MIN))
+}
+
+fn describe_shares(client: &mut Client, group: &Group) -> Result<SharePartitions, ClientError> {
+    let request = DescribeShareGroupOffsetsRequest {
+        groups: vec![DescribeShareGroupOffsetsRequestGroup {
+            group_id: &group.name,
+            topics: None,
+        }],
+    };
+    let what = || format!("reading the offsets of the group {}", group.name);
+    let answer = client.send(&request)?;
+    let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
+    let mut shares = SharePartitions::new();
+    for described in &response.groups {
+        check_with(described.error_code, described.error_message, what)?;
+        for topic in &described.topics {
+            for it in &topic.partitions {
+                let (start, lag) = (it.start_offset, Some(it.lag).filter(|lag| *lag >= 0));
+                shares.insert(
+                    (topic.topic_name.to_owned(), it.partition_index),
+                    (it.error_code == 0 && start >= 0).then_some(Share { start, lag }),
+                );
+            }
+        }
+    }
+    Ok(shares)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_number_of_share_groups_waits_for_one_timeout() {
+        for (timeout_ms, expected) in [(150, 1), (3_000, 6), (10_000, 9)] {
+            let timeout = Duration::from_millis(timeout_ms);
+            let (mut waited, mut requests) = (Duration::ZERO, 0);
+            while let Some(limit) = share_limit(timeout, waited) {
+                waited += limit;
+                requests += 1;
+            }
+            assert_eq!((waited <= timeout, requests), (true, expected));
+        }
     }
 }

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::admin::group_kinds::SharePartitions;
 use crate::admin::groups::Group;
 use crate::admin::members::subscriptions;
 use crate::leaders::{EARLIEST, Place, Topic};
@@ -163,7 +164,7 @@ impl Cluster {
         topics: &[Topic],
     ) -> Result<(GroupProgress, usize), ClientError> {
         let mut by_node = BTreeMap::<i32, Vec<Group>>::new();
-        for group in groups {
+        for group in groups.iter().filter(|it| !it.is_share()) {
             by_node.entry(group.node).or_default().push(group.clone());
         }
         let (mut progress, mut hidden) = (GroupProgress::new(), 0);
@@ -171,6 +172,16 @@ impl Cluster {
             match read_visible_offsets(self, groups, &mut hidden) {
                 Err(error) if self.is_retriable(&error) && !self.is_past_deadline() => {}
                 offsets => progress.extend(offsets?),
+            }
+        }
+        for group in groups.iter().filter(|it| it.is_share()) {
+            match self.survey_shares(group) {
+                Ok(shares) => progress.extend(shares.map(|it| (group.name.clone(), of_shares(it)))),
+                Err(error) if self.is_retriable(&error) && !self.is_past_deadline() => {}
+                Err(error @ ClientError::Refused { .. }) if !error.is_transient() => {
+                    hidden += usize::from(is_hidden(&error));
+                }
+                Err(error) => return Err(error),
             }
         }
         add_uncommitted(self, groups, topics, &mut progress)?;
@@ -193,22 +204,16 @@ impl Cluster {
 
 fn read_offsets(cluster: &mut Cluster, groups: &[Group]) -> Result<GroupProgress, ClientError> {
     let (shares, others): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(Group::is_share);
-    let at = |offset, lag: Option<i64>| Progress {
-        offset: Some(offset),
-        lag: lag.map(i64::unsigned_abs),
-    };
     let mut progress = GroupProgress::new();
     for (name, offsets) in cluster.committed(&others)? {
-        let offsets = offsets.into_iter().map(|(place, it)| (place, at(it, None)));
+        let offsets = offsets
+            .into_iter()
+            .map(|(place, it)| (place, progress_at(it, None)));
         progress.insert(name, offsets.collect());
     }
     for group in shares {
-        let shares = cluster.share_partitions(&group)?.into_iter();
-        let shares = shares.map(|(place, share)| {
-            let known = share.map(|it| at(it.start, it.lag));
-            (place, known.unwrap_or_default())
-        });
-        progress.insert(group.name, shares.collect());
+        let partitions = of_shares(cluster.share_partitions(&group)?);
+        progress.insert(group.name, partitions);
     }
     Ok(progress)
 }
@@ -227,13 +232,32 @@ fn read_visible_offsets(
                 for group in groups.chunks(1) {
                     progress.extend(read_visible_offsets(cluster, group, hidden)?);
                 }
-            } else if error.is_denied() || error.is(ErrorCode::GroupIdNotFound) {
+            } else if is_hidden(&error) {
                 *hidden += 1;
             }
             Ok(progress)
         }
         result => result,
     }
+}
+
+fn is_hidden(error: &ClientError) -> bool {
+    error.is_denied() || error.is(ErrorCode::GroupIdNotFound)
+}
+
+fn progress_at(offset: i64, lag: Option<i64>) -> Progress {
+    Progress {
+        offset: Some(offset),
+        lag: lag.map(i64::unsigned_abs),
+    }
+}
+
+fn of_shares(shares: SharePartitions) -> Partitions {
+    let partitions = shares.into_iter().map(|(place, share)| {
+        let known = share.map(|it| progress_at(it.start, it.lag));
+        (place, known.unwrap_or_default())
+    });
+    partitions.collect()
 }
 
 /// Limits the groups to these topics, and adds the partitions that they read without an offset.
