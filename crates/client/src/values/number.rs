@@ -178,6 +178,10 @@ pub fn integer(text: &str) -> Result<i64, NumberError> {
         return Ok(plain);
     }
     let (sign, digits) = text.strip_prefix('-').map_or((1, &*text), |it| (-1, it));
+    // In `--by --yes`, the next option takes the place of the value.
+    if digits.starts_with('-') {
+        return Err(NumberError::Missing);
+    }
     match Decimal::read(digits)? {
         (number, "") => Ok(sign * narrow::<i64>(number.integer()?.into())?),
         (_, rest) => Err(NumberError::TrailingText(rest.to_owned())),

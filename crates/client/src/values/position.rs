@@ -40,6 +40,8 @@ pub enum PositionError {
     NegativeOffset,
     #[error("{FORMS}")]
     UnknownWord,
+    #[error("the value is missing before this option: {FORMS}")]
+    MissingValue,
     #[error("this is a duration: for a time in the past, add -ago, as in 2h-ago")]
     DurationWithoutAgo,
 }
@@ -70,7 +72,11 @@ impl Position {
     pub(super) fn parse_at(text: &str, now_ms: i64) -> Result<Position, PositionError> {
         let text = normalize(text);
         if let Some(ago) = duration_before_now(&text) {
-            let ago_ms = i64::try_from(span(ago)?.as_millis()).unwrap_or(i64::MAX);
+            let ago = span(ago).map_err(|why| match is_option(&text) {
+                true => PositionError::MissingValue,
+                false => PositionError::Duration(why),
+            })?;
+            let ago_ms = i64::try_from(ago.as_millis()).unwrap_or(i64::MAX);
             return Ok(Position::Time(now_ms.saturating_sub(ago_ms)));
         }
         let is_number = Decimal::read(&text).is_ok_and(|(_, rest)| rest.is_empty());
@@ -93,6 +99,12 @@ impl Position {
             _ => Ok(Position::Time(timestamp(&text)?)),
         }
     }
+}
+
+/// True for `--follow` and `-f`. An option that accepts `-2h` takes the next option for its value if its own is missing.
+fn is_option(text: &str) -> bool {
+    let name = text.trim_start_matches('-');
+    name.len() < text.len() && name.starts_with(|it: char| it.is_ascii_alphabetic())
 }
 
 /// The duration in `2h-ago` or `2 hours ago`, in Grafana's `now-2h`, and in rpk's `@-2h` or just `-2h`.

@@ -191,6 +191,7 @@ fn a_number_has_the_unit_of_its_option() {
     check(whole_millis::<i32>, &[("500|0.5s|500.9ms", 500)]);
     check(fractional_millis, &[("0.5|500us|0.5ms", 0.5)]);
     check(integer, &[("-1000|\u{2212}1,000|-1_000", -1000)]);
+    check_errors(integer, &[("--yes|-p", "a number is missing")]);
 }
 
 #[test]
@@ -315,6 +316,7 @@ fn relative_times_and_offsets() {
             ("2-ago", "unit is missing"),
             ("1798135200.5", "write @1798135200.5"),
             ("yesterday|", "give earliest"),
+            ("--follow|-f|-n5", "the value is missing"),
         ],
     );
 }
