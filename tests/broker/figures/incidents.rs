@@ -150,20 +150,31 @@ fn a_group_whose_offsets_cannot_be_read_is_not_omitted_silently() {
     await_brokers(&cluster, 1);
 
     // Broker 1 waits 10 s for the share coordinator, and then responds without a start offset.
-    for (line, words) in [
-        ("topic --timeout 3", "offsets of 1 group could not be read"),
-        // The wait does not affect the other groups of the same coordinator.
-        ("topic --timeout 3", "shop (3)"),
-        ("topic --timeout 60", "workers (unknown)"),
-    ] {
-        eventually(true, || has_words(&cluster.run(1, line).1, words));
-    }
+    std::thread::scope(|scope| {
+        for (line, words) in [
+            ("topic --timeout 3", "offsets of 1 group could not be read"),
+            // The wait does not affect the other groups of the same coordinator.
+            ("topic --timeout 3", "shop (3)"),
+            ("topic --timeout 60", "workers (unknown)"),
+            ("group --timeout 60", "workers empty share unknown unknown"),
+            ("group workers --timeout 60", "share coordinator is offline"),
+            ("group workers --timeout 1", "share coordinator is offline"),
+            (
+                "group delete workers --timeout 60",
+                "share coordinator is offline",
+            ),
+        ] {
+            let cluster = &cluster;
+            scope.spawn(move || eventually(true, || has_words(&cluster.run(1, line).1, words)));
+        }
+    });
     let console = Http::at(cluster.admin(1));
     eventually((200, true), || {
         let (status, topic) = console.call("GET /api/topic?name=orders", Value::Null);
         let is_marked = topic["has_all_groups"] == false || topic["group_count"] == 2;
         (status, is_marked)
     });
+    eventually(200, || console.call("GET /api/groups", Value::Null).0);
 }
 
 fn await_brokers(cluster: &Cluster, count: i32) {

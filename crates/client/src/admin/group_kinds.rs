@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::admin::groups::Group;
 use crate::leaders::Place;
+use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
@@ -44,10 +45,22 @@ impl Group {
 }
 
 impl Cluster {
-    /// The progress of a share group. Other groups have none, and partitions that cannot be read are missing.
+    /// The progress of a share group. Other groups have none, and partitions without a start offset are missing. It fails if an
+    /// offline share coordinator may be the reason, because the broker's response is the same.
     pub fn shares(&mut self, group: &Group) -> Result<BTreeMap<Place, Share>, ClientError> {
-        let all = self.share_partitions(group)?.into_iter();
-        Ok(all.filter_map(|(place, it)| Some((place, it?))).collect())
+        let all = self.share_partitions(group)?;
+        if all.values().any(Option::is_none) && self.lacks_share_coordinator()? {
+            return Err(offline_share_coordinator(group));
+        }
+        let known = all.into_iter().filter_map(|(place, it)| Some((place, it?)));
+        Ok(known.collect())
+    }
+
+    /// True if the user sees a partition of the share coordinators' topic that has no leader that answers.
+    fn lacks_share_coordinator(&mut self) -> Result<bool, ClientError> {
+        let topics = self.topics()?;
+        let states = topics.iter().find(|it| it.name == SHARE_GROUP_STATE);
+        Ok(states.is_some_and(|topic| topic.partitions.iter().any(|it| !self.is_up(it.leader))))
     }
 
     /// The same with `None` for a partition that has no start offset yet, or whose share coordinator does not answer.
@@ -55,10 +68,16 @@ impl Cluster {
         &mut self,
         group: &Group,
     ) -> Result<SharePartitions, ClientError> {
-        match group.is_share() {
-            true => self.at_group(group, |client| describe_shares(client, group)),
-            false => Ok(SharePartitions::new()),
+        if !group.is_share() {
+            return Ok(SharePartitions::new());
         }
+        let shares = self.at_group(group, |client| describe_shares(client, group));
+        let is_slow = matches!(shares, Err(ClientError::Slow { .. }));
+        // The broker that holds the request is not at fault then.
+        if is_slow && self.is_up(group.node) && matches!(self.lacks_share_coordinator(), Ok(true)) {
+            return Err(offline_share_coordinator(group));
+        }
+        shares
     }
 
     /// The same for an overview, or `None` if the offsets do not come in time. A broker holds each request for 10 seconds while a
@@ -145,6 +164,11 @@ impl Cluster {
 fn share_limit(timeout: Duration, waited: Duration) -> Option<Duration> {
     let limit = timeout.saturating_sub(waited) / 3;
     (waited.is_zero() || limit >= SHARE_LIMIT_MIN).then_some(limit.max(SHARE_LIMIT_MIN))
+}
+
+fn offline_share_coordinator(group: &Group) -> ClientError {
+    let what = format!("reading the offsets of the group {}", group.name);
+    ClientError::not_yet(what, "a share coordinator is offline")
 }
 
 fn describe_shares(client: &mut Client, group: &Group) -> Result<SharePartitions, ClientError> {

@@ -22,6 +22,7 @@ use super::topic::{check_led, narrow};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs, name_before_command};
 use crate::commands::setting_tables::{alter, listed};
 use crate::io::terminal;
+use crate::metadata::topic_name::SHARE_GROUP_STATE;
 
 #[derive(Clone, Debug, Args)]
 pub struct GroupArgs {
@@ -181,10 +182,17 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
     let list = cluster.survey_groups(&topics)?;
     let lags = Lags::read(cluster, &list.groups)?;
     list.gap.iter().for_each(|it| terminal::note(it.sentence()));
-    note_unknown_lags(&lags);
+    note_unknown_lags(&lags, &list.groups);
+    let states = topics.iter().find(|it| it.name == SHARE_GROUP_STATE);
+    // Without the right to describe that topic, its leaders are unknown.
+    let has_share_coordinators =
+        states.is_some_and(|topic| topic.partitions.iter().all(|it| cluster.is_up(it.leader)));
     let row = |group: &Group| {
         let committed = lags.of(group).filter(|it| it.1.offset.is_some()).count();
-        let is_read = lags.groups.contains_key(&group.name);
+        // A broker reports no start offset for a partition whose share coordinator is offline.
+        let may_lack_offsets =
+            group.is_share() && !has_share_coordinators && committed < lags.of(group).count();
+        let is_read = lags.groups.contains_key(&group.name) && !may_lack_offsets;
         vec![
             Cell::text(&group.name),
             Cell::text(group.state.to_lowercase()),
@@ -200,16 +208,27 @@ fn all(cluster: &mut Cluster) -> Result<Table, CommandError> {
 }
 
 /// Explains why the lag of some partitions is unknown.
-fn note_unknown_lags(lags: &Lags) {
+fn note_unknown_lags(lags: &Lags, groups: &[Group]) {
     unknown_ends(&lags.topics, &lags.ends)
         .into_iter()
         .for_each(terminal::note);
-    let partitions = lags.groups.values().flatten();
-    let mut unknown =
-        partitions.filter(|(place, it)| it.lag.is_none() && lags.ends.contains_key(place));
-    if unknown.any(|(_, it)| it.offset.is_none()) {
+    let lacks_offset = |group: &&Group| {
+        lags.of(group).any(|(place, it)| {
+            it.lag.is_none() && it.offset.is_none() && lags.ends.contains_key(place)
+        })
+    };
+    let (shares, others): (Vec<&Group>, Vec<&Group>) = groups
+        .iter()
+        .filter(lacks_offset)
+        .partition(|it| it.is_share());
+    if !others.is_empty() {
         terminal::note(
             "The lag is unknown in partitions that have records but no committed offset.",
+        );
+    }
+    if !shares.is_empty() {
+        terminal::note(
+            "The lag of a share group is unknown in partitions that have no start offset yet, or whose share coordinator is offline.",
         );
     }
 }
@@ -220,7 +239,7 @@ fn one(
     group: &Group,
 ) -> Result<ExitCode, CommandError> {
     let (name, lags) = (&group.name, Lags::read_one(cluster, group)?);
-    note_unknown_lags(&lags);
+    note_unknown_lags(&lags, std::slice::from_ref(group));
     let members = match group.has_members() {
         true => members(cluster, group)?,
         false => Vec::new(),
