@@ -15,9 +15,10 @@ use crate::common::broker::{field, free_address, ringlog_binary};
 use crate::common::client::feed;
 use crate::common::cluster::Cluster;
 use crate::common::http::Http;
+use crate::common::metrics::value;
 use crate::common::tls::{certificate, connect_with};
 use crate::common::wire::read_frame;
-use crate::common::{PATIENCE, wait_for};
+use crate::common::{PATIENCE, wait_for, wait_until};
 
 /// The output of the command, and its nodes.
 pub(super) struct Generated {
@@ -117,6 +118,9 @@ fn one_command_leads_to_an_authorized_record_and_leaves_no_port_open() {
         let line = format!("ringlog.{service}.listeners=https://127.0.0.1:0");
         generated.cluster.configure(1, &line);
     }
+    for id in 1..=3 {
+        (generated.cluster).configure(id, "offsets.topic.num.partitions=1");
+    }
     generated.assert_check_passes(1);
     generated.cluster.start(&[1, 2, 3]);
     generated.assert_check_passes(2);
@@ -149,9 +153,30 @@ fn one_command_leads_to_an_authorized_record_and_leaves_no_port_open() {
             .contains("TOPIC_AUTHORIZATION_FAILED")
     );
 
+    assert_lag_queries_work(&generated);
     for id in 1..=3 {
         assert_closed(&generated, id);
     }
+}
+
+/// The coordinator has only one of the three partitions. It asks for the others over mTLS, and needs `ClusterAction` for that.
+fn assert_lag_queries_work(generated: &Generated) {
+    for line in [
+        "topic create spread --partitions 3 --replicas 1",
+        "group reset g --topic spread --to earliest --yes --timeout 60",
+    ] {
+        generated.run_as("admin", 1, line, "").expect(line);
+    }
+    let series = r#"ringlog_group_lag_unknown_partitions{group="g",topic="spread"}"#;
+    let knows_all_lags = |id: i32| {
+        let https = generated.https(generated.cluster.admin(id));
+        let admin = https.logged_in("admin", &generated.password());
+        let page = admin.try_text("GET /metrics", "");
+        page.is_ok_and(|it| value(&it.1, series) == Some(0.0))
+    };
+    wait_until("the lag in all partitions", LIMIT, || {
+        (1..=3).any(knows_all_lags)
+    });
 }
 
 #[test]
