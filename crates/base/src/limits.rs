@@ -45,6 +45,11 @@ pub const ADMIN_CONNECTIONS_MAX: usize = 64;
 /// members choose names and numbers.
 pub const ASSIGNED_PARTITIONS_SHOWN_MAX: usize = 200_000;
 
+/// The partitions that a search for the readers of topics names in OffsetFetch. The response has 20 bytes for each of them, even for a
+/// group that does not read them. With more partitions, the search asks for all offsets of each group.
+#[doc(hidden)]
+pub const OFFSET_FETCH_NAMED_PARTITIONS_MAX: usize = 16;
+
 /// The default limit for the connections of a shard in their TLS handshake or login. Each may hold 128 KiB, and wait for a
 /// millisecond of CPU time.
 pub const STRANGERS_MAX: usize = 1000;

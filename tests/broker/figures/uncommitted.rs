@@ -110,6 +110,34 @@ fn the_plan_to_empty_a_topic_names_consumers_that_have_never_committed() {
     assert_eq!(emptying_warnings(broker.admin(), "orders"), expected);
 }
 
+#[test]
+fn the_page_of_a_small_topic_reads_no_other_offsets_and_describes_no_idle_group() {
+    const GROUPS: usize = 20;
+    const METADATA_BYTES: usize = 4000;
+    let broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
+    let mut connection = broker.connect();
+    connection.create_topic("orders", 1, &[]);
+    connection.create_topic("other", 1, &[]);
+    await_coordinator(&mut connection, "reader", 0);
+    let request = commit_request("reader", "orders", 0, "");
+    await_commit(&mut connection, 7, &request);
+    let metadata = "x".repeat(METADATA_BYTES);
+    for number in 0..GROUPS {
+        let request = commit_request(&format!("idle-{number}"), "other", 0, &metadata);
+        await_commit(&mut connection, 7, &request);
+    }
+
+    let sent = || broker.metric("ringlog_sent_bytes_total");
+    let (console, before) = (Http::at(broker.admin()), sent());
+    eventually(json!([["reader", 0]]), || {
+        columns(&console.get("/api/topic?name=orders")["groups"], "name lag")
+    });
+    eventually(true, || broker.page().contains(r#"api="OffsetFetch""#));
+    assert!(!broker.page().contains(r#"api="DescribeGroups""#));
+    let bytes = sent() - before;
+    assert!(bytes < (GROUPS * METADATA_BYTES) as u64, "{bytes} bytes");
+}
+
 fn check_commands(broker: &Broker) {
     let run = |line: &str| {
         let output = broker.command(line.split(' ')).output().expect("a command");

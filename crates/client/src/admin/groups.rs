@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use crate::leaders::{Place, Topic};
+use crate::limits::OFFSET_FETCH_NAMED_PARTITIONS_MAX;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::offset_commit::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use crate::protocol::messages::offset_fetch::OffsetFetchRequestGroup;
+use crate::protocol::messages::offset_fetch::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use crate::protocol::messages::{
     DeleteGroupsRequest, DeleteGroupsResponse, ListGroupsRequest, ListGroupsResponse,
     OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
@@ -211,6 +212,15 @@ impl Cluster {
 
     /// The committed offsets of groups. For a share group, they are its start offsets.
     pub fn committed(&mut self, groups: &[Group]) -> Result<Committed, ClientError> {
+        self.committed_in(groups, &[])
+    }
+
+    /// The same for a caller that needs only the offsets in `topics`. The result may have others, too. No topics means all.
+    pub(super) fn committed_in(
+        &mut self,
+        groups: &[Group],
+        topics: &[Topic],
+    ) -> Result<Committed, ClientError> {
         let mut by_node: BTreeMap<i32, Vec<&Group>> = BTreeMap::new();
         let mut committed = Committed::new();
         for group in groups {
@@ -226,7 +236,7 @@ impl Cluster {
             for groups in groups.chunks(GROUPS_PER_REQUEST) {
                 let together = self
                     .owner(node, false)
-                    .and_then(|it| fetch_committed(it, groups, &mut committed));
+                    .and_then(|it| fetch_committed(it, groups, topics, &mut committed));
                 match together {
                     Err(error) if self.is_retriable(&error) => {}
                     together => {
@@ -237,7 +247,7 @@ impl Cluster {
                 // They may have moved to different nodes.
                 for group in groups {
                     self.at_coordinator((CoordinatorKind::Group, &group.name), None, |it| {
-                        fetch_committed(it, &[group], &mut committed)
+                        fetch_committed(it, &[group], topics, &mut committed)
                     })?;
                 }
             }
@@ -351,16 +361,31 @@ fn groups_of(node: i32, client: &mut Client) -> Result<Vec<Group>, ClientError> 
     Ok(groups.collect())
 }
 
+/// The partitions to name in an OffsetFetch request, or `None` if it is better to ask for all offsets of each group.
+fn named_partitions(topics: &[Topic]) -> Option<Vec<OffsetFetchRequestTopics<'_>>> {
+    let count: usize = topics.iter().map(|it| it.partitions.len()).sum();
+    let named = topics.iter().map(|topic| OffsetFetchRequestTopics {
+        name: &topic.name,
+        partition_indexes: topic.partitions.iter().map(|it| it.index).collect(),
+        ..OffsetFetchRequestTopics::default()
+    });
+    (1..=OFFSET_FETCH_NAMED_PARTITIONS_MAX)
+        .contains(&count)
+        .then(|| named.collect())
+}
+
 fn fetch_committed(
     client: &mut Client,
     groups: &[&Group],
+    topics: &[Topic],
     committed: &mut Committed,
 ) -> Result<(), ClientError> {
+    let named = named_partitions(topics);
     let group = |name| OffsetFetchRequestGroup {
         group_id: name,
         member_id: None,
         member_epoch: -1,
-        topics: None,
+        topics: named.clone(),
     };
     let request = OffsetFetchRequest {
         groups: groups.iter().map(|it| group(&it.name)).collect(),

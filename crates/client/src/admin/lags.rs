@@ -100,7 +100,7 @@ impl Lags {
     /// The same for one group. It fails if the group's offsets cannot be read.
     pub fn read_one(cluster: &mut Cluster, group: &Group) -> Result<Lags, ClientError> {
         let (groups, topics) = (std::slice::from_ref(group), cluster.topics()?);
-        let mut progress = read_offsets(cluster, groups)?;
+        let mut progress = read_offsets(cluster, groups, &topics)?;
         add_uncommitted(cluster, groups, &topics, &mut progress)?;
         Lags::measure(cluster, progress, topics)
     }
@@ -169,7 +169,7 @@ impl Cluster {
         }
         let (mut progress, mut hidden) = (GroupProgress::new(), 0);
         for groups in by_node.values() {
-            match read_visible_offsets(self, groups, &mut hidden) {
+            match read_visible_offsets(self, groups, topics, &mut hidden) {
                 Err(error) if self.is_retriable(&error) && !self.is_past_deadline() => {}
                 offsets => progress.extend(offsets?),
             }
@@ -202,10 +202,15 @@ impl Cluster {
     }
 }
 
-fn read_offsets(cluster: &mut Cluster, groups: &[Group]) -> Result<GroupProgress, ClientError> {
+/// The result may also have offsets of other topics.
+fn read_offsets(
+    cluster: &mut Cluster,
+    groups: &[Group],
+    topics: &[Topic],
+) -> Result<GroupProgress, ClientError> {
     let (shares, others): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(Group::is_share);
     let mut progress = GroupProgress::new();
-    for (name, offsets) in cluster.committed(&others)? {
+    for (name, offsets) in cluster.committed_in(&others, topics)? {
         let offsets = offsets
             .into_iter()
             .map(|(place, it)| (place, progress_at(it, None)));
@@ -223,14 +228,15 @@ fn read_offsets(cluster: &mut Cluster, groups: &[Group]) -> Result<GroupProgress
 fn read_visible_offsets(
     cluster: &mut Cluster,
     groups: &[Group],
+    topics: &[Topic],
     hidden: &mut usize,
 ) -> Result<GroupProgress, ClientError> {
     let mut progress = GroupProgress::new();
-    match read_offsets(cluster, groups) {
+    match read_offsets(cluster, groups, topics) {
         Err(error @ ClientError::Refused { .. }) if !error.is_transient() => {
             if groups.len() > 1 {
                 for group in groups.chunks(1) {
-                    progress.extend(read_visible_offsets(cluster, group, hidden)?);
+                    progress.extend(read_visible_offsets(cluster, group, topics, hidden)?);
                 }
             } else if is_hidden(&error) {
                 *hidden += 1;
@@ -267,8 +273,13 @@ fn add_uncommitted(
     topics: &[Topic],
     progress: &mut GroupProgress,
 ) -> Result<(), ClientError> {
-    let visible = Vec::from_iter(groups.iter().filter(|it| progress.contains_key(&it.name)));
-    let mut subscribers = subscriptions(cluster, &visible)?;
+    // A group without members has no assignment, so it can only read more partitions of the topics in which it has offsets.
+    let may_read_more = |group: &&Group| {
+        let partitions = progress.get(&group.name);
+        partitions.is_some_and(|it| group.has_members() || covers_part_of_a_topic(it, topics))
+    };
+    let candidates = Vec::from_iter(groups.iter().filter(may_read_more));
+    let mut subscribers = subscriptions(cluster, &candidates)?;
     for (group, partitions) in progress {
         partitions.retain(|place, _| find(topics, &place.0).is_some());
         let Some(mut names) = subscribers.remove(group) else {
@@ -281,6 +292,13 @@ fn add_uncommitted(
         }
     }
     Ok(())
+}
+
+/// True if the partitions include some, but not all, partitions of one of these topics.
+fn covers_part_of_a_topic(partitions: &Partitions, topics: &[Topic]) -> bool {
+    let names = by_topic(partitions).into_keys();
+    let mut all = names.filter_map(|name| find(topics, name)).flat_map(places);
+    all.any(|place| !partitions.contains_key(&place))
 }
 
 fn find<'t>(topics: &'t [Topic], name: &str) -> Option<&'t Topic> {
