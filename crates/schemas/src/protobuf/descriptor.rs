@@ -193,6 +193,9 @@ fn option_value(value: &Value, kind: &Kind, order: Order) -> UninterpretedOption
         }
         // An extension cannot be a map.
         Value::Map(_) => {}
+        // Rust prints `NaN`, which `protoc` rejects.
+        Value::F32(number) if number.is_nan() => option.double_value = Some(f64::NAN),
+        Value::F64(number) if number.is_nan() => option.double_value = Some(f64::NAN),
         // Numbers and booleans are printed as they are.
         other => option.identifier_value = Some(other.to_string()),
     }

@@ -276,6 +276,7 @@ fn link(pool: &mut DescriptorPool, file: FileDescriptorProto) -> Result<()> {
 
 /// Each attempt has its own copy of the pool: after a failure, the linker leaves wrong lists of extensions behind.
 fn link_options(mut pool: DescriptorPool, mut file: FileDescriptorProto) -> Option<DescriptorPool> {
+    options::each_list(&mut file, &mut |it| options::add_non_finite_values(it));
     let mut first = pool.clone();
     if link(&mut first, file.clone()).is_ok() {
         return Some(first);

@@ -223,6 +223,16 @@ pub(super) fn normalize(options: &mut Vec<UninterpretedOption>) {
         .collect();
 }
 
+/// The parser takes `inf` and `nan` for identifiers, which the linker rejects for a floating-point option. The identifier stays,
+/// because it may name the constant of an enum.
+pub(super) fn add_non_finite_values(options: &mut [UninterpretedOption]) {
+    for option in options {
+        if let Some(identifier) = &option.identifier_value {
+            option.double_value = identifier.parse().ok();
+        }
+    }
+}
+
 /// Gives the linker a list of options as the normalized text has it.
 pub(super) fn mend(options: &mut Vec<UninterpretedOption>) {
     normalize(options);

@@ -252,6 +252,26 @@ fn an_option_may_be_negative_infinity() {
 }
 
 #[test]
+fn a_descriptor_keeps_options_that_are_not_finite() {
+    let schema = Protobuf.of(
+        "import 'google/protobuf/descriptor.proto'; enum E { zero = 0; inf = 1; }
+         extend google.protobuf.FieldOptions { optional double high = 50000; optional float gap = 50001; optional E e = 50002; }
+         message M { optional double a = 1 [deprecated = true, (high) = inf, (gap) = nan, (e) = inf]; }",
+    );
+    let again = Protobuf.of(&serialized(&schema));
+    let text = again.text(false).unwrap();
+    for option in [
+        "deprecated = true",
+        "(high) = inf",
+        "(gap) = nan",
+        "(e) = inf",
+    ] {
+        assert!(text.contains(option), "{option}: {text}");
+    }
+    assert_eq!(again.text(true).unwrap(), schema.text(true).unwrap());
+}
+
+#[test]
 fn descriptor_proto_is_a_schema() {
     let file = standard::file(DESCRIPTORS).unwrap();
     let schema = Protobuf.of(&BASE64_STANDARD.encode(file.encode_to_vec()));
