@@ -124,7 +124,7 @@ impl Comparison {
             let (old_name, new_name) = (&format!("version {number}"), "the new schema");
             let compared = old.clone().and_then(|(old, cost)| {
                 budget.spend(cost)?;
-                let old = old.parse()?;
+                let old = self.parse_earlier(&old, &mut budget)?;
                 if self.is_backward {
                     let roles = Roles {
                         reader: new_name,
@@ -152,6 +152,23 @@ impl Comparison {
             }
         }
         Ok(objections)
+    }
+
+    /// Other registries have stored Protobuf files without references for their imports. Such a version says nothing about the
+    /// content of those imports, so it borrows them from the new schema. Its own references take precedence.
+    fn parse_earlier(&self, old: &SchemaInput, budget: &mut Budget) -> Result<Schema> {
+        let may_borrow =
+            [old.kind, self.new.kind] == [SchemaType::Protobuf; 2] && !self.new.imports.is_empty();
+        match old.parse() {
+            Err(why @ Error::Invalid(_)) if may_borrow => {
+                let mut completed = old.clone();
+                completed.imports.extend_from_slice(&self.new.imports);
+                let imported = completed.imports.iter().map(|it| it.1.as_str().len());
+                budget.spend(old.text.as_str().len() + imported.sum::<usize>())?;
+                completed.parse().map_err(|_| why)
+            }
+            parsed => parsed,
+        }
     }
 }
 

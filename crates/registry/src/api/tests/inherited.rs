@@ -236,6 +236,31 @@ fn an_inherited_subject_gets_new_versions() {
 }
 
 #[test]
+fn a_version_without_references_is_compared_with_the_imports_of_the_next() {
+    let order = |fields: &str| {
+        let text = format!("syntax = 'proto3'; import 'money.proto'; message Order {{ {fields} }}");
+        body("PROTOBUF", &text)
+    };
+    let with_reference = |fields: &str| {
+        let mut schema = order(fields);
+        schema["references"] = json!([{"name": "money.proto", "subject": "money", "version": 1}]);
+        schema
+    };
+    let mut model = Model::default();
+    let money = body("PROTOBUF", "syntax = 'proto3'; message Money {}");
+    model.inherit("money", 1, 1, &money);
+    model.inherit("s", 1, 2, &order("Money total = 1;"));
+    model.inherit("u", 1, 3, &order("Undefined total = 1;"));
+    let same = with_reference("Money total = 1;");
+    assert_eq!(model.register("u", &same), Err(42201));
+    assert_eq!(
+        model.register("s", &with_reference("int32 total = 1;")),
+        Err(409)
+    );
+    assert_eq!(model.register("s", &same), Ok(4));
+}
+
+#[test]
 fn an_invalid_version_is_compatible_with_itself_in_another_layout() {
     let mut model = Model::default();
     model.inherit("s", 1, 1, &body("PROTOBUF", OPTIONAL_IN_ONEOF));
