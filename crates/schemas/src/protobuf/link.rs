@@ -140,10 +140,7 @@ impl Linker {
 
     /// Reads and checks a file, and adds the built-in files that it imports.
     fn prepare(&mut self, name: &str, source: &str, origin: Origin) -> Result<Prepared> {
-        // About one step for each statement, and for each item of a list.
-        let marks = source.bytes().filter(|it| b";{[<,".contains(it)).count();
-        let steps = 1 + marks + source.len() / 64;
-        self.budget.spend(steps)?;
+        self.budget.spend(steps_to_read(source))?;
         let mut written = parse::file(name, source, origin)?;
         self.check_file(&written.file)?;
         let mut full = self.with_all_imports(&written, origin)?;
@@ -263,6 +260,12 @@ impl Linker {
         self.budget
             .spend((1 + items) * (scope.len() / 128 + scope.matches('.').count() / 8))
     }
+}
+
+/// About one step for each statement, and for each item of a list.
+pub(super) fn steps_to_read(source: &str) -> usize {
+    let marks = source.bytes().filter(|it| b";{[<,".contains(it)).count();
+    1 + marks + source.len() / 64
 }
 
 /// Source has at least one character that base64 lacks.

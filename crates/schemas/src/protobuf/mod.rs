@@ -32,6 +32,7 @@ use prost_reflect::prost::Message;
 
 use self::link::Linker;
 use self::parse::ParsedFile;
+use crate::limits::PROTOBUF_STEPS_MAX;
 use crate::{Import, Origin, Result, short};
 
 /// The name of the schema's own file. Confluent's clients expect it in a descriptor.
@@ -107,8 +108,14 @@ impl Protobuf {
         descriptor::serialized(&written, &written.file.encode_to_vec(), |_| true)
     }
 
-    /// The tokens of any text, with one space between them.
+    /// The descriptor that clients get for a file that does not link, so that they find the file by it. For a text that is too long
+    /// or has a syntax error, its tokens with one space between them.
     pub(crate) fn without_layout(text: &str) -> String {
+        if link::steps_to_read(text) <= PROTOBUF_STEPS_MAX
+            && let Ok(descriptor) = Protobuf::serialized_unlinked(text)
+        {
+            return descriptor;
+        }
         tokens::tokens(text).flat_map(|it| [it.text, " "]).collect()
     }
 

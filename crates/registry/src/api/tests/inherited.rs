@@ -179,6 +179,8 @@ fn clients_with_descriptors_get_and_find_inherited_schemas() {
     dangling["references"] = json!([{"name": "gone", "subject": "gone", "version": 1}]);
     model.inherit("s", 3, 3, &body("PROTOBUF", UNDEFINED_TYPE));
     model.inherit("s", 4, 4, &dangling);
+    let unlinked = model.json("GET /schemas/ids/3?format=serialized");
+    model.assert_found("s", &unlinked, 3);
     let all = model.json("GET /schemas?format=serialized");
     let is_base64 = |it: &Value| !it["schema"].as_str().unwrap().contains(' ');
     assert_eq!(
