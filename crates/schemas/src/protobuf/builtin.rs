@@ -155,11 +155,14 @@ fn source(name: &str) -> Option<String> {
     if let Some((_, content)) = OPTION_FILES.iter().find(|it| it.0 == name) {
         return Some(format!("import '{DESCRIPTORS}'; {content}"));
     }
-    // Older clients for Python have the decimal under this name.
-    let stem = name.replace("confluent/types/", "confluent/type/");
+    // Older clients for Python have the decimal under this name. A schema and its references may use both names.
+    if let Some(file) = name.strip_prefix("confluent/types/") {
+        let current = format!("confluent/type/{file}");
+        return source(&current).map(|_| format!("syntax = 'proto3'; import public '{current}';"));
+    }
     let (path, content) = FILES
         .iter()
-        .find(|it| stem.strip_suffix(".proto") == Some(it.0))?;
+        .find(|it| name.strip_suffix(".proto") == Some(it.0))?;
     let package = path.rsplit_once('/')?.0.replace('/', ".");
     Some(format!("syntax = 'proto3'; package {package}; {content}"))
 }

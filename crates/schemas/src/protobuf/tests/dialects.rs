@@ -272,6 +272,16 @@ fn a_descriptor_keeps_options_that_are_not_finite() {
 }
 
 #[test]
+fn confluents_decimal_may_be_imported_by_both_of_its_names() {
+    let old = "syntax = 'proto3'; import 'confluent/types/decimal.proto'; message Old { confluent.type.Decimal d = 1; }";
+    let new = "syntax = 'proto3'; import 'old.proto'; import 'confluent/type/decimal.proto';
+               message New { confluent.type.Decimal d = 1; Old old = 2; }";
+    assert_eq!(Protobuf.with(new, &[("old.proto", old)]).err(), None);
+    let imports = descriptor(&serialized(&Protobuf.of(old))).dependency;
+    assert_eq!(imports, ["confluent/types/decimal.proto"]);
+}
+
+#[test]
 fn descriptor_proto_is_a_schema() {
     let file = standard::file(DESCRIPTORS).unwrap();
     let schema = Protobuf.of(&BASE64_STANDARD.encode(file.encode_to_vec()));
