@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 
 use ringlog_client::Cluster;
 use ringlog_client::admin::letters::Stored;
-use ringlog_schemas::wire::{Framed, KEY_HEADER, SchemaName, VALUE_HEADER};
+use ringlog_schemas::wire::{Framed, SchemaName};
 use ringlog_schemas::{Schema, Style, hex};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
+use super::part::Part;
 use super::schemas::{Found, Seeker};
 use super::workers::Outcome;
 use crate::limits::{CONSOLE_DECODE_MS_MAX, CONSOLE_SHOWN_BYTES_MAX};
@@ -26,40 +27,12 @@ pub(super) enum Format {
     Hex,
 }
 
-#[derive(Clone, Copy)]
-pub(super) enum Part {
-    Key,
-    Value,
-}
-
-impl Part {
-    fn bytes(self, record: &Stored) -> Option<&[u8]> {
-        [&record.key, &record.value][self as usize].as_deref()
-    }
-
-    /// The name of the header that can name the schema of this part.
-    pub(super) fn header(self) -> &'static [u8] {
-        [KEY_HEADER, VALUE_HEADER][self as usize]
-    }
-
-    fn framed(self, record: &Stored) -> Option<Framed<'_>> {
-        let header = record.headers.iter().rfind(|it| it.0 == self.header());
-        Part::frame(self.bytes(record)?, header.and_then(|it| it.1.as_deref()))
-    }
-
-    pub(super) fn frame<'a>(bytes: &'a [u8], header: Option<&'a [u8]>) -> Option<Framed<'a>> {
-        let framed = Framed::of(bytes, header);
-        // Small binary numbers begin with zeros, and must not cause a reading of the registry's topic.
-        framed.filter(|it| !matches!(it.schema, SchemaName::Id(..=0)))
-    }
-}
-
 /// Shows the records of one answer.
 pub(super) struct View {
     format: Format,
     /// The most bytes of one key or value.
     room: usize,
-    schemas: BTreeMap<SchemaName, (Found, Arc<Schema>)>,
+    schemas: BTreeMap<(SchemaName, Part), (Found, Arc<Schema>)>,
     /// Later records are not decoded. The work for each one is bounded, but an answer has up to a thousand.
     deadline: Instant,
 }
@@ -86,7 +59,7 @@ impl View {
         let mut names = BTreeSet::new();
         for record in records {
             for part in [Part::Key, Part::Value] {
-                names.extend(part.framed(record).map(|it| it.schema));
+                names.extend(part.framed(record).map(|it| (it.schema, part)));
             }
         }
         if names.is_empty() || self.format != Format::Auto {
@@ -109,13 +82,13 @@ impl View {
         let bytes = part.bytes(record)?;
         let decoded = part
             .framed(record)
-            .and_then(|it| self.decoded(&it, bytes.len()));
+            .and_then(|it| self.decoded(&it, part, bytes.len()));
         decoded.or_else(|| Some(plain(bytes, self.format, self.room)))
     }
 
     /// `None` unless all bytes fit the schema, and the JSON fits the room.
-    fn decoded(&self, framed: &Framed<'_>, size: usize) -> Option<Value> {
-        let (found, schema) = self.schemas.get(&framed.schema)?;
+    fn decoded(&self, framed: &Framed<'_>, part: Part, size: usize) -> Option<Value> {
+        let (found, schema) = self.schemas.get(&(framed.schema, part))?;
         (size <= self.room && Instant::now() < self.deadline).then_some(())?;
         Some(json!({
             "format": schema.kind().name().to_ascii_lowercase(),

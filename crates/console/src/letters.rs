@@ -10,8 +10,9 @@ use ringlog_client::total::Total;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::data::{Format, Part, View};
+use super::data::{Format, View};
 use super::http::{Body, Failure, Paging, Query};
+use super::part::Part;
 use super::schemas::Seeker;
 use super::workers::{Brokers, Reply};
 use crate::limits::{CONSOLE_REDRIVE_SECONDS_MAX, CONSOLE_REDRIVES_MAX, CONSOLE_ROWS_MAX};

@@ -31,6 +31,7 @@ mod login;
 mod matcher;
 mod node;
 mod overview;
+mod part;
 mod produce;
 mod records;
 mod scan;

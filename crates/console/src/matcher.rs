@@ -9,9 +9,9 @@ use ringlog_schemas::json::Json;
 use ringlog_schemas::wire::SchemaName;
 use ringlog_schemas::{Error, Schema, Style};
 
-use super::data::Part;
 use super::field_filter::FieldFilter;
 use super::http::Failure;
+use super::part::Part;
 use super::schemas::{Seeker, Source};
 use super::workers::Outcome;
 use crate::limits::{
@@ -33,7 +33,7 @@ struct Decoder<'a> {
     topic: &'a str,
     /// It is opened for the first record that names a schema, so that other topics need no access to the registry.
     source: Option<Outcome<Source>>,
-    schemas: BTreeMap<SchemaName, Option<Arc<Schema>>>,
+    schemas: BTreeMap<(SchemaName, Part), Option<Arc<Schema>>>,
     /// A search finishes the batch that it has begun, but decodes nothing after this time.
     deadline: Instant,
     /// True if a key or a value of the current record could not be decoded.
@@ -132,7 +132,8 @@ impl Decoder<'_> {
             .last();
         let bytes = [record.key, record.value][part as usize]?;
         let framed = Part::frame(bytes, header.and_then(|it| it.value))?;
-        let schema = (Instant::now() < self.deadline).then(|| self.schema(cluster, framed.schema));
+        let schema =
+            (Instant::now() < self.deadline).then(|| self.schema(cluster, (framed.schema, part)));
         let decode = |schema: Arc<Schema>| {
             schema
                 .decode(&framed, Style::Readable, CONSOLE_SHOWN_BYTES_MAX)
@@ -143,7 +144,7 @@ impl Decoder<'_> {
         json
     }
 
-    fn schema(&mut self, cluster: &mut Cluster, name: SchemaName) -> Option<Arc<Schema>> {
+    fn schema(&mut self, cluster: &mut Cluster, name: (SchemaName, Part)) -> Option<Arc<Schema>> {
         if let Some(known) = self.schemas.get(&name) {
             return known.clone();
         }

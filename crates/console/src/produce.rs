@@ -8,8 +8,8 @@ use ringlog_schemas::SchemaType;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::data::Part;
 use super::http::{Body, Failure};
+use super::part::Part;
 use super::schemas::{Found, Seeker, Source};
 use super::workers::{Brokers, Outcome, Reply};
 use crate::tools::commands::changes::Encoder;

@@ -10,9 +10,10 @@ use ringlog_client::values::Position;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::data::{Format, Part, View};
+use super::data::{Format, View};
 use super::http::{Failure, Paging, Query};
 use super::matcher::Matcher;
+use super::part::Part;
 use super::scan::{Direction, Ranges, Scan};
 use super::schemas::Seeker;
 use super::workers::{Brokers, Outcome, Reply};

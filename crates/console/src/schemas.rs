@@ -20,6 +20,7 @@ use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 
 use super::Console;
+use super::part::Part;
 use super::workers::{Brokers, Outcome};
 use crate::access::Operation;
 use crate::base::{TopicId, lock};
@@ -157,41 +158,35 @@ impl Source {
         }
     }
 
-    /// The versions that records of a topic name. Each context has its own ids, so the topic's own subjects come first. With
-    /// ACLs, the whole default context comes before its subjects in other contexts.
+    /// The versions that the keys and values of a topic name. Each context has its own ids, so the same id can mean one schema in
+    /// a key and another in a value. The part's own subjects come first. With ACLs, the whole default context comes before its
+    /// subjects in other contexts.
     pub(super) fn find(
         &self,
         topic: &str,
-        wanted: &BTreeSet<SchemaName>,
-    ) -> Vec<(SchemaName, Found)> {
+        wanted: &BTreeSet<(SchemaName, Part)>,
+    ) -> Vec<((SchemaName, Part), Found)> {
         self.study(|catalog| {
-            let (mut own, mut all) = (Vec::new(), Vec::new());
-            for context in catalog.state.contexts() {
-                for end in ["value", "key"] {
-                    let subject = names::within(context, &format!("{topic}-{end}"));
-                    if own.len() < CONSOLE_SCHEMAS_MAX && !catalog.versions(&subject).is_empty() {
-                        own.push(subject);
+            let mut all = Vec::new();
+            // If there are too many schemas, the values matter more.
+            for part in [Part::Value, Part::Key] {
+                let subject = part.subject(topic);
+                let own = catalog.in_each_context(&subject);
+                let is_trusted =
+                    |it: &String| !self.has_acls || names::split(it).0 == DEFAULT_CONTEXT;
+                let (trusted, others) = own.split_at(own.partition_point(is_trusted));
+                // An alias may lead into another context, where the same id means another schema.
+                let mut nearest = vec![catalog.state.unaliased(&subject), subject];
+                nearest.retain(|it| catalog.shows(it));
+                for &(name, _) in wanted.iter().filter(|it| it.1 == part) {
+                    if all.len() < CONSOLE_SCHEMAS_MAX {
+                        let found = nearest
+                            .iter()
+                            .find_map(|it| catalog.find_in(it, name))
+                            .or_else(|| catalog.find(trusted, name))
+                            .or_else(|| catalog.find_in_one_context(others, name));
+                        all.extend(found.map(|found| ((name, part), found)));
                     }
-                }
-            }
-            let is_trusted = |it: &String| !self.has_acls || names::split(it).0 == DEFAULT_CONTEXT;
-            let (trusted, others) = own.split_at(own.partition_point(is_trusted));
-            // An alias may lead into another context, where the same id means another schema. The value's subject comes
-            // first, whether or not it is an alias.
-            let with_target = |end: &str| {
-                let subject = format!("{topic}-{end}");
-                [catalog.state.unaliased(&subject), subject]
-            };
-            let mut nearest = Vec::from_iter(["value", "key"].into_iter().flat_map(with_target));
-            nearest.retain(|it| catalog.shows(it));
-            for name in wanted {
-                if all.len() < CONSOLE_SCHEMAS_MAX {
-                    let found = nearest
-                        .iter()
-                        .find_map(|it| catalog.find_in(it, *name))
-                        .or_else(|| catalog.find(trusted, *name))
-                        .or_else(|| catalog.find_in_one_context(others, *name));
-                    all.extend(found.map(|found| (*name, found)));
                 }
             }
             all
@@ -236,6 +231,18 @@ impl Catalog<'_> {
         } else {
             &[]
         }
+    }
+
+    /// The visible subjects that have this name in their context, beginning with the default context.
+    fn in_each_context(&self, name: &str) -> Vec<String> {
+        let mut subjects = Vec::new();
+        for context in self.state.contexts() {
+            let subject = names::within(context, name);
+            if subjects.len() < CONSOLE_SCHEMAS_MAX && !self.versions(&subject).is_empty() {
+                subjects.push(subject);
+            }
+        }
+        subjects
     }
 
     /// Looks in the subjects `own`, and then in all of the default context.
@@ -456,6 +463,7 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
         (":.b:t-value", 1, 3),
         ("keyed-value", 1, 4),
         (":.a:t-value", 4, 4),
+        (":.b:t-key", 1, 2),
     ] {
         let key = json!({"keytype": "SCHEMA", "subject": subject, "version": version, "magic": 1});
         let schema = json!({"type": "fixed", "name": "F", "size": id}).to_string();
@@ -479,16 +487,21 @@ fn with_acls_a_tenant_does_not_replace_a_schema_of_the_default_context() {
             has_acls,
             gap: None,
         };
-        let found = source.find("t", &[1, 2].map(SchemaName::Id).into());
+        let subjects = |topic: &str, ids: &[(i32, Part)]| {
+            let wanted = ids.iter().map(|&(id, part)| (SchemaName::Id(id), part));
+            let found = source.find(topic, &wanted.collect());
+            Vec::from_iter(found.iter().map(|it| it.1.subject.to_string()))
+        };
+        let (key, value) = (Part::Key, Part::Value);
         assert_eq!(
-            Vec::from_iter(found.iter().map(|it| &*it.1.subject)),
-            [first, ":.a:t-value"]
+            subjects("t", &[(1, value), (2, value), (2, key)]),
+            [first, ":.a:t-value", ":.b:t-key"]
         );
-        let ambiguous = source.find("t", &[SchemaName::Id(3)].into());
-        assert_eq!(ambiguous.is_empty(), has_acls);
-        let aliased = source.find("aliased", &[SchemaName::Id(1)].into());
-        assert_eq!(&*aliased[0].1.subject, ":.a:t-value");
-        let keyed = source.find("keyed", &[SchemaName::Id(4)].into());
-        assert_eq!(&*keyed[0].1.subject, "keyed-value");
+        assert_eq!(subjects("t", &[(3, value)]).is_empty(), has_acls);
+        assert_eq!(subjects("aliased", &[(1, value)]), [":.a:t-value"]);
+        assert_eq!(
+            subjects("keyed", &[(4, value), (4, key)]),
+            ["keyed-value", ":.a:t-value"]
+        );
     }
 }

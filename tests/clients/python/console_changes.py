@@ -336,6 +336,15 @@ def decoded_records():
     me.post("produce", 400, topic="users", value=ann, value_schema={"subject": "users-value"}, headers=[header])
     assert len(found(me)) == 8
 
+    # Each context has its own ids, so the key and the value both name the id 1.
+    me.post("topic/create", name="split", partitions=1)
+    register(me, ":.a:split-key", '"long"')
+    register(me, ":.b:split-value", '"string"')
+    choices = {"key_schema": {"subject": ":.a:split-key"}, "value_schema": {"subject": ":.b:split-value"}}
+    me.post("produce", topic="split", key="4711", value='"x"', **choices)
+    [record] = me.get("records", topic="split", key="4711", text='"x"')["records"]
+    assert [(record[it]["schema"], record[it]["text"]) for it in ("key", "value")] == [(1, "4711"), (1, '"x"')], record
+
     read_only = Visitor({"X-Forwarded-For": "10.0.0.1"})
     for path, change in every_change(1):
         assert "ringlog.admin.listener.name" in read_only.post(path, 403, change=change, confirm="[]")
