@@ -336,6 +336,19 @@ def decoded_records():
     me.post("produce", 400, topic="users", value=ann, value_schema={"subject": "users-value"}, headers=[header])
     assert len(found(me)) == 8
 
+    # A confirmation covers the references, including the version that -1 stands for.
+    def outer(version):
+        schema = {"type": "record", "name": "Outer", "fields": [{"name": "user", "type": "User"}]}
+        references = [{"name": "User", "subject": "inner", "version": version}]
+        return {"subject": "outer", "type": "AVRO", "schema": json.dumps(schema), "references": references}
+
+    register(me, "inner", USER)
+    first, latest = (plan(me, "schema/register", **outer(it))["confirm"] for it in (1, -1))
+    register(me, "inner", WITH_MAIL)
+    me.post("schema/register", 409, change=outer(2), confirm=first)
+    me.post("schema/register", 409, change=outer(-1), confirm=latest)
+    me.post("schema/register", change=outer(1), confirm=first)
+
     # Each context has its own ids, so the key and the value both name the id 1.
     me.post("topic/create", name="split", partitions=1)
     register(me, ":.a:split-key", '"long"')

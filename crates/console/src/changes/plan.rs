@@ -30,6 +30,8 @@ pub(super) struct Plan {
     pub warnings: Vec<String>,
     /// The difference between two schemas.
     pub diff: Option<Value>,
+    /// Details of the change that the plan does not show. The confirmation covers them too.
+    pub details: Value,
 }
 
 impl Plan {
@@ -39,6 +41,7 @@ impl Plan {
             table,
             warnings: Vec::new(),
             diff: None,
+            details: Value::Null,
         }
     }
 
@@ -49,8 +52,8 @@ impl Plan {
         apply: impl FnOnce() -> Outcome<()>,
     ) -> Outcome {
         let rows = self.table.as_ref().map(Table::json);
-        let shown = json!([self.summary, rows, self.warnings, self.diff]).to_string();
-        let hash = fingerprint(&shown);
+        let whole = json!([self.summary, rows, self.warnings, self.diff, self.details]);
+        let hash = fingerprint(&whole.to_string());
         match confirm {
             None => Ok(self.show(Some(hash))),
             Some(seen) if seen == hash => apply().map(|()| json!({})),

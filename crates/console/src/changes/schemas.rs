@@ -174,6 +174,13 @@ impl SubjectChange for Registration {
         let (new, is_cut) = readable_text(kind, answer["schema"].as_str().unwrap_or(&self.schema));
         let (old, is_old_cut) = latest.map(readable).unwrap_or_default();
         plan.diff = Some(difference(&old, &new, is_cut || is_old_cut));
+        // The difference has neither the type nor the references, and may be truncated. The answer has resolved the version -1.
+        plan.details = json!([
+            self.type_name,
+            self.schema,
+            self.references,
+            answer["references"]
+        ]);
         plan
     }
 }
