@@ -107,6 +107,8 @@ const STEPS = {
     await move(browser, "large", "2");
     await browser.fill("Throttle", "1kB");
     await browser.preview("may never finish");
+    const size = await browser.page.getByRole("dialog").locator('[data-title="To copy"]').textContent();
+    await browser.planned(`and copies ${size.trim()}.`);
     await browser.inspect("reassign");
     await browser.apply("Start");
     await browser.row("large/0").waitFor();

@@ -175,11 +175,17 @@ fn plan(layout: &Layout, goal: Goal<'_>, rate: Option<i64>) -> Outcome {
     }
     let postponed = all.len().saturating_sub(CONSOLE_ROWS_MAX);
     let targets = Targets::from_iter(all.into_iter().take(CONSOLE_ROWS_MAX));
-    let table = changes::move_table(layout, &targets);
+    let mut table = changes::move_table(layout, &targets);
     let copies = table
         .rows
         .iter()
         .any(|row| !matches!(row.last(), Some(Cell::Bytes(0))));
+    // The page would round the sizes differently than the summary does.
+    for cell in table.rows.iter_mut().flatten() {
+        if let Cell::Bytes(bytes) = *cell {
+            *cell = Cell::Text(values::size(bytes));
+        }
+    }
     let mut plan = Plan::new(changes::move_summary(layout, &targets), Some(table));
     plan.warnings = changes::move_warnings(layout, &targets);
     if postponed > 0 {

@@ -1,7 +1,7 @@
 // The dialogs that reassign partitions and elect leaders.
 
 import { useForm } from "../lib/data.js";
-import { bytes, count, NONE } from "../lib/format.js";
+import { count, NONE } from "../lib/format.js";
 import { go } from "../lib/route.js";
 import { html, useState } from "../lib/view.js";
 import { Name } from "../parts/boxes.js";
@@ -50,7 +50,7 @@ const MOVE_COLUMNS = [
   PARTITION,
   brokers("Replicas", "replicas", "muted"),
   brokers("New replicas", "new_replicas"),
-  { title: "To copy", kind: "number", cell: (row) => bytes(row.to_copy) },
+  { title: "To copy", kind: "number", cell: (row) => row.to_copy ?? NONE },
 ];
 
 function goalOf({ goal, topic, broker, partitions, to, factor }) {
