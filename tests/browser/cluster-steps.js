@@ -173,6 +173,16 @@ exports.quietPages = async (browser) => {
   await browser.inspect("no-acls");
 };
 
+/** One broker cannot move a partition, so the answer is made up. */
+exports.almostCopied = async (browser) => {
+  const move = { replicas: [1], new_replicas: [2], waits_for: [], to_copy: 1000, copied: 999 };
+  const json = { total: 1, rows: [{ topic: "orders", partition: 0, ...move }], gaps: [] };
+  await browser.page.route("**/api/cluster/moves*", (route) => route.fulfill({ json }));
+  await browser.visit("cluster?tab=moves");
+  await browser.see("99%", browser.row("orders/0"));
+  await browser.page.unroute("**/api/cluster/moves*");
+};
+
 /** No client library lets a transaction hang, so the answer is made up. */
 exports.hangingTransaction = async (browser) => {
   const row = { topic: "orders", partition: 3, offset: 81220, producer: 7, idle_for: 7_200_000, held_back: 15_000 };

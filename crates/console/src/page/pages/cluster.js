@@ -2,7 +2,7 @@
 
 import { session } from "../lib/api.js";
 import { useData } from "../lib/data.js";
-import { bytes, count, duration, NONE, percent, sentence, visible } from "../lib/format.js";
+import { bytes, count, duration, NONE, sentence, visible } from "../lib/format.js";
 import { link } from "../lib/route.js";
 import { html } from "../lib/view.js";
 import { Badge, Card, currentTab, dimmed, Heading, Meter, Name, Tabs } from "../parts/boxes.js";
@@ -105,8 +105,11 @@ const MOVE_COLUMNS = [
   {
     title: "Copied",
     kind: "number",
+    // Rounding down keeps an incomplete copy below 100%.
     cell: ({ copied, to_copy }) =>
-      to_copy && copied != null ? html`${percent(copied / to_copy)}<${Meter} share=${copied / to_copy} />` : NONE,
+      to_copy && copied != null
+        ? html`${Math.floor((100 * copied) / to_copy)}%<${Meter} share=${copied / to_copy} />`
+        : NONE,
   },
 ];
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ringlog_client::admin::reassignments::{Moving, under_way};
-use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::leaders::{Partition, Place, Topic};
 use ringlog_client::total::Total;
 use ringlog_client::{ClientError, Cluster};
 
@@ -70,18 +70,32 @@ fn copies(
     let topics = cluster.existing(&names)?;
     let sizes = sizes(cluster, &topics)?;
     let of_move = |(place, it): (&Place, &Moving)| {
-        let size_on = |id: i32| sizes.get(place)?.get(&id).copied();
         let at = topics.binary_search_by(|it| it.name.cmp(&place.0)).ok()?;
-        let whole = size_on(topics[at].partition(place.1)?.leader)?;
-        // A broker that is up and does not report the replica has not created it yet.
-        let added = it.adding.iter().map(|id| {
-            let size = size_on(*id).or(cluster.is_up(*id).then_some(0));
-            Some(size?.min(whole))
-        });
-        let all = whole.saturating_mul(it.adding.len() as u64);
-        Some((place.clone(), (Total::of(added), all)))
+        let (partition, sizes) = (topics[at].partition(place.1)?, sizes.get(place)?);
+        let copy = copy_of(partition, &it.adding, sizes, |id| cluster.is_up(id))?;
+        Some((place.clone(), copy))
     };
     Ok(moves.iter().filter_map(of_move).collect())
+}
+
+/// The bytes that the replicas `adding` have copied, and all that they must copy. `None` if the leader's size is unknown.
+fn copy_of(
+    partition: &Partition,
+    adding: &[i32],
+    sizes: &BTreeMap<i32, u64>,
+    is_up: impl Fn(i32) -> bool,
+) -> Option<(Total, u64)> {
+    let whole = *sizes.get(&partition.leader)?;
+    // After an unclean election, a new replica may lead with only a part of the records. It copies nothing more.
+    let followers = Vec::from_iter(adding.iter().copied().filter(|id| *id != partition.leader));
+    let copied = followers.iter().map(|id| {
+        // A broker that is up and does not report the replica has not created it yet.
+        let size = sizes.get(id).copied().or(is_up(*id).then_some(0))?;
+        // A larger replica that is not in sync has records that the leader lacks, so its size says nothing about its progress.
+        (size <= whole || partition.isr.contains(id)).then_some(size.min(whole))
+    });
+    let all = whole.saturating_mul(followers.len() as u64);
+    Some((Total::of(copied), all))
 }
 
 /// The size of each replica, by its node. None for a user who may not describe the cluster.
@@ -99,5 +113,24 @@ fn sizes(
     match read {
         Err(error) if !error.is(ErrorCode::ClusterAuthorizationFailed) => Err(error),
         _ => Ok(sizes),
+    }
+}
+
+#[test]
+fn only_copied_bytes_count_as_progress() {
+    for (leader, isr, size, expected) in [
+        (1, vec![1], 40, (Total::Exact(40), 100)),
+        (1, vec![1, 2], 120, (Total::Exact(100), 100)),
+        (1, vec![1], 120, (Total::Unknown, 100)),
+        (2, vec![2], 40, (Total::Exact(0), 0)),
+    ] {
+        let partition = Partition {
+            index: 0,
+            leader,
+            replicas: vec![2, 1],
+            isr,
+        };
+        let sizes = BTreeMap::from([(1, 100), (2, size)]);
+        assert_eq!(copy_of(&partition, &[2], &sizes, |_| true), Some(expected));
     }
 }
