@@ -3,7 +3,7 @@
 import { useForm } from "../lib/data.js";
 import { html } from "../lib/view.js";
 import { Badge, Name } from "../parts/boxes.js";
-import { Check, Field } from "../parts/dialog.js";
+import { Check, choices, Field } from "../parts/dialog.js";
 import { PlanDialog } from "../parts/plan.js";
 
 export const ACL_COLUMNS = [
@@ -37,8 +37,6 @@ const RESOURCES = {
   "token-owner": ["Token owner", ["CreateTokens", "DescribeTokens"]],
 };
 
-const PERMISSIONS = ["Allow", "Deny"].map((permission) => [permission, permission]);
-
 export function AddAcls() {
   const [form, bind, set] = useForm({ principal: "", permission: "Allow", resource: "topic", name: "", host: "" });
   const offered = [...RESOURCES[form.resource][1], "All"];
@@ -60,7 +58,7 @@ export function AddAcls() {
   >
     <div class="fields">
       <${Field} label="Principal" required hint="A user, * or Group:NAME." ...${bind("principal")} />
-      <${Field} label="Permission" options=${PERMISSIONS} ...${bind("permission")} />
+      <${Field} label="Permission" options=${choices(["Allow", "Deny"])} ...${bind("permission")} />
       <${Field} label="From IP address" placeholder="Any" ...${bind("host")} />
     </div>
     <div class="fields">

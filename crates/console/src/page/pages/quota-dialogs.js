@@ -4,7 +4,7 @@ import { useForm } from "../lib/data.js";
 import { byteRate, visible } from "../lib/format.js";
 import { html } from "../lib/view.js";
 import { Badge, Name } from "../parts/boxes.js";
-import { Field } from "../parts/dialog.js";
+import { choices, Field } from "../parts/dialog.js";
 import { PlanDialog } from "../parts/plan.js";
 
 const perSecond = (limit) => `${limit.toLocaleString("en-US")}/s`;
@@ -66,7 +66,7 @@ export function SetQuota({ row }) {
     </div>
     <p class="muted">Name a user, a client ID, both, or an IP address. Write ${"<default>"} to set a default.</p>
     <div class="fields">
-      <${Field} label="Quota" options=${[...QUOTAS.keys()].map((quota) => [quota, quota])} ...${bind("quota")} />
+      <${Field} label="Quota" options=${choices([...QUOTAS.keys()])} ...${bind("quota")} />
       <${Field} label="Limit" required hint=${QUOTAS.get(form.quota)?.hint} ...${bind("limit")} />
     </div>
   <//>`;

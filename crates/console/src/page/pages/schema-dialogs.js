@@ -4,7 +4,7 @@ import { useForm } from "../lib/data.js";
 import { visible } from "../lib/format.js";
 import { go } from "../lib/route.js";
 import { html, useState } from "../lib/view.js";
-import { Field } from "../parts/dialog.js";
+import { choices, Field } from "../parts/dialog.js";
 import { PlanDialog } from "../parts/plan.js";
 
 export const SCHEMA_TYPES = new Map([
@@ -15,7 +15,6 @@ export const SCHEMA_TYPES = new Map([
 
 const LEVELS = ["BACKWARD", "FORWARD", "FULL"].flatMap((level) => [level, `${level}_TRANSITIVE`]).concat("NONE");
 const VALIDATIONS = ["NONE", "ID", "STRICT"];
-const choices = (names) => names.map((name) => [name, name]);
 
 const REFERENCE = /^(.+?)=(.+):(\d+)$/;
 

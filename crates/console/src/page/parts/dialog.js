@@ -104,5 +104,8 @@ export function Check({ checked, onChange, children }) {
   </label>`;
 }
 
+/** The `options` of a `Field` whose values are also their labels. */
+export const choices = (values) => values.map((value) => [value, value]);
+
 /** An empty field is left out of the request, so that the broker's default applies. */
 export const optionalNumber = (text) => (text === "" ? undefined : Number(text));
