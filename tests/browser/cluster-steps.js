@@ -157,6 +157,20 @@ exports.groups = async (browser) => {
   assert.equal(await browser.row("onerror").count(), 0);
 };
 
+/** The broker names at most 100 groups of a topic. The groups are made up, because creating that many would be slow. */
+exports.manyGroups = async (browser) => {
+  const isTopic = ({ pathname }) => pathname === "/api/topic";
+  const topic = await (await fetch(`${browser.origin}/api/topic?name=orders`)).json();
+  const groups = Array.from({ length: 100 }, (_, at) => ({ name: `reader-${at}`, lag: 100 - at }));
+  await browser.page.route(isTopic, (route) => route.fulfill({ json: { ...topic, groups, group_count: 130 } }));
+  await browser.visit("topics/orders?tab=groups");
+  await browser.see("The 100 groups with the largest lag are shown, of 130 in all.");
+  await browser.press("Delete");
+  await browser.see("and 30 more", browser.page.getByRole("dialog"));
+  await browser.press("Cancel");
+  await browser.page.unroute(isTopic);
+};
+
 exports.quietPages = async (browser) => {
   for (const [address, text] of [
     ["cluster", "1 of 1 up"],
