@@ -211,7 +211,7 @@ exports.hangingTransaction = async (browser) => {
   assert.equal(command, `ringlog txn --server ${process.env.BOOTSTRAP} abort --topic=orders -p 3 --offset 81220`);
 };
 
-exports.deadLetters = async (browser) => {
+exports.deadLetters = async (browser, shop) => {
   await browser.visit("letters");
   await browser.inspect("letter-topics");
   await browser.follow("dlq.payments");
@@ -222,6 +222,11 @@ exports.deadLetters = async (browser) => {
   await browser.press("Redrive");
   await browser.see("Wrote 8 records again.");
   await browser.press("Purge");
-  await browser.press("Delete all records");
+  await browser.planned("This deletes up to 8 records");
+  await shop.send("dlq.payments", [{ value: "after the plan" }]);
+  await browser.apply("Delete all records");
+  await browser.press("Purge");
+  await browser.planned("This deletes up to 1 record ");
+  await browser.apply("Delete all records");
   await browser.see("No dead-letter records");
 };

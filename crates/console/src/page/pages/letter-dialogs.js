@@ -6,7 +6,9 @@ import { count, plural, visible } from "../lib/format.js";
 import { html, useEffect, useRef, useState } from "../lib/view.js";
 import { Card, Facts, Figures } from "../parts/boxes.js";
 import { Dialog, Field } from "../parts/dialog.js";
+import { PlanDialog } from "../parts/plan.js";
 import { Loaded, Notice } from "../parts/states.js";
+import { EMPTY_COLUMNS } from "./record-dialogs.js";
 
 export function Redrive({ selection }) {
   const [form, bind] = useForm({ to: "", rate: "" });
@@ -89,28 +91,27 @@ function Plan({ redriven, too_often, gone, left, stuck }) {
     ${stuck.length > 0 && html`<${Notice} tone="warn">Some records cannot be redriven yet. ${visible(stuck[0])}<//>`}`;
 }
 
+/** Empties the topic as planned, so that records which arrive while the dialog is open are kept. */
 export function Purge({ topic }) {
   const answer = useData("letters");
-  const letters = answer.data?.topics.find(({ name }) => name === topic)?.letters;
-  async function purge() {
-    await send("letters/purge", { topic });
-    return `Deleted all records in ${topic}.`;
-  }
-  return html`<${Dialog}
+  // Anyone can write an address that names another topic.
+  const isDeadLetterTopic = !!answer.data?.topics.some(({ name }) => name === topic);
+  const confirmation = html`<${Loaded} from=${answer}>
+    ${() =>
+      isDeadLetterTopic
+        ? html`<p>This includes all groups and original topics, and records that were never redriven.</p>`
+        : html`<p>This is not a dead-letter topic, or you are not authorized to read its settings.</p>`}
+  <//>`;
+  return html`<${PlanDialog}
     title="Purge ${topic}"
     action="Delete all records"
-    submit=${purge}
-    isReady=${letters != null}
+    path="topic/empty"
+    change=${{ name: topic }}
+    columns=${EMPTY_COLUMNS}
+    done=${() => `Purged ${topic}.`}
+    confirmation=${confirmation}
+    isConfirmed=${isDeadLetterTopic}
+    isFixed
     isDestructive
-  >
-    <${Loaded} from=${answer}>
-      ${() =>
-        letters == null
-          ? html`<p>This is not a dead-letter topic, or you are not authorized to read its settings.</p>`
-          : html`<p>
-              This deletes <strong>${plural(letters, "dead-letter record")}</strong> from all groups and original
-              topics, including records that were never redriven. Deleted records cannot be recovered.
-            </p>`}
-    <//>
-  <//>`;
+  />`;
 }

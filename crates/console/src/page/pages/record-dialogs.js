@@ -85,7 +85,7 @@ function parseHeader(line) {
   return { name: line.slice(0, at), value: line.slice(at + 1) };
 }
 
-const EMPTY_COLUMNS = [
+export const EMPTY_COLUMNS = [
   { title: "Partition", cell: (row) => row.partition },
   { title: "Start offset", kind: "number muted", cell: (row) => count(row.start) },
   { title: "New start offset", kind: "number", cell: (row) => count(row.new_start) },
