@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use axum::http::StatusCode;
 use ringlog_client::admin::lags::{self, Readers};
 use ringlog_client::admin::settings::{Resource, Setting, describe_each};
 use ringlog_client::admin::sizes::{SizeScope, total_size};
@@ -103,6 +104,7 @@ pub(super) async fn one(
         };
         let rows = paging.page(topic.partitions.iter().collect());
         let mut answer = figures.row(&topic, GROUPS_OF_ONE);
+        answer["id"] = topic.id.to_string().into();
         answer["time"] = now_ms().into();
         answer["gaps"] = figures.gaps(cluster, std::slice::from_ref(&topic)).into();
         answer["total"] = topic.partitions.len().into();
@@ -317,8 +319,24 @@ pub(super) async fn grow(brokers: Brokers, Body(asked): Body<Growth>) -> Reply {
     brokers.ask(work).await
 }
 
-pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply {
+#[derive(Deserialize)]
+pub(super) struct Deletion {
+    name: String,
+    /// The id of the topic that the user has seen. A newer topic with the same name is not deleted.
+    id: Option<String>,
+}
+
+pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Deletion>) -> Reply {
     let work = move |cluster: &mut Cluster| {
+        if let Some(id) = &asked.id
+            && *id != cluster.topic(&asked.name)?.id.to_string()
+        {
+            let why = format!(
+                "The topic {} was deleted and created again, so nothing was changed. Close this dialog and check the new topic.",
+                asked.name
+            );
+            return Err(Failure::new(StatusCode::CONFLICT, why));
+        }
         topics::remove(cluster, &asked.name)?;
         Ok(json!({}))
     };

@@ -146,8 +146,10 @@ def emptying(root):
     assert [it["value"]["text"] for it in root.get("records", topic="orders")["records"]] == ["after the plan"]
     # A new topic with the same name has other records.
     shown = plan(root, "topic/empty", name="orders")
-    root.post("topic/delete", name="orders")
+    old_id = root.get("topic", name="orders")["id"]
+    root.post("topic/delete", name="orders", id=old_id)
     root.post("topic/create", name="orders", partitions=2)
+    root.post("topic/delete", 409, name="orders", id=old_id)
     root.post("topic/empty", 409, change={"name": "orders"}, confirm=shown["confirm"])
     assert plan(root, "topic/empty", name="orders")["confirm"] is None
     root.post("topic/create", name="compacted", settings={"cleanup.policy": "compact"})

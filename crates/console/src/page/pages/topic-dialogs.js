@@ -4,7 +4,7 @@ import { send } from "../lib/api.js";
 import { useForm } from "../lib/data.js";
 import { count, plural } from "../lib/format.js";
 import { go } from "../lib/route.js";
-import { html } from "../lib/view.js";
+import { html, useState } from "../lib/view.js";
 import { Facts, Name, totalOf } from "../parts/boxes.js";
 import { Dialog, Field, optionalNumber } from "../parts/dialog.js";
 import { Notice } from "../parts/states.js";
@@ -84,6 +84,8 @@ function groupsOf({ groups, group_count, has_all_groups }) {
 
 export function DeleteTopic({ topic }) {
   const { name } = topic;
+  // A refresh must not turn the dialog into one that deletes a newer topic with the same name.
+  const [id] = useState(topic.id);
   const [form, bind] = useForm({ name: "" });
   const plan = [
     ["Records", totalOf(topic, "records", count)],
@@ -92,7 +94,7 @@ export function DeleteTopic({ topic }) {
     ["Group offsets", groupsOf(topic)],
   ];
   async function remove() {
-    await send("topic/delete", { name });
+    await send("topic/delete", { name, id });
     go(["topics"]);
     return `Deleted the topic ${name}.`;
   }
