@@ -136,7 +136,16 @@ const STEPS = {
   },
 
   async otherGoals(browser) {
-    assert.equal((await post("topic/create", { name: "uneven", partitions: 4, replicas: 1 })).status, 200);
+    assert.equal((await post("topic/create", { name: "uneven", partitions: 3, replicas: 1 })).status, 200);
+    await seePartition(browser, "uneven", "Leader", "[12]");
+    // A plan for the whole topic would leave out the new partition.
+    const whole = { goal: { replicas: { topic: "uneven", count: 2 } } };
+    const outdated = await post("cluster/reassign", { change: whole });
+    assert.ok(outdated.confirm, outdated.error);
+    assert.equal((await post("topic/grow", { name: "uneven", partitions: 4 })).status, 200);
+    await browser.row("uneven/3").waitFor();
+    assert.equal((await post("cluster/reassign", { change: whole, confirm: outdated.confirm })).status, 409);
+
     const change = { goal: { move: { topic: "uneven", partitions: [0, 1, 2, 3], to: [1] } } };
     const { confirm } = await post("cluster/reassign", { change });
     for (const other of [{ ...change, throttle: "1kB" }, { goal: { drain: 2 } }]) {

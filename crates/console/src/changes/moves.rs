@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use ringlog_client::Cluster;
 use ringlog_client::admin::health::are_down;
 use ringlog_client::admin::reassignments::{Moving, under_way};
-use ringlog_client::leaders::Place;
+use ringlog_client::leaders::{Place, Topic};
 use ringlog_client::values::{self, some};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -17,6 +17,7 @@ use super::plan::{
     Plan, Request, confirmed_steps, fingerprint, nothing_to_do, outdated, require_on_cluster,
 };
 use crate::access::Operation;
+use crate::base::TopicId;
 use crate::http::{Body, Failure};
 use crate::limits::CONSOLE_ROWS_MAX;
 use crate::protocol::ApiKey;
@@ -93,7 +94,27 @@ struct Steps {
 /// Everything in a plan except its moves.
 fn purpose(layout: &Layout, goal: Goal<'_>, rate: Option<i64>) -> String {
     let cordoned = changes::broker_to_cordon(layout, goal);
-    fingerprint(&format!("{goal:?} {rate:?} {cordoned:?}"))
+    let covered = covered_partitions(&layout.topics, goal);
+    fingerprint(&format!("{goal:?} {rate:?} {cordoned:?} {covered:?}"))
+}
+
+/// The partitions of a goal that is about a whole topic or broker. If there are new ones, an older plan misses the goal.
+fn covered_partitions(topics: &[Topic], goal: Goal<'_>) -> Vec<(TopicId, i32)> {
+    let mut covered = Vec::new();
+    for topic in topics {
+        let partitions = topic.partitions.iter().filter(|it| match goal {
+            Goal::Drain(broker) => it.replicas.contains(&broker),
+            Goal::Place {
+                topic: name,
+                partitions: [],
+                ..
+            }
+            | Goal::Replicas { topic: name, .. } => topic.name == name,
+            Goal::Place { .. } | Goal::Balance => false,
+        });
+        covered.extend(partitions.map(|it| (topic.id, it.index)));
+    }
+    covered
 }
 
 /// One move of a confirmed plan. The planner weighs sizes, so it may choose other moves a moment later.
