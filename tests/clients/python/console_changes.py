@@ -142,6 +142,10 @@ def emptying(root):
     shown = plan(root, "topic/empty", name="orders")
     assert sum(it["deleted_records"] for it in shown["rows"]) == 6 and warns(shown, "audit"), shown
     root.post("produce", topic="orders", value="after the plan")
+    # A plan from another leader epoch may have offsets that an election has given to new records.
+    steps = json.loads(shown["confirm"])
+    steps["leader_epochs"]["1"] -= 1
+    root.post("topic/empty", 409, change={"name": "orders"}, confirm=json.dumps(steps))
     root.post("topic/empty", change={"name": "orders"}, confirm=shown["confirm"])
     assert [it["value"]["text"] for it in root.get("records", topic="orders")["records"]] == ["after the plan"]
     # A new topic with the same name has other records.

@@ -6,7 +6,7 @@ use std::ops::Range;
 use ringlog_client::admin::groups::GroupList;
 use ringlog_client::admin::letters::Extent;
 use ringlog_client::admin::settings::{Resource, describe_visible};
-use ringlog_client::leaders::Topic;
+use ringlog_client::leaders::{self, Topic};
 use ringlog_client::topics::delete_before;
 use ringlog_client::values::some;
 use ringlog_client::{ClientError, Cluster};
@@ -20,6 +20,7 @@ use crate::http::{Body, Failure};
 use crate::limits::{CONSOLE_EMPTIED_PARTITIONS_MAX, CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP};
 use crate::metadata::{ClusterImage, topic_name};
 use crate::protocol::ApiKey;
+use crate::protocol::messages::MetadataResponse;
 use crate::tools::commands::views::{Cell, Table};
 use crate::workers::{Brokers, Outcome, Reply};
 
@@ -37,6 +38,8 @@ pub(super) struct Emptying {
 struct Steps {
     topic_id: String,
     ends: BTreeMap<i32, i64>,
+    /// A new leader may have truncated its partition, and written new records below the planned end.
+    leader_epochs: BTreeMap<i32, i32>,
 }
 
 pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying>>) -> Reply {
@@ -71,7 +74,11 @@ pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying
         let steps: Steps = confirmed_steps(confirm)?;
         // The offset -1 would mean the current end.
         let is_valid = |(index, end): (&i32, &i64)| topic.partition(*index).is_some() && *end >= 0;
-        if steps.topic_id != topic.id.to_string() || !steps.ends.iter().all(is_valid) {
+        if steps.topic_id != topic.id.to_string()
+            || !steps.ends.iter().all(is_valid)
+            || steps.leader_epochs
+                != leader_epochs(cluster, &name, |it| steps.ends.contains_key(&it))?
+        {
             return Err(outdated());
         }
         for (done, (partition, end)) in steps.ends.into_iter().enumerate() {
@@ -99,8 +106,11 @@ fn plan(cluster: &mut Cluster, image: &ClusterImage, topic: &Topic) -> Outcome {
         )));
     }
     check_cleanup_policy(cluster, name)?;
+    // The epochs are read first, so that an election between the two requests also outdates the plan.
+    let mut epochs = leader_epochs(cluster, name, |_| true)?;
     let mut extent = Extent::read(cluster, topic)?;
     extent.offsets.retain(|_, offsets| !offsets.is_empty());
+    epochs.retain(|index, _| extent.offsets.contains_key(index));
     let offline = (!extent.offline.is_empty()).then(|| {
         format!(
             "The records of {} cannot be deleted.",
@@ -140,7 +150,23 @@ fn plan(cluster: &mut Cluster, image: &ClusterImage, topic: &Topic) -> Outcome {
             .iter()
             .map(|(index, it)| (*index, it.end))
             .collect(),
+        leader_epochs: epochs,
     })
+}
+
+/// The leader epochs of the selected partitions of a topic.
+fn leader_epochs(
+    cluster: &mut Cluster,
+    name: &str,
+    is_selected: impl Fn(i32) -> bool,
+) -> Result<BTreeMap<i32, i32>, ClientError> {
+    let answer = cluster.retry(|cluster| leaders::ask(cluster.any()?, Some(&[name])))?;
+    let response: MetadataResponse<'_> = answer.read()?;
+    let partitions = response.topics.iter().flat_map(|it| &it.partitions);
+    Ok(partitions
+        .filter(|it| is_selected(it.partition_index))
+        .map(|it| (it.partition_index, it.leader_epoch))
+        .collect())
 }
 
 /// The brokers would reject the deletion only after the user has confirmed it.
