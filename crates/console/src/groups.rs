@@ -8,7 +8,7 @@ use ringlog_client::admin::groups::{Group, GroupList, read_topics};
 use ringlog_client::admin::lags::{self, Lags, Progress};
 use ringlog_client::admin::members::{Member, members};
 use ringlog_client::fetch::time_of_record;
-use ringlog_client::leaders::{Place, Topic};
+use ringlog_client::leaders::{EARLIEST, LATEST, Place, Topic};
 use ringlog_client::offsets::{Offsets, growth, places, unknown_ends};
 use ringlog_client::total::Total;
 use ringlog_client::values::now_ms;
@@ -16,6 +16,7 @@ use ringlog_client::{ClientError, Cluster};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::changes::plan::{confirmed_steps, fingerprint, outdated};
 use super::gaps::{self, lag_fields};
 use super::http::{Body, Failure, Paging, Query};
 use super::records::position;
@@ -216,7 +217,12 @@ pub(super) struct Reset {
     topic: Option<String>,
     to: Option<String>,
     time: Option<i64>,
+    /// The field `confirm` of the preview that the user has seen. Without it, the reset uses the offsets of this moment.
+    confirm: Option<String>,
 }
+
+/// The content of `confirm`: the [scope](Reset::scope) of a preview, and its new offsets in the order of their partitions.
+type Previewed = (String, Vec<i64>);
 
 pub(super) async fn preview(brokers: Brokers, Query(asked): Query<Reset>) -> Reply {
     let work = move |cluster: &mut Cluster| asked.run(cluster, false);
@@ -252,6 +258,21 @@ impl Reset {
             false if after.is_empty() => Some("The group has no offsets: name a topic."),
             false => None,
         };
+        let scope = self.scope(&topics, &after);
+        if is_confirmed
+            && why_not.is_none()
+            && let Some(confirm) = &self.confirm
+        {
+            let (previewed_scope, offsets): Previewed = confirmed_steps(confirm)?;
+            if previewed_scope != scope {
+                return Err(outdated());
+            }
+            let starts = cluster.offsets(&topics, EARLIEST)?;
+            let ends = cluster.offsets(&topics, LATEST)?;
+            after = within_logs(&after, &offsets, &starts, &ends).ok_or_else(outdated)?;
+        }
+        let confirm = (!is_confirmed && why_not.is_none())
+            .then(|| json!([scope, Vec::from_iter(after.values())]).to_string());
         match why_not {
             Some(why) if is_confirmed => return Err(Failure::new(StatusCode::CONFLICT, why)),
             None if is_confirmed && group.is_share() => cluster.move_shares(&group, &after)?,
@@ -276,8 +297,35 @@ impl Reset {
             "why_not": why_not,
             "total": after.len(),
             "rows": rows.collect::<Value>(),
+            "confirm": confirm,
         }))
     }
+
+    /// A hash of the request and of the partitions that it covers.
+    fn scope(&self, topics: &[Topic], offsets: &Offsets) -> String {
+        let ids = Vec::from_iter(topics.iter().map(|it| it.id.to_string()));
+        let partitions = Vec::from_iter(offsets.keys());
+        fingerprint(&json!([self.name, self.to, self.time, ids, partitions]).to_string())
+    }
+}
+
+/// Assigns the offsets of a preview to the partitions. `None` if they do not fit, for example after a truncation.
+///
+/// An offset that retention has passed becomes the log start offset. Otherwise, `auto.offset.reset` could skip the whole partition.
+fn within_logs(
+    partitions: &Offsets,
+    previewed: &[i64],
+    starts: &Offsets,
+    ends: &Offsets,
+) -> Option<Offsets> {
+    if previewed.len() != partitions.len() {
+        return None;
+    }
+    let assigned = partitions.keys().zip(previewed).map(|(place, offset)| {
+        let (start, end) = (starts.get(place)?, ends.get(place)?);
+        (offset <= end).then(|| (place.clone(), *offset.max(start)))
+    });
+    assigned.collect()
 }
 
 /// True if a partition without a committed offset is not known to be empty. A reset may then reread or skip any of its records.
@@ -300,4 +348,15 @@ pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Named>) -> Reply 
         Ok(json!({}))
     };
     brokers.ask(work).await
+}
+
+#[test]
+fn a_previewed_offset_stays_within_its_log() {
+    let at = |offset: i64| Offsets::from([(("orders".to_owned(), 0), offset)]);
+    let check = |previewed: &[i64]| within_logs(&at(20), previewed, &at(10), &at(20));
+    assert_eq!(check(&[15]), Some(at(15)));
+    assert_eq!(check(&[20]), Some(at(20)));
+    assert_eq!(check(&[5]), Some(at(10)));
+    assert_eq!(check(&[21]), None);
+    assert_eq!(check(&[]), None);
 }

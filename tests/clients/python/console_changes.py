@@ -141,7 +141,12 @@ def emptying(root):
     consumer.close()
     shown = plan(root, "topic/empty", name="orders")
     assert sum(it["deleted_records"] for it in shown["rows"]) == 6 and warns(shown, "audit"), shown
+    reset = root.get("group/reset", name="audit", to="latest")
     root.post("produce", topic="orders", value="after the plan")
+    # An offset reset does not skip the record that has arrived after its preview.
+    root.post("group/reset", 409, name="audit", to="earliest", confirm=reset["confirm"])
+    assert root.post("group/reset", name="audit", to="latest", confirm=reset["confirm"])["rows"] == reset["rows"]
+    assert root.get("group", name="audit")["lag"] == 1
     # A plan from another leader epoch may have offsets that an election has given to new records.
     steps = json.loads(shown["confirm"])
     steps["leader_epochs"]["1"] -= 1

@@ -13,7 +13,7 @@ mod acls;
 mod elections;
 mod empty;
 mod moves;
-mod plan;
+pub(super) mod plan;
 mod quotas;
 mod schemas;
 mod users;

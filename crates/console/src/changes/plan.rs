@@ -84,7 +84,7 @@ impl Plan {
     }
 }
 
-pub(super) fn fingerprint(text: &str) -> String {
+pub(crate) fn fingerprint(text: &str) -> String {
     format!("{:016x}", XxHash3_64::oneshot(text.as_bytes()))
 }
 
@@ -97,11 +97,11 @@ pub(super) fn nothing_to_do(reason: impl Into<String>, confirm: Option<&str>) ->
 }
 
 /// The steps come from the browser, so they are as untrusted as the rest of the request.
-pub(super) fn confirmed_steps<T: DeserializeOwned>(confirm: &str) -> Outcome<T> {
+pub(crate) fn confirmed_steps<T: DeserializeOwned>(confirm: &str) -> Outcome<T> {
     serde_json::from_str(confirm).map_err(|_| outdated())
 }
 
-pub(super) fn outdated() -> Failure {
+pub(crate) fn outdated() -> Failure {
     Failure::new(
         StatusCode::CONFLICT,
         "The plan is out of date, so nothing was changed. Preview the change again.",

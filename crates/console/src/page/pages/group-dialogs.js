@@ -42,7 +42,7 @@ export function ResetGroup({ group: { name, topics } }) {
   const plan = useData(isComplete ? "group/reset" : null, JSON.parse(settled));
   const isCurrent = settled === JSON.stringify(request) && !plan.isStale;
   async function reset() {
-    const done = await send("group/reset", request);
+    const done = await send("group/reset", { ...request, confirm: plan.data.confirm });
     if (done.is_partial) return `Reset ${name}.`;
     return `Reset ${name}: it reads ${plural(done.read_again, "record")} again, and skips ${count(done.skipped)}.`;
   }
