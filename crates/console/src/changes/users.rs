@@ -1,8 +1,8 @@
 //! `/api/user/create`, `/api/user/password` and `/api/user/delete`. No plan, response or error contains a password.
 
 use axum::http::StatusCode;
-use ringlog_client::Cluster;
 use ringlog_client::values::some;
+use ringlog_client::{ClientError, Cluster};
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 
@@ -15,7 +15,9 @@ use crate::protocol::ApiKey;
 use crate::sasl::Secret;
 use crate::tools::commands::acl::{self, Grants};
 use crate::tools::commands::changes::NewUser;
-use crate::tools::commands::users::{add_to, delete_acls, delete_password, password_hashes};
+use crate::tools::commands::users::{
+    CompletedSteps, add_to, delete_password, delete_user_acls, password_hashes,
+};
 use crate::workers::{Brokers, Outcome, Reply};
 
 const MECHANISMS: &str = "SCRAM-SHA-256 and SCRAM-SHA-512";
@@ -45,8 +47,21 @@ impl Password {
             replaces: true,
             acls,
         };
-        Ok(add_to(cluster, &user).map(drop)?)
+        in_steps(|done| add_to(cluster, &user, done).map(drop))
     }
+}
+
+/// Applies a change that takes several requests. If it fails, the error names the steps that have succeeded.
+fn in_steps(change: impl FnOnce(&mut CompletedSteps) -> Result<(), ClientError>) -> Outcome<()> {
+    let mut done = CompletedSteps::default();
+    change(&mut done).map_err(|error| {
+        let mut failure = Failure::from(error);
+        if let Some(summary) = done.summary() {
+            failure.why.push(' ');
+            failure.why.push_str(&summary);
+        }
+        failure
+    })
 }
 
 fn authorize(brokers: &Brokers) -> Outcome<Policy> {
@@ -224,11 +239,11 @@ pub(super) async fn delete(brokers: Brokers, Body(request): Body<Request<Deletio
         plan.show_or_apply(confirm.as_deref(), || {
             // The ACLs go first, because that also stops open connections. But the caller needs its own ACLs until the end.
             let (early, late) = hashes.split_at(if is_own { hashes.len() } else { 0 });
-            delete_password(cluster, name, early)?;
-            if !removed.is_empty() {
-                delete_acls(cluster, &removed)?;
-            }
-            Ok(delete_password(cluster, name, late)?)
+            in_steps(|done| {
+                delete_password(cluster, name, early, done)?;
+                delete_user_acls(cluster, &removed, done)?;
+                delete_password(cluster, name, late, done)
+            })
         })
     };
     brokers.ask(work).await

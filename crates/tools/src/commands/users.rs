@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
+use ringlog_client::values::some;
 use ringlog_client::{ClientError, Cluster, Entity, check_with};
 
 use super::table::{Cell, Table};
 use super::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::access::{ALLOW, ANY, Acl, PREFIXED, names};
+use crate::io::terminal;
 use crate::limits::SCRAM_ITERATIONS_MIN;
 use crate::net::users::{NewUser, salted};
 use crate::protocol::ErrorCode;
@@ -45,16 +47,69 @@ impl User {
 
 const COLUMNS: &[&str] = &["user", "logins", "rules"];
 
+/// One request of a change to a user.
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    AddAcls(usize),
+    DeleteAcls(usize),
+    SetPassword(Hash),
+    DeletePassword(Hash),
+}
+
+/// The steps of a change to a user that have succeeded. They stay in effect if a later step fails.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct CompletedSteps(Vec<Step>);
+
+impl CompletedSteps {
+    /// A sentence that goes with the error of the next step. `None` if no step has succeeded.
+    pub fn summary(&self) -> Option<String> {
+        let describe = |step: &Step| match *step {
+            Step::AddAcls(count) => format!("adding {}", some(count, "ACL")),
+            Step::DeleteAcls(count) => format!("deleting {}", some(count, "ACL")),
+            Step::SetPassword(hash) => {
+                format!("setting the password for {}", Mechanism::Scram(hash))
+            }
+            Step::DeletePassword(hash) => {
+                format!("deleting the password for {}", Mechanism::Scram(hash))
+            }
+        };
+        let steps = Vec::from_iter(self.0.iter().map(describe)).join(" and ");
+        (!steps.is_empty()).then(|| format!("The change is incomplete: {steps} succeeded."))
+    }
+
+    fn print(&self) {
+        if let Some(summary) = self.summary() {
+            terminal::note(summary);
+        }
+    }
+}
+
 pub fn add(server: &ServerArgs, user: &NewUser) -> Result<bool, CommandError> {
-    Ok(add_to(&mut server.connect()?, user)?)
+    let mut done = CompletedSteps::default();
+    let added = add_to(&mut server.connect()?, user, &mut done);
+    if added.is_err() {
+        done.print();
+        if !user.replaces && done.0.iter().any(|it| matches!(it, Step::SetPassword(_))) {
+            terminal::note(
+                "The generated password is lost. Run the command again with --password-file.",
+            );
+        }
+    }
+    Ok(added?)
 }
 
 /// Adds a user and the rules. Returns true if the password was set. The rules come first: a failure then leaves no user
 /// whose password nobody has seen.
-pub fn add_to(cluster: &mut Cluster, user: &NewUser) -> Result<bool, ClientError> {
+pub fn add_to(
+    cluster: &mut Cluster,
+    user: &NewUser,
+    done: &mut CompletedSteps,
+) -> Result<bool, ClientError> {
     let sets_password = user.replaces || !credentials(cluster)?.contains_key(&user.name);
     if !user.acls.is_empty() {
         create_acls(cluster, &user.acls)?;
+        done.0.push(Step::AddAcls(user.acls.len()));
     }
     for hash in [Hash::Sha256, Hash::Sha512]
         .iter()
@@ -72,6 +127,7 @@ pub fn add_to(cluster: &mut Cluster, user: &NewUser) -> Result<bool, ClientError
             }],
         };
         alter(cluster, &request)?;
+        done.0.push(Step::SetPassword(*hash));
     }
     Ok(sets_password)
 }
@@ -95,11 +151,25 @@ pub fn remove(server: &ServerArgs, name: &str, yes: bool) -> Result<ExitCode, Co
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
     // The rules come first, because they also stop connections that are open.
-    if !plan[name].acls.is_empty() {
-        delete_acls(&mut cluster, &plan[name].acls)?;
-    }
-    delete_password(&mut cluster, name, &plan[name].hashes)?;
+    let mut done = CompletedSteps::default();
+    delete_user_acls(&mut cluster, &plan[name].acls, &mut done)?;
+    delete_password(&mut cluster, name, &plan[name].hashes, &mut done)
+        .inspect_err(|_| done.print())?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// The step of a user's deletion that removes its ACLs, if it has any.
+#[doc(hidden)]
+pub fn delete_user_acls(
+    cluster: &mut Cluster,
+    acls: &[Acl],
+    done: &mut CompletedSteps,
+) -> Result<(), ClientError> {
+    if !acls.is_empty() {
+        delete_acls(cluster, acls)?;
+        done.0.push(Step::DeleteAcls(acls.len()));
+    }
+    Ok(())
 }
 
 /// The hashes for which a user has a password.
@@ -112,15 +182,18 @@ pub fn delete_password(
     cluster: &mut Cluster,
     name: &str,
     hashes: &[Hash],
+    done: &mut CompletedSteps,
 ) -> Result<(), ClientError> {
-    hashes.iter().try_for_each(|hash| {
+    for hash in hashes {
         let mechanism = hash.code();
         let request = AlterUserScramCredentialsRequest {
             deletions: vec![ScramCredentialDeletion { name, mechanism }],
             upsertions: Vec::new(),
         };
-        alter(cluster, &request)
-    })
+        alter(cluster, &request)?;
+        done.0.push(Step::DeletePassword(*hash));
+    }
+    Ok(())
 }
 
 /// A rule in few words, such as `Read Topic orders*`.
@@ -306,4 +379,14 @@ pub fn delete_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientErro
         }
     }
     Ok(())
+}
+
+#[test]
+fn an_incomplete_change_names_its_completed_steps() {
+    assert_eq!(CompletedSteps::default().summary(), None);
+    let done = CompletedSteps(vec![Step::AddAcls(2), Step::SetPassword(Hash::Sha256)]);
+    assert_eq!(
+        done.summary().unwrap(),
+        "The change is incomplete: adding 2 ACLs and setting the password for SCRAM-SHA-256 succeeded."
+    );
 }
