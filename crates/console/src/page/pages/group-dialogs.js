@@ -1,6 +1,6 @@
 // The dialogs that reset the offsets of a group, and that delete it.
 
-import { send } from "../lib/api.js";
+import { send, writes } from "../lib/api.js";
 import { useData, useForm, useSettled } from "../lib/data.js";
 import { count, dateTime, duration, plural, sentence, visible } from "../lib/format.js";
 import { go } from "../lib/route.js";
@@ -42,7 +42,11 @@ export function ResetGroup({ group: { name, topics } }) {
   const plan = useData(isComplete ? "group/reset" : null, JSON.parse(settled));
   const isCurrent = settled === JSON.stringify(request) && !plan.isStale;
   async function reset() {
-    const done = await send("group/reset", { ...request, confirm: plan.data.confirm });
+    const done = await send("group/reset", { ...request, confirm: plan.data.confirm }).catch((error) => {
+      // The preview is out of date, so read it again.
+      if (error.status === 409) writes.dispatchEvent(new Event("done"));
+      throw error;
+    });
     if (done.is_partial) return `Reset ${name}.`;
     return `Reset ${name}: it reads ${plural(done.read_again, "record")} again, and skips ${count(done.skipped)}.`;
   }
