@@ -113,4 +113,10 @@ fn a_user_comes_with_rules_and_goes_with_them() {
     run(admin, "user remove shop --yes");
     assert!(!run(admin, "user list").contains("shop"));
     has(run(shop, "consume other"), "invalid credentials");
+
+    // Without its ACLs, a user may not delete its own password.
+    run(admin, "acl add --user ops --allow alter --cluster");
+    let said = run(("ops", &first), "user remove ops --yes");
+    has(said.clone(), "CLUSTER_AUTHORIZATION_FAILED");
+    has(said, "ACLs succeeded");
 }
