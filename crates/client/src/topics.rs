@@ -88,6 +88,15 @@ pub fn remove(cluster: &mut Cluster, name: &str) -> Result<(), ClientError> {
     })
 }
 
+/// Deletes a topic that the caller has described. If the brokers support topic ids, a newer topic with the same name is kept.
+#[doc(hidden)]
+pub fn remove_described(cluster: &mut Cluster, topic: &Topic) -> Result<(), ClientError> {
+    let timeout_ms = cluster.timeout_ms();
+    cluster.change(ErrorCode::UnknownTopicOrPartition, |client| {
+        client.delete_described(topic, timeout_ms)
+    })
+}
+
 /// Deletes the records of a partition before an offset.
 pub fn delete_before(
     cluster: &mut Cluster,
@@ -161,6 +170,32 @@ impl Client {
         results.try_for_each(|it| check_with(it.error_code, it.error_message, what))
     }
 
+    /// Deletes by id if possible (KIP-516). The error codes are the same as for a deletion by name.
+    fn delete_described(&mut self, topic: &Topic, timeout_ms: i32) -> Result<(), ClientError> {
+        if topic.id.is_zero() || self.newest_version(ApiKey::DeleteTopics)? < 6 {
+            return self.delete_topics(&[&topic.name], timeout_ms);
+        }
+        let request = DeleteTopicsRequest {
+            topics: vec![DeleteTopicState {
+                name: None,
+                topic_id: topic.id,
+            }],
+            timeout_ms,
+            ..DeleteTopicsRequest::default()
+        };
+        let answer = self.send(&request)?;
+        let response: DeleteTopicsResponse<'_> = answer.read()?;
+        let what = || format!("deleting the topic {}", topic.name);
+        response.responses.iter().try_for_each(|it| {
+            if it.error_code == ErrorCode::UnknownTopicId.code() {
+                let why =
+                    "the topic was already deleted, and a newer topic with the same name is kept";
+                return check_with(ErrorCode::UnknownTopicOrPartition.code(), Some(why), what);
+            }
+            check_with(it.error_code, it.error_message, what)
+        })
+    }
+
     pub fn delete_topics(&mut self, names: &[&str], timeout_ms: i32) -> Result<(), ClientError> {
         let mut request = DeleteTopicsRequest {
             timeout_ms,
@@ -184,3 +219,6 @@ impl Client {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

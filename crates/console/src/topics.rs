@@ -328,16 +328,19 @@ pub(super) struct Deletion {
 
 pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Deletion>) -> Reply {
     let work = move |cluster: &mut Cluster| {
-        if let Some(id) = &asked.id
-            && *id != cluster.topic(&asked.name)?.id.to_string()
-        {
+        let Some(id) = &asked.id else {
+            topics::remove(cluster, &asked.name)?;
+            return Ok(json!({}));
+        };
+        let topic = cluster.topic(&asked.name)?;
+        if *id != topic.id.to_string() {
             let why = format!(
                 "The topic {} was deleted and created again, so nothing was changed. Close this dialog and check the new topic.",
                 asked.name
             );
             return Err(Failure::new(StatusCode::CONFLICT, why));
         }
-        topics::remove(cluster, &asked.name)?;
+        topics::remove_described(cluster, &topic)?;
         Ok(json!({}))
     };
     brokers.ask(work).await

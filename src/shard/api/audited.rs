@@ -14,7 +14,9 @@ use crate::base::recycle::BoxedFuture;
 use crate::io::send_queue::Piece;
 use crate::metadata::config::AuditKind;
 use crate::protocol::ApiKey;
-use crate::protocol::messages::{ExpireDelegationTokenRequest, RenewDelegationTokenRequest};
+use crate::protocol::messages::{
+    DeleteTopicsRequest, ExpireDelegationTokenRequest, RenewDelegationTokenRequest,
+};
 use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::api;
@@ -34,7 +36,7 @@ pub(super) fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response
         actor: request.actor(),
         api: request.header.api,
         version: request.header.api_version,
-        token: token_id(&shard, &request),
+        name: token_id(&shard, &request).or_else(|| deleted_topic(&shard, &request)),
         budget_bytes: shard.config().limit(Limit::Request),
         body: Some(request.frame.slice(request.body_at..)),
     };
@@ -87,13 +89,28 @@ fn token_id(shard: &Shard, request: &Request) -> Option<String> {
     Some(image.tokens().by_hmac(hmac)?.record.token_id.clone())
 }
 
+/// The name of the topic, if a request deletes a single topic by id. A failed request may have no response with the name.
+fn deleted_topic(shard: &Shard, request: &Request) -> Option<String> {
+    if request.header.api != ApiKey::DeleteTopics || request.header.api_version < 6 {
+        return None;
+    }
+    let asked: DeleteTopicsRequest<'_> = request.decode().ok()?;
+    let id = match &asked.topics[..] {
+        [topic] if topic.name.is_none() => topic.topic_id,
+        _ => return None,
+    };
+    let image = shard.image();
+    Some(image.topic_by_id(id)?.name.to_string())
+}
+
 /// A request in progress. It is recorded even if its client does not wait for the response.
 struct Asked {
     audit: Arc<Audit>,
     actor: Actor,
     api: ApiKey,
     version: i16,
-    token: Option<String>,
+    /// The name of the resource, if the request identifies it in another way.
+    name: Option<String>,
     budget_bytes: usize,
     /// `None` once it is recorded.
     body: Option<Bytes>,
@@ -104,8 +121,8 @@ impl Asked {
         if let Some(body) = self.body.take() {
             let mut changes =
                 Changes::within(self.budget_bytes, self.api, self.version, &body, response);
-            if let Some(id) = &self.token {
-                changes.name(id);
+            if let Some(name) = &self.name {
+                changes.name(name);
             }
             self.audit.record_changes(&self.actor, &changes);
         }

@@ -337,7 +337,10 @@ fn a_share_group_loses_one_topic_and_no_pattern_selects_the_registry() {
 
 #[test]
 fn a_rejected_deletion_is_reported_for_each_topic() {
-    let options = Options::default().set("delete.topic.enable", false);
+    let audit = tempfile::NamedTempFile::new().expect("a temporary file");
+    let options = Options::default()
+        .set("delete.topic.enable", false)
+        .set("ringlog.audit.file", audit.path().display());
     let broker = &Broker::start_kind(Kind::Ringlog, options);
     ok(broker, "topic create a b", "");
     let line = "topic delete -r . --if-exists --yes";
@@ -346,6 +349,16 @@ fn a_rejected_deletion_is_reported_for_each_topic() {
         json!([["a", "failed"], ["b", "failed"]])
     );
     fails(broker, line, "TOPIC_DELETION_DISABLED");
+    // The request and the response have only the topic's id.
+    fails(
+        broker,
+        "topic delete a --yes",
+        "deleting the topic a failed",
+    );
+    wait_until("the topic's name in the audit log", PATIENCE, || {
+        let events = std::fs::read_to_string(audit.path()).expect("readable");
+        events.contains(r#""request":"DeleteTopics","resource":"Topic","name":"a""#)
+    });
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::Args;
 use ringlog_client::leaders::Topic;
 use ringlog_client::offsets::{Offsets, places};
-use ringlog_client::topics::remove;
+use ringlog_client::topics::remove_described;
 use ringlog_client::{ClientError, Cluster};
 
 use super::outcome::{self, Outcome, apply_to_each, exit_code};
@@ -91,8 +91,8 @@ impl DeleteArgs {
     }
 
     /// Returns the word for the column `result`.
-    fn delete(&self, cluster: &mut Cluster, name: &str) -> Result<&'static str, ClientError> {
-        match remove(cluster, name) {
+    fn delete(&self, cluster: &mut Cluster, topic: &Topic) -> Result<&'static str, ClientError> {
+        match remove_described(cluster, topic) {
             Err(error) if self.tolerates(&error) => Ok(ABSENT),
             removed => removed.map(|()| "deleted"),
         }
@@ -113,10 +113,11 @@ fn delete_one(
         }
         topic => topic?,
     };
-    if !server.is_confirmed(args.yes, &plan(cluster, &mut [topic])?)? {
+    let mut topics = [topic];
+    if !server.is_confirmed(args.yes, &plan(cluster, &mut topics)?)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    args.delete(cluster, name)?;
+    args.delete(cluster, &topics[0])?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -134,7 +135,8 @@ fn delete_several(
     }
     let names = topics.iter().map(|it| it.name.as_str());
     if args.yes {
-        let applied = apply_to_each(names.clone(), |name| args.delete(cluster, name));
+        let by_name = BTreeMap::from_iter(names.clone().zip(&topics));
+        let applied = apply_to_each(names.clone(), |name| args.delete(cluster, by_name[name]));
         outcomes.extend(names.clone().map(str::to_owned).zip(applied));
     }
     if server.json {
