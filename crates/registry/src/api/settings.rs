@@ -191,8 +191,12 @@ impl Call<'_> {
         ))
     }
 
+    /// The config as the caller may see it. A denial would also withhold the level, so an alias of a hidden subject is omitted.
     fn with_level(&self, scope: &str, mut fields: Fields) -> Value {
         fields.retain(|_, it| !it.is_null());
+        if fields.contains_key("alias") && !self.may_see(&self.state.unaliased(scope)) {
+            fields.remove("alias");
+        }
         fields.insert(LEVEL.to_owned(), self.level_of(scope).name().into());
         fields.into()
     }

@@ -171,6 +171,26 @@ fn an_alias_needs_a_visible_target_and_is_itself_hidden() {
 }
 
 #[test]
+fn a_config_names_the_target_of_its_alias_only_if_that_is_visible() {
+    for (alias, target) in [("old", "secret"), (":.a:old", ":.a:secret")] {
+        let mut model = Model::default();
+        let line = format!(r#"PUT /config/{alias} {{"alias":"secret","compatibility":"FULL"}}"#);
+        model.ask(&line).unwrap();
+        model.forbidden = vec!["unrelated"];
+        assert_says(&mut model, &format!("GET /config/{alias}"), "secret");
+        model.forbidden = vec![target];
+        for (method, query) in [
+            ("GET", ""),
+            ("GET", "?defaultToGlobal=true"),
+            ("DELETE", ""),
+        ] {
+            let answer = said(&mut model, &format!("{method} /config/{alias}{query}"));
+            assert_eq!(answer, r#"{"compatibilityLevel":"FULL"}"#);
+        }
+    }
+}
+
+#[test]
 fn lists_and_denials_omit_hidden_contexts_and_subjects() {
     let inner = record("Inner", "a", "int", None);
     let mut model = model(&[
