@@ -154,7 +154,8 @@ fn describe(problem: &SubjectProblem) -> String {
     match problem.kind {
         ProblemKind::NotComparable => format!(
             "subject {subject} ({noun} {versions}) cannot be compared: {reason}. Clients still find it by its ID and its text, \
-             but Ringlog cannot decode its records. To register the next version, set the subject's compatibility to NONE"
+             but Ringlog cannot decode its records. If it is Protobuf and only lacks references for its imports, add them in the \
+             next version. Otherwise, set the subject's compatibility to NONE to register the next version"
         ),
         ProblemKind::Invalid => format!(
             "subject {subject} ({noun} {versions}) is not a valid schema: {reason}. It keeps working, but the next version \

@@ -75,6 +75,7 @@ fn check_names_the_subjects_with_problems_and_their_producers_keep_working() {
     for part in [
         "subject orders-value (version 1) is not a valid schema: line 7",
         "subject totals-value (version 1) cannot be compared: name 'Money' is not defined",
+        "only lacks references for its imports, add them in the next version. Otherwise",
         "ignores the record at offset 4",
         "(subjects: 4, not comparable: 2)",
     ] {
