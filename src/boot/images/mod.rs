@@ -187,11 +187,22 @@ fn is_of_this_host(host: &str) -> bool {
         && found.iter().any(|it| UdpSocket::bind(it).is_ok())
 }
 
+/// Bitnami's image prefers the last of these variables. The order stays, because existing nodes have stored the id of the first.
 fn name_cluster(draft: &mut Draft) {
     for variable in ["KAFKA_KRAFT_CLUSTER_ID", "CLUSTER_ID", "KAFKA_CLUSTER_ID"] {
         match draft.variable(variable) {
             None => {}
-            Some(id) if is_cluster_id(&id) => draft.fill(variable, CLUSTER_ID, id),
+            Some(id) if is_cluster_id(&id) => {
+                let other = draft.setting(CLUSTER_ID).filter(|it| *it != id);
+                if let Some(other) = other.map(str::to_owned) {
+                    draft.understand(variable);
+                    draft.warn(format!(
+                        "{variable}={id} is ignored, because a variable or setting with higher precedence has the cluster id \
+                         {other}: give both the id of your cluster"
+                    ));
+                }
+                draft.fill(variable, CLUSTER_ID, id);
+            }
             Some(_) => draft.warn(format!(
                 "{variable} is ignored. It is no id of a cluster, which has only letters, digits, dots, - and _"
             )),

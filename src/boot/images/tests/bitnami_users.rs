@@ -70,6 +70,21 @@ fn files_can_name_the_cluster_and_its_controllers() {
 }
 
 #[test]
+fn two_different_cluster_ids_have_a_warning() {
+    for (second, is_warned) in [
+        ("KAFKA_CLUSTER_ID=shop", false),
+        ("KAFKA_CLUSTER_ID=other", true),
+    ] {
+        let start = Container::new()
+            .start(&["KAFKA_KRAFT_CLUSTER_ID=shop", second])
+            .unwrap();
+        assert_eq!(start.setting("ringlog.cluster.id").as_deref(), Some("shop"));
+        let warning = format!("{second} is ignored");
+        assert_eq!(start.warnings().contains(&warning), is_warned);
+    }
+}
+
+#[test]
 fn variables_that_the_node_can_do_without_have_a_warning() {
     let container = Container::new();
     for (variable, needless_with) in [
