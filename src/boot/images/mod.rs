@@ -94,16 +94,21 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, ImageError> {
             .filter(|_| is_stand_in || !has_defaults),
     );
     derive_listeners(draft, has_sign, is_stand_in);
-    bitnami::check_unreadable(draft, unreadable)?;
+    let of_cluster = bitnami::check_unreadable(draft, unreadable)?;
     if is_stand_in {
         bitnami::check_scripts(draft)?;
     }
     conflicts::check(draft, is_stand_in)?;
-    name_cluster(draft);
-    bitnami::apply_initial_controllers(draft)?;
     if has_defaults && flags.data_dir.is_none() {
         volumes::place_data(draft, is_stand_in)?;
     }
+    let has_data = volumes::node_has_data(draft, flags.data_dir.as_deref());
+    bitnami::check_cluster_files(draft, of_cluster, has_data)?;
+    if is_stand_in {
+        bitnami::check_quorum_commands(draft, has_data)?;
+    }
+    name_cluster(draft);
+    bitnami::apply_initial_controllers(draft)?;
     mounted::follow_copies(draft);
     secrets::apply(draft)?;
     if !follows_bitnami {

@@ -44,6 +44,17 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Ima
     Ok(())
 }
 
+/// True if the node has started before. Call this after [`place_data`]. `flag` is the value of `--data-dir`.
+pub(super) fn node_has_data(draft: &Draft, flag: Option<&Path>) -> bool {
+    let given = draft.setting("log.dirs").or(draft.setting("log.dir"));
+    let all = match (flag, given) {
+        (Some(directory), _) => vec![directory.to_owned()],
+        (None, Some(list)) => directories(list),
+        (None, None) => vec![draft.path(OWN_DATA)],
+    };
+    all.iter().any(|it| has_data(it))
+}
+
 fn warn_if_in_no_volume(draft: &mut Draft, given: &Path) {
     let mounts = mounts(draft);
     let is_mounted = |path: &Path| mounts.iter().any(|it| path.starts_with(it));

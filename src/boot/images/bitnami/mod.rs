@@ -25,6 +25,8 @@ const INITIAL_CONTROLLERS: &str = "KAFKA_INITIAL_CONTROLLERS";
 const JAAS_OPTION: &str = "-Djava.security.auth.login.config";
 const JAAS_FILE: &str = "kafka_jaas.conf";
 
+const KEEPS_CLUSTER: &str = "The node already has data, so it starts anyway, but it may be a cluster of its own: check that with `ringlog status`";
+
 /// The image copies the files of [`mounted_folder`] into this one. People also mount them here.
 pub(super) const OWN_FOLDER: &str = "/opt/bitnami/kafka/config";
 
@@ -141,26 +143,48 @@ fn named_jaas_file(draft: &Draft) -> Option<PathBuf> {
     jaas_path(&draft.java()).ok().flatten()
 }
 
-/// The image skips a file that it cannot read. That is safe only if no listener needs its value.
-pub(super) fn check_unreadable(draft: &mut Draft, all: Vec<Unreadable>) -> Result<(), ImageError> {
+/// The image skips a file that it cannot read. That is safe only if no listener needs its value. Returns the errors of the
+/// files that name the cluster, for [`check_cluster_files`].
+pub(super) fn check_unreadable(
+    draft: &mut Draft,
+    all: Vec<Unreadable>,
+) -> Result<Vec<ImageError>, ImageError> {
+    let mut of_cluster = Vec::new();
     let has = |protection| !draft.listeners(protection).is_empty();
     let has_tls = has(SecurityProtocol::has_tls);
     let has_users = has(SecurityProtocol::has_logins) || users::creates_scram_users(draft);
     for Unreadable { variable, error } in all {
         let is_needed = match variable {
             STORE_PASSWORD | STORE_TYPE | TRUSTSTORE | CLIENT_AUTH => has_tls,
-            JAVA_OPTIONS
-            | BOOTSTRAP_SERVERS
+            JAVA_OPTIONS | "KAFKA_MOUNTED_CONF_DIR" => true,
+            BOOTSTRAP_SERVERS
             | INITIAL_CONTROLLERS
             | "KAFKA_CLUSTER_ID"
-            | "KAFKA_KRAFT_CLUSTER_ID"
-            | "KAFKA_MOUNTED_CONF_DIR" => true,
+            | "KAFKA_KRAFT_CLUSTER_ID" => {
+                of_cluster.push(error);
+                continue;
+            }
             _ => has_users,
         };
         if is_needed {
             return Err(error);
         }
         draft.warn(format!("{error}. No listener needs its value"));
+    }
+    Ok(of_cluster)
+}
+
+/// Without these files, a new node would found the wrong cluster. A node with data founds none.
+pub(super) fn check_cluster_files(
+    draft: &mut Draft,
+    errors: Vec<ImageError>,
+    has_data: bool,
+) -> Result<(), ImageError> {
+    for error in errors {
+        if !has_data {
+            return Err(error);
+        }
+        draft.warn(format!("{error}. {KEEPS_CLUSTER}"));
     }
     Ok(())
 }
@@ -181,7 +205,6 @@ pub(super) fn check_scripts(draft: &mut Draft) -> Result<(), ImageError> {
         ));
         draft.understand(variable);
     }
-    check_quorum_commands(draft)?;
     let scripts = draft.path("/docker-entrypoint-initdb.d");
     if scripts.read_dir().is_ok_and(|mut it| it.next().is_some()) {
         let scripts = scripts.display();
@@ -192,8 +215,8 @@ pub(super) fn check_scripts(draft: &mut Draft) -> Result<(), ImageError> {
     Ok(())
 }
 
-/// Without the controllers that these commands print, each node would found a cluster of its own.
-fn check_quorum_commands(draft: &mut Draft) -> Result<(), ImageError> {
+/// Without the controllers that these commands print, each new node would found a cluster of its own.
+pub(super) fn check_quorum_commands(draft: &mut Draft, has_data: bool) -> Result<(), ImageError> {
     let has_voters = draft.setting("controller.quorum.voters").is_some()
         || draft.variable(INITIAL_CONTROLLERS).is_some();
     let servers = draft.setting("controller.quorum.bootstrap.servers");
@@ -214,15 +237,18 @@ fn check_quorum_commands(draft: &mut Draft) -> Result<(), ImageError> {
         if draft.variable(variable).is_none() {
             continue;
         }
-        if !is_replaced {
+        if !is_replaced && !has_data {
             return Err(ImageError::QuorumCommand {
                 variable,
                 replacement,
             });
         }
-        draft.warn(format!(
-            "{variable}: Ringlog does not run this command, so the node takes the controllers from its settings"
-        ));
+        draft.warn(match is_replaced {
+            true => format!(
+                "{variable}: Ringlog does not run this command, so the node takes the controllers from its settings"
+            ),
+            false => format!("{variable}: Ringlog does not run this command. {KEEPS_CLUSTER}"),
+        });
         draft.understand(variable);
     }
     Ok(())

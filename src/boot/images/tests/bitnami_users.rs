@@ -110,6 +110,30 @@ fn variables_that_the_node_can_do_without_have_a_warning() {
 }
 
 #[test]
+fn a_node_with_data_starts_without_the_commands_and_files_that_name_its_cluster() {
+    let used = Container::new().with("bitnami/kafka/data/meta.properties", "");
+    for variable in [
+        "KAFKA_INITIAL_CONTROLLERS_COMMAND",
+        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_COMMAND",
+        "KAFKA_INITIAL_CONTROLLERS_FILE",
+        "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS_FILE",
+        "KAFKA_CLUSTER_ID_FILE",
+    ] {
+        let given = format!("{variable}=@/none");
+        assert!(
+            Container::new()
+                .refusal(&[KRAFT, &given])
+                .contains(variable)
+        );
+        let warnings = used.start(&[KRAFT, &given]).unwrap().warnings();
+        assert!(
+            warnings.contains(variable) && warnings.contains("already has data"),
+            "{warnings}"
+        );
+    }
+}
+
+#[test]
 fn a_separate_controller_has_the_scram_users_of_all_nodes() {
     let users = |more: &[&str]| {
         let controller = [
