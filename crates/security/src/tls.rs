@@ -130,6 +130,8 @@ pub fn build_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfig
         .transpose()?;
     let own = own.unwrap_or_default();
     let mut trusted = stores::trusted(&settings.authorities)?;
+    // A connection without a keystore may have no `ssl.*` settings at all, such as one to an object store.
+    trusted.needs_setting &= settings.identity.is_some();
     trusted.entries.extend(own.iter().cloned());
     if trusted.entries.is_empty() {
         return Err(TlsConfigError::NoSystemAuthorities);

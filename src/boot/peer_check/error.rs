@@ -29,11 +29,6 @@ pub(super) enum LinkError {
 /// The step at which a connection would fail.
 #[derive(Debug, Error)]
 pub(super) enum ConnectionError {
-    #[error(
-        "no truststore is set, and the TLS handshake fails with the default one: set ssl.truststore.location to the \
-         certificate of your CA ({0})"
-    )]
-    NoTruststore(io::Error),
     #[error("the TLS handshake fails: {0}")]
     Handshake(io::Error),
     #[error(

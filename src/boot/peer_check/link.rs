@@ -17,9 +17,8 @@ use crate::base::readings::repaired;
 use crate::boot::address::host_name;
 use crate::certificates::{Rules, subject};
 use crate::metadata::ClusterImage;
-use crate::metadata::config::provider::SYSTEM_AUTHORITIES;
 use crate::metadata::config::{
-    BrokerConfig, ClientCertificates, Listener, ListenerSecurity, Logins, PeerSecurity, Place,
+    BrokerConfig, ClientCertificates, Listener, ListenerSecurity, Logins, PeerSecurity,
 };
 use crate::net::users::accepts;
 use crate::protocol::ApiKey;
@@ -95,14 +94,7 @@ impl<'a> Link<'a> {
             "" => host_name(),
             host => host.to_owned(),
         };
-        shake_hands(client, &host, Arc::new(server)).map_err(|why| {
-            match &client.authorities.place {
-                Place::File(path) if path == SYSTEM_AUTHORITIES => {
-                    ConnectionError::NoTruststore(why)
-                }
-                _ => ConnectionError::Handshake(why),
-            }
-        })
+        shake_hands(client, &host, Arc::new(server)).map_err(ConnectionError::Handshake)
     }
 
     /// The principal of a connection without SASL. `None` if it is unknown.

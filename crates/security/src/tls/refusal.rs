@@ -20,6 +20,8 @@ pub(super) enum Cause<'a> {
     Unknown {
         truststore: &'a str,
     },
+    /// No path leads to an authority of the host, and the settings name no truststore.
+    NoTruststore,
     /// The certificate with this subject has signed, but is no authority.
     NoAuthority {
         signer: String,
@@ -54,6 +56,10 @@ fn reason(der: &[u8], certificate: &Certificate<'_>, cause: Cause<'_>) -> String
         }
         Cause::Unknown { truststore } => format!(
             "its issuer is unknown: add the authority {} to {truststore}, or the missing part of its chain to the peer's keystore",
+            short(&certificate.names()[1])
+        ),
+        Cause::NoTruststore => format!(
+            "its issuer is unknown, and no truststore is set: set ssl.truststore.location to a file with the certificate of {}",
             short(&certificate.names()[1])
         ),
         Cause::NoAuthority { signer } => format!(

@@ -26,6 +26,8 @@ pub(super) struct Trusted {
     /// Where they are, for messages.
     pub name: String,
     pub entries: Vec<Vec<u8>>,
+    /// True if a rejection should advise to set a truststore, instead of changing the CA certificates of the whole host.
+    pub needs_setting: bool,
 }
 
 /// The keys of a keystore, each with its chain.
@@ -47,7 +49,8 @@ pub(super) fn certificates(store: &Keystore) -> Result<Vec<Vec<u8>>, TlsConfigEr
 
 /// The entries are empty only for the default of a host without CA certificates.
 pub(super) fn trusted(store: &Keystore) -> Result<Trusted, TlsConfigError> {
-    let store = if is_default(store) {
+    let needs_setting = is_default(store);
+    let store = if needs_setting {
         default()
     } else {
         Some(store.clone())
@@ -56,6 +59,7 @@ pub(super) fn trusted(store: &Keystore) -> Result<Trusted, TlsConfigError> {
         return Ok(Trusted {
             name: "this host, which has no CA certificates".to_owned(),
             entries: Vec::new(),
+            needs_setting,
         });
     };
     let entries = open(&store, TRUST, |bytes| {
@@ -65,7 +69,11 @@ pub(super) fn trusted(store: &Keystore) -> Result<Trusted, TlsConfigError> {
     if entries.is_empty() {
         return Err(TlsConfigError::EmptyTruststore { store: name });
     }
-    Ok(Trusted { name, entries })
+    Ok(Trusted {
+        name,
+        entries,
+        needs_setting,
+    })
 }
 
 /// Says whom a listener lets in if its settings name no truststore.

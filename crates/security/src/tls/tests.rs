@@ -68,6 +68,29 @@ fn a_node_connects_with_its_old_key_while_the_new_one_is_unusable() {
     assert!(shake_hands(&settings, "localhost", server).is_err());
 }
 
+#[test]
+fn a_node_without_a_truststore_is_told_to_set_one() {
+    let mut node = client(Some("by-root.pem"), "root.pem", "TLSv1.3");
+    node.authorities = PeerTls::of_system().authorities;
+    // With this, the test also works on a host without CA certificates.
+    node.own = Some(store("keytool.pem"));
+    let mut server = listener("by-root.pem", Some("root.pem"));
+    let rejection = |node: &PeerTls, server: &Tls| {
+        let server = Arc::new(build_server_config(server).unwrap());
+        shake_hands(node, "localhost", server)
+            .unwrap_err()
+            .to_string()
+    };
+    let by_node = rejection(&node, &server);
+    server.authorities = Some(std::mem::replace(&mut node.authorities, store("root.pem")));
+    for said in [by_node, rejection(&node, &server)] {
+        assert!(
+            said.contains("set ssl.truststore.location") && !said.contains("/etc/"),
+            "{said}"
+        );
+    }
+}
+
 /// The truststore, the peer's keystore, and whether the peer gets in. Kafka decides the same, except where a comment says so.
 const CASES: &[(&str, &str, bool)] = &[
     ("root.pem", "by-root.pem", true),

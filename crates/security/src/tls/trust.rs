@@ -31,6 +31,7 @@ use crate::limits::TRUSTED_SUBJECTS_BYTES_MAX;
 #[derive(Debug)]
 pub(super) struct Trust {
     name: String,
+    needs_setting: bool,
     /// All of them. Each stands for itself, and the handshake proves that the peer has its key.
     entries: HashSet<Vec<u8>>,
     /// Their subjects, by which a client chooses its certificate. Without any, it shows what it has.
@@ -42,7 +43,13 @@ pub(super) struct Trust {
 }
 
 impl Trust {
-    pub(super) fn new(Trusted { name, entries }: Trusted) -> Result<Trust, TlsConfigError> {
+    pub(super) fn new(
+        Trusted {
+            name,
+            entries,
+            needs_setting,
+        }: Trusted,
+    ) -> Result<Trust, TlsConfigError> {
         let (mut subjects, mut authorities, mut originals) = (Vec::new(), Vec::new(), Vec::new());
         for (number, entry) in (1..).zip(&entries) {
             let restated = Restated::signer(entry);
@@ -70,6 +77,7 @@ impl Trust {
         }
         Ok(Trust {
             name,
+            needs_setting,
             entries: entries.into_iter().collect(),
             subjects,
             authorities,
@@ -176,6 +184,7 @@ impl Trust {
             });
         match unable.map(|it| it.names()) {
             Some([signer, _]) => Cause::NoAuthority { signer },
+            None if self.needs_setting => Cause::NoTruststore,
             None => Cause::Unknown {
                 truststore: &self.name,
             },
