@@ -9,6 +9,7 @@ use std::time::Duration;
 use ringlog_http::client::{self, Limits};
 use ringlog_http::provider::{self, ProviderError};
 use ringlog_security::kerberos::{self, KeytabError};
+use ringlog_security::tls::{TlsConfigError, build_client_config};
 use thiserror::Error;
 
 use super::data_dir::{DataDirError, read_meta};
@@ -49,6 +50,8 @@ enum ReadinessError {
     NotVoter,
     #[error("cannot read {} at the moment", log.display())]
     UnreadableLog { log: PathBuf },
+    #[error("this node's TLS files are unusable, so the controllers were not asked: {0}")]
+    Tls(TlsConfigError),
 }
 
 /// The reasons to wait. Without any, the cluster has all its controllers and replicas.
@@ -76,6 +79,9 @@ pub(crate) fn arrears(config: &BootConfig) -> Vec<String> {
     let config = &config.broker;
     if config.is_alone() {
         return Vec::new();
+    }
+    if let Err(why) = check_tls_files(config) {
+        return vec![why.to_string()];
     }
     let mut arrears = Vec::from_iter(check_vote(config).err().map(|why| why.to_string()));
     let is_behind = |leader: NodeId, replicas: &[NodeId], isr: &[NodeId]| {
@@ -132,13 +138,31 @@ fn check_vote(config: &BrokerConfig) -> Result<(), ReadinessError> {
     }
 }
 
+/// In the middle of a renewal, the running node still has its old key, but this process has only the files.
+fn check_tls_files(config: &BrokerConfig) -> Result<(), ReadinessError> {
+    if let Some(tls) = &config.peers().controllers.tls {
+        build_client_config(tls).map_err(ReadinessError::Tls)?;
+    }
+    Ok(())
+}
+
 fn ask_cluster(config: &BrokerConfig) -> Wait {
+    if let Err(why) = check_tls_files(config) {
+        return Wait {
+            reasons: vec![why.to_string()],
+            is_futile: false,
+        };
+    }
     let (voters, mut reasons) = (voters(config), Vec::new());
     for address in &voters {
         match block_on(votes(address, config)) {
             Ok(true) => {}
             Ok(false) => reasons.push(format!("the controller {address} has no vote yet")),
             Err(why) if why.kind() == io::ErrorKind::Unsupported => {}
+            // It has answered, for example with a certificate that this node does not trust.
+            Err(why) if why.kind() == io::ErrorKind::InvalidData => {
+                reasons.push(format!("cannot connect to the controller {address}: {why}"));
+            }
             Err(why) => reasons.push(format!("the controller {address} does not answer: {why}")),
         }
     }
@@ -225,6 +249,30 @@ mod tests {
         assert_eq!(needed_replicas(&all, &[4], 2), all[..3]);
         assert_eq!(needed_replicas(&all, &[3, 4], 2), all);
         assert_eq!(needed_replicas(&all, &[2, 3, 4], 1), all[..1]);
+    }
+
+    #[test]
+    fn no_controller_is_blamed_for_a_local_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let keystore = folder.path().join("absent.pem").display().to_string();
+        let (config, _) = BrokerConfig::parse(&[
+            ("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"),
+            ("advertised.listeners", "PLAINTEXT://localhost:9092"),
+            (
+                "listener.security.protocol.map",
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
+            ),
+            ("controller.listener.names", "CONTROLLER"),
+            (
+                "controller.quorum.voters",
+                "1@localhost:9093,2@localhost:9094",
+            ),
+            ("ssl.keystore.location", &keystore),
+        ])
+        .unwrap();
+        let reasons = reasons_to_wait(&config);
+        assert_eq!(reasons.len(), 1, "{reasons:?}");
+        assert!(reasons[0].starts_with("this node's TLS files") && reasons[0].contains(&keystore));
     }
 
     #[test]

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 
+use ringlog_security::tls::TlsConfigError;
+
 use super::addresses::{Location, OwnAddress};
 use super::problems::Problems;
 use super::silence::is_silent;
@@ -52,6 +54,8 @@ pub(super) fn check(
             },
             // An old controller of Kafka has accepted the node, but cannot name its cluster.
             Err(why) if why.kind() == ErrorKind::Unsupported => is_accepted = true,
+            // This node's own files are at fault. They prevent the start, with their own error.
+            Err(why) if why.get_ref().is_some_and(|it| it.is::<TlsConfigError>()) => {}
             Err(why) if is_rejection(&why) => {
                 rejections.push(format!("cannot connect to the controller {address}: {why}"));
             }
