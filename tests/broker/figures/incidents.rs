@@ -159,6 +159,7 @@ fn a_group_whose_offsets_cannot_be_read_is_not_omitted_silently() {
             ("group --timeout 60", "workers empty share unknown unknown"),
             ("group workers --timeout 60", "share coordinator is offline"),
             ("group workers --timeout 1", "share coordinator is offline"),
+            ("backup saved --timeout 3", "share coordinator is offline"),
             (
                 "group delete workers --timeout 60",
                 "share coordinator is offline",

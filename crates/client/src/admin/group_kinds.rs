@@ -1,10 +1,10 @@
 //! The requests that depend on the kind of a group: the offsets of share groups, and the lag.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::admin::groups::Group;
-use crate::leaders::Place;
+use crate::leaders::{Place, Topic};
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
 use crate::protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
@@ -21,6 +21,9 @@ const SHARE_ANSWER_USUAL_MAX: Duration = Duration::from_secs(1);
 
 /// With less time than this, a request would fail even if its share coordinators are up.
 const SHARE_LIMIT_MIN: Duration = Duration::from_millis(100);
+
+/// A broker waits at least twice as long for a share coordinator that is offline or loading, and then responds without its offsets.
+const SHARE_ANSWER_HELD_MIN: Duration = Duration::from_secs(5);
 
 pub(super) type SharePartitions = BTreeMap<Place, Option<Share>>;
 
@@ -45,11 +48,26 @@ impl Group {
 }
 
 impl Cluster {
-    /// The progress of a share group. Other groups have none, and partitions without a start offset are missing. It fails if an
-    /// offline share coordinator may be the reason, because the broker's response is the same.
+    /// The progress of a share group. Other groups have none, and partitions without a start offset are missing. It fails if the
+    /// broker reports an error for a partition, or if an offline share coordinator may be the reason for a missing start offset.
     pub fn shares(&mut self, group: &Group) -> Result<BTreeMap<Place, Share>, ClientError> {
-        let all = self.share_partitions(group)?;
-        if all.values().any(Option::is_none) && self.lacks_share_coordinator()? {
+        self.shares_in(group, &[])
+    }
+
+    /// The same for a caller that needs only the progress in `topics`. The result may have others, too. No topics means all.
+    pub(super) fn shares_in(
+        &mut self,
+        group: &Group,
+        topics: &[Topic],
+    ) -> Result<BTreeMap<Place, Share>, ClientError> {
+        let names = BTreeSet::from_iter(topics.iter().map(|it| it.name.as_str()));
+        let is_needed = |name: &str| names.is_empty() || names.contains(name);
+        let (all, took) = self.read_shares(group, &is_needed)?;
+        let lacks_offset = all
+            .iter()
+            .any(|(place, it)| it.is_none() && is_needed(&place.0));
+        // The delay is the only sign for a user who may not describe the share coordinators' topic.
+        if lacks_offset && (took > SHARE_ANSWER_HELD_MIN || self.lacks_share_coordinator()?) {
             return Err(offline_share_coordinator(group));
         }
         let known = all.into_iter().filter_map(|(place, it)| Some((place, it?)));
@@ -63,15 +81,27 @@ impl Cluster {
         Ok(states.is_some_and(|topic| topic.partitions.iter().any(|it| !self.is_up(it.leader))))
     }
 
-    /// The same with `None` for a partition that has no start offset yet, or whose share coordinator does not answer.
+    /// The progress of a share group, with `None` for a partition that has no start offset yet, or that cannot be read.
     pub(super) fn share_partitions(
         &mut self,
         group: &Group,
     ) -> Result<SharePartitions, ClientError> {
+        Ok(self.read_shares(group, &|_| false)?.0)
+    }
+
+    /// The same with the time that the response took. It fails if a partition of a needed topic has an error.
+    fn read_shares(
+        &mut self,
+        group: &Group,
+        is_needed: &dyn Fn(&str) -> bool,
+    ) -> Result<(SharePartitions, Duration), ClientError> {
         if !group.is_share() {
-            return Ok(SharePartitions::new());
+            return Ok((SharePartitions::new(), Duration::ZERO));
         }
-        let shares = self.at_group(group, |client| describe_shares(client, group));
+        let shares = self.at_group(group, |client| {
+            let began = Instant::now();
+            Ok((describe_shares(client, group, is_needed)?, began.elapsed()))
+        });
         let is_slow = matches!(shares, Err(ClientError::Slow { .. }));
         // The broker that holds the request is not at fault then.
         if is_slow && self.is_up(group.node) && matches!(self.lacks_share_coordinator(), Ok(true)) {
@@ -92,7 +122,7 @@ impl Cluster {
         };
         let shares = self.at_group(group, |client| {
             client.set_timeout(limit);
-            let described = describe_shares(client, group);
+            let described = describe_shares(client, group, &|_| false);
             client.set_timeout(timeout);
             match described {
                 Err(ClientError::Slow { .. }) => Ok(None),
@@ -171,21 +201,38 @@ fn offline_share_coordinator(group: &Group) -> ClientError {
     ClientError::not_yet(what, "a share coordinator is offline")
 }
 
-fn describe_shares(client: &mut Client, group: &Group) -> Result<SharePartitions, ClientError> {
+fn describe_shares(
+    client: &mut Client,
+    group: &Group,
+    is_needed: &dyn Fn(&str) -> bool,
+) -> Result<SharePartitions, ClientError> {
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![DescribeShareGroupOffsetsRequestGroup {
             group_id: &group.name,
             topics: None,
         }],
     };
-    let what = || format!("reading the offsets of the group {}", group.name);
     let answer = client.send(&request)?;
     let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
+    partitions_in(&response, is_needed)
+}
+
+/// A broker withholds the start offset of a partition whose leader does not report its end, and returns that error instead.
+fn partitions_in(
+    response: &DescribeShareGroupOffsetsResponse<'_>,
+    is_needed: &dyn Fn(&str) -> bool,
+) -> Result<SharePartitions, ClientError> {
     let mut shares = SharePartitions::new();
     for described in &response.groups {
+        let what = || format!("reading the offsets of the group {}", described.group_id);
         check_with(described.error_code, described.error_message, what)?;
         for topic in &described.topics {
             for it in &topic.partitions {
+                if is_needed(topic.topic_name) {
+                    check_with(it.error_code, it.error_message, || {
+                        format!("{} in {}-{}", what(), topic.topic_name, it.partition_index)
+                    })?;
+                }
                 let (start, lag) = (it.start_offset, Some(it.lag).filter(|lag| *lag >= 0));
                 shares.insert(
                     (topic.topic_name.to_owned(), it.partition_index),
@@ -200,6 +247,38 @@ fn describe_shares(client: &mut Client, group: &Group) -> Result<SharePartitions
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::ErrorCode;
+    use crate::protocol::messages::describe_share_group_offsets::{
+        DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponsePartition,
+        DescribeShareGroupOffsetsResponseTopic,
+    };
+
+    #[test]
+    fn the_error_of_a_needed_partition_is_not_a_missing_offset() {
+        let partition = DescribeShareGroupOffsetsResponsePartition {
+            start_offset: -1,
+            error_code: ErrorCode::LeaderNotAvailable.code(),
+            ..Default::default()
+        };
+        let topic = DescribeShareGroupOffsetsResponseTopic {
+            topic_name: "orders",
+            partitions: vec![partition],
+            ..Default::default()
+        };
+        let group = DescribeShareGroupOffsetsResponseGroup {
+            group_id: "workers",
+            topics: vec![topic],
+            ..Default::default()
+        };
+        let response = DescribeShareGroupOffsetsResponse {
+            groups: vec![group],
+            ..Default::default()
+        };
+        let error = partitions_in(&response, &|it| it == "orders").unwrap_err();
+        assert!(error.is(ErrorCode::LeaderNotAvailable), "{error}");
+        let partitions = partitions_in(&response, &|it| it == "other").unwrap();
+        assert!(partitions[&("orders".to_owned(), 0)].is_none());
+    }
 
     #[test]
     fn any_number_of_share_groups_waits_for_one_timeout() {

@@ -216,7 +216,7 @@ impl Cluster {
     }
 
     /// The same for a caller that needs only the offsets in `topics`. The result may have others, too. No topics means all.
-    pub(super) fn committed_in(
+    pub fn committed_in(
         &mut self,
         groups: &[Group],
         topics: &[Topic],
@@ -225,7 +225,7 @@ impl Cluster {
         let mut committed = Committed::new();
         for group in groups {
             if group.is_share() {
-                let starts = self.shares(group)?.into_iter();
+                let starts = self.shares_in(group, topics)?.into_iter();
                 let starts = starts.map(|(place, share)| (place, share.start));
                 committed.insert(group.name.clone(), starts.collect());
             } else {

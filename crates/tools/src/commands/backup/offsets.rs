@@ -10,10 +10,12 @@ use super::manifest::SavedGroup;
 use crate::commands::CommandError;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
 
-/// The offsets of all groups, by topic. Fails if a coordinator is missing, because its groups would be left out unnoticed.
+/// The offsets of all groups in the `wanted` topics, by topic. Fails if a coordinator is missing, because its groups would be left
+/// out unnoticed.
 pub(super) fn of_groups(
     cluster: &mut Cluster,
     topics: &[Topic],
+    wanted: &[&Topic],
 ) -> Result<BTreeMap<String, BTreeMap<String, SavedGroup>>, CommandError> {
     let offsets = topics.iter().find(|it| it.name == CONSUMER_OFFSETS);
     let groups = cluster.retry(|cluster| {
@@ -31,7 +33,8 @@ pub(super) fn of_groups(
             None => Ok(groups),
         }
     })?;
-    let mut committed = cluster.committed(&groups)?;
+    let wanted = Vec::from_iter(wanted.iter().copied().cloned());
+    let mut committed = cluster.committed_in(&groups, &wanted)?;
     let mut by_topic = BTreeMap::<String, BTreeMap<String, SavedGroup>>::new();
     for group in groups {
         for ((topic, index), offset) in committed.remove(&group.name).unwrap_or_default() {

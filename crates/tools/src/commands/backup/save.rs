@@ -116,7 +116,7 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
     cluster.persist();
     let topics = Vec::from_iter(all.iter().filter(|it| copy.wants(it, &args.topics)));
     // Offsets from before the ends never point beyond the backup.
-    let mut groups = offsets::of_groups(cluster, &all);
+    let mut groups = offsets::of_groups(cluster, &all, &topics);
     if let Err(CommandError::Client(error)) = &groups {
         note_outage(cluster, error);
     }
