@@ -246,6 +246,10 @@ fn a_hidden_topic_of_offline_coordinators_makes_the_group_count_unknown() {
     });
     let said = cluster.run(1, "group").1;
     assert!(said.contains("some groups may be missing"), "{said}");
+    eventually((1, true), || {
+        let (code, said) = cluster.run(1, "backup saved --timeout 1");
+        (code, said.contains("needs Describe permission"))
+    });
 }
 
 #[test]

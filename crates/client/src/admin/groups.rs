@@ -90,8 +90,8 @@ impl Cluster {
         Ok(list)
     }
 
-    /// True if a broker is fenced, and the user may not describe the groups' topic. Metadata lists neither of them.
-    fn may_hide_offline_coordinator(&mut self, topics: &[Topic]) -> Result<bool, ClientError> {
+    /// True if a broker is down, and the user may not describe the groups' topic. Metadata omits that topic and fenced brokers.
+    pub fn may_hide_offline_coordinator(&mut self, topics: &[Topic]) -> Result<bool, ClientError> {
         if topics.iter().any(|it| it.name == CONSUMER_OFFSETS) {
             return Ok(false);
         }
@@ -99,8 +99,9 @@ impl Cluster {
             Err(ClientError::Unsupported { .. }) => false,
             brokers => brokers?.values().any(|it| it.is_fenced),
         };
+        let has_down = has_fenced || !self.absences().is_empty();
         // The topic may also not exist yet. A denial is audited, so this is asked last.
-        Ok(has_fenced && self.topic(CONSUMER_OFFSETS).is_err_and(|it| it.is_denied()))
+        Ok(has_down && self.topic(CONSUMER_OFFSETS).is_err_and(|it| it.is_denied()))
     }
 
     /// Like [`survey_groups`](Self::survey_groups), for a caller that finds out by itself about the coordinators of fenced brokers.

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ringlog_client::Cluster;
 use ringlog_client::leaders::Topic;
 use ringlog_client::routes::leaderless;
+use ringlog_client::{ClientError, Cluster};
 
 use super::manifest::SavedGroup;
 use crate::commands::CommandError;
@@ -22,6 +22,12 @@ pub(super) fn of_groups(
         cluster.forget_absences();
         cluster.refresh(offsets.as_slice())?;
         let groups = cluster.list_groups()?;
+        if cluster.may_hide_offline_coordinator(topics)? {
+            let why = format!(
+                "a broker is down, and checking for offline coordinators needs Describe permission on the topic {CONSUMER_OFFSETS}"
+            );
+            return Err(ClientError::not_yet("listing all groups", why));
+        }
         let is_led = |topic, index| {
             cluster
                 .leader(topic, index)
