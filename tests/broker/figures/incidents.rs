@@ -49,7 +49,16 @@ fn status_gives_its_full_report_in_every_incident() {
     // Without a controller, a frozen broker stays the leader of its partitions.
     cluster.signal(CONTROLLER, "STOP");
     cluster.signal(2, "STOP");
-    let status = failing_status(&cluster, &healthy);
+    let other = if reader == "a" { "b" } else { "a" };
+    let status = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            eventually(true, || {
+                let said = cluster.run(1, &format!("group {other} --timeout 1")).1;
+                said.contains("its coordinator, node 2, does not respond")
+            });
+        });
+        failing_status(&cluster, &healthy)
+    });
     let names = "brokers_down unreachable_partitions partitions_that_refuse_writes active_controller groups size_without_replicas";
     assert_eq!(fields(&status, names), json!([[2], 2, 1, null, null, null]));
     cluster.kill(&[2]);
@@ -79,7 +88,7 @@ fn status_gives_its_full_report_in_every_incident() {
         "{said}"
     );
     check_plans_without_coordinators(&cluster);
-    check_group_without_coordinator(&cluster, if reader == "a" { "b" } else { "a" });
+    check_group_without_coordinator(&cluster, other);
 
     cluster.kill(&[CONTROLLER]);
     let (code, said) = cluster.run(1, "status --timeout 3");

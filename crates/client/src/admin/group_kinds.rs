@@ -98,16 +98,24 @@ impl Cluster {
         if !group.is_share() {
             return Ok((SharePartitions::new(), Duration::ZERO));
         }
-        let shares = self.at_group(group, |client| {
-            let began = Instant::now();
-            Ok((describe_shares(client, group, is_needed)?, began.elapsed()))
-        });
-        let is_slow = matches!(shares, Err(ClientError::Slow { .. }));
-        // The broker that holds the request is not at fault then.
-        if is_slow && self.is_up(group.node) && matches!(self.lacks_share_coordinator(), Ok(true)) {
-            return Err(offline_share_coordinator(group));
-        }
-        shares
+        let read = self.retry(|cluster| {
+            let described = cluster.at_group(group, |client| {
+                let began = Instant::now();
+                match describe_shares(client, group, is_needed) {
+                    Err(slow @ ClientError::Slow { .. }) => Ok(Err(slow)),
+                    described => described.map(|it| Ok((it, began.elapsed()))),
+                }
+            })?;
+            // The broker that holds the request is not at fault then, and would hold another one just as long.
+            let is_held = described.is_err()
+                && matches!(cluster.lacks_share_coordinator(), Ok(true))
+                && cluster.is_up(group.node);
+            match is_held {
+                true => Ok(None),
+                false => described.map(Some),
+            }
+        })?;
+        read.ok_or_else(|| offline_share_coordinator(group))
     }
 
     /// The same for an overview, or `None` if the offsets do not come in time. A broker holds each request for 10 seconds while a

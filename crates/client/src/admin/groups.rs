@@ -177,13 +177,26 @@ impl Cluster {
         if found.is_some() || (list.gap.is_none() && self.has_all_groups_on_one_host()?) {
             return Ok(found);
         }
+        let mut coordinator = None;
         let listed = self.retry(|cluster| {
+            coordinator = None;
             let node = cluster.find_coordinator(CoordinatorKind::Group, name)?;
-            groups_of(node, cluster.owner(node, false)?)
+            coordinator = Some(node);
+            // Short attempts at a node that has already failed leave time to find its successor.
+            let has_failed = !cluster.is_up(node);
+            groups_of(node, cluster.owner(node, has_failed)?)
         });
-        match listed {
-            Err(error) if error.is(ErrorCode::GroupAuthorizationFailed) => Ok(None),
-            listed => Ok(find(listed?)),
+        match (listed, coordinator) {
+            (Err(error), _) if error.is(ErrorCode::GroupAuthorizationFailed) => Ok(None),
+            (Err(error), Some(node)) if error.is_absence() => {
+                let cause = error.without_option_hint();
+                let why = format!("its coordinator, node {node}, does not respond: {cause}");
+                Err(ClientError::not_yet(
+                    format!("finding the group {name}"),
+                    why,
+                ))
+            }
+            (listed, _) => Ok(find(listed?)),
         }
     }
 
