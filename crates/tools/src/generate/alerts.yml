@@ -198,7 +198,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The lag of the group {{ $labels.group }} is unknown in {{ $value }} partitions of {{ $labels.topic }}"
-          description: Run ringlog group NAME. If a partition has no offset, check why its consumer does not commit. If its end is unknown, run ringlog status.
+          description: This does not mean that the group is behind. Run ringlog group NAME. If it shows every lag and the cluster still has Kafka brokers or earlier Ringlog releases, silence this alert until they are replaced. If a partition has no offset, check whether its consumer should commit. If its end is unknown, run ringlog status.
 
       - alert: RinglogGroupRebalancesOften
         expr: changes(ringlog_group_rebalances_total[15m]) > 5
