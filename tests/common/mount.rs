@@ -130,6 +130,14 @@ impl Mount {
         wait_for("a free file system", Duration::from_secs(60), || {
             run("umount", [self.at.as_os_str()]).ok()
         });
+        // A mount namespace of another test may still hold a copy of the mount. `mount` would then reuse the loop device,
+        // and with it the old state of the file system.
+        let image = self.image.as_ref().expect("the file system is in a file");
+        wait_for("a free loop device", Duration::from_secs(60), || {
+            let mut losetup = Command::new("losetup");
+            let devices = losetup.arg("--associated").arg(image.path()).output();
+            devices.expect("losetup").stdout.is_empty().then_some(())
+        });
         action();
         self.again_or_why().expect("what could be mounted once");
     }
