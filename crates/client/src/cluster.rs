@@ -10,9 +10,8 @@ use crate::leaders::{self, Topic, unknown_topic};
 use crate::limits::CORE_NODE_ID_STEP;
 use crate::metadata::config::PeerSecurity;
 use crate::pool::ConnectionPool;
+use crate::repeated::CLI_ID;
 use crate::{Client, ClientError, Entity};
-
-const CLIENT_ID: &str = "ringlog-cli";
 
 /// While another node could answer instead, a new connection gets only this fraction of the time limit.
 const HASTE: u32 = 3;
@@ -119,7 +118,7 @@ impl Cluster {
         security: PeerSecurity,
     ) -> Result<Cluster, ClientError> {
         let dialer = Dialer {
-            client_id: CLIENT_ID,
+            client_id: CLI_ID,
             timeout,
             security,
             impersonated: None,

@@ -120,6 +120,11 @@ impl Client {
         self.is_broken
     }
 
+    /// True if the broker has sent the last answered request to a controller more than once.
+    pub(crate) fn was_repeated(&self) -> bool {
+        self.connection.session.was_repeated
+    }
+
     /// Changes the time limit for answers.
     pub fn set_timeout(&mut self, timeout: Duration) {
         let socket = match &self.connection.stream {

@@ -9,6 +9,7 @@
 //! | connections that wait for the next request of an HTTP caller | [`links`] |
 //! | how a request finds its leader or coordinator | [`leaders`], [`routes`] |
 //! | which errors are retried, and for how long | [`retry`] |
+//! | changes that a broker has sent to its controller twice | [`repeated`] |
 //! | reading and writing records | [`fetch`], [`aborted`], [`offsets`], [`writer`], [`records`] |
 //! | creating, growing and deleting topics | [`topics`] |
 //! | groups, settings, sizes, health and dead-letter records | [`admin`] |
@@ -32,6 +33,7 @@ pub mod links;
 pub mod offsets;
 pub mod pool;
 pub mod records;
+pub mod repeated;
 pub mod retry;
 pub mod routes;
 pub mod topics;

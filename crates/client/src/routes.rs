@@ -41,18 +41,22 @@ impl Cluster {
         self.retry(|cluster| cluster.any()?.send(request))
     }
 
-    /// Sends a change to any node. After a lost answer, the error `done` means that the change has taken effect.
+    /// Sends a change to any node. If this client or the broker has repeated it, the error `done` means that an earlier attempt has
+    /// taken effect. So the caller gives `done` only if it has seen that the change was still to be made.
     pub fn change(
         &mut self,
-        done: ErrorCode,
+        done: impl Into<Option<ErrorCode>>,
         send: impl Fn(&mut Client) -> Result<(), ClientError>,
     ) -> Result<(), ClientError> {
+        let done: Option<ErrorCode> = done.into();
         let mut was_sent = false;
         self.retry(|cluster| {
             let client = cluster.any()?;
             let is_repeated = std::mem::replace(&mut was_sent, true);
-            match send(client) {
-                Err(error) if is_repeated && error.is(done) => Ok(()),
+            let sent = send(client);
+            let is_repeated = is_repeated || client.was_repeated();
+            match sent {
+                Err(error) if is_repeated && error.is_any(done.as_slice()) => Ok(()),
                 sent => sent,
             }
         })

@@ -35,9 +35,30 @@ pub fn submit_creation(
     let settings = Vec::from_iter(settings.iter().map(|it| (it.0.as_str(), it.1.as_str())));
     let topic = new_topic(name, partitions, replicas, &settings);
     let timeout_ms = cluster.timeout_ms();
-    cluster.change(ErrorCode::TopicAlreadyExists, |client| {
+    let is_new = !validate_only && is_free(cluster, name)?;
+    cluster.change(is_new.then_some(ErrorCode::TopicAlreadyExists), |client| {
         client.create_topic(topic.clone(), timeout_ms, validate_only)
     })
+}
+
+/// True if the controller has no topic with this name. A broker's metadata may be too old to tell. The request has one partition,
+/// because it counts against the quota for partition mutations.
+fn is_free(cluster: &mut Cluster, name: &str) -> Result<bool, ClientError> {
+    let (topic, timeout_ms) = (new_topic(name, 1, 1, &[]), cluster.timeout_ms());
+    match cluster.retry(|it| it.any()?.create_topic(topic.clone(), timeout_ms, true)) {
+        Ok(()) => Ok(true),
+        Err(error) if error.is_transient() || error.code().is_none() => Err(error),
+        // Controllers look for the name before they apply policies and quotas.
+        Err(error) => Ok(!error.is(ErrorCode::TopicAlreadyExists)),
+    }
+}
+
+/// The number of partitions of a topic, if a broker shows it. Otherwise, the controller's answer to the change has the reason.
+fn partition_count(cluster: &mut Cluster, name: &str) -> Result<Option<usize>, ClientError> {
+    match cluster.topic(name) {
+        Err(error) if error.is_transient() => Err(error),
+        topic => Ok(topic.ok().map(|it| it.partitions.len())),
+    }
 }
 
 /// A topic for [`Client::create_topic`], whose replicas the controller places.
@@ -70,22 +91,29 @@ pub fn grow(cluster: &mut Cluster, name: &str, partitions: i32) -> Result<(), Cl
         timeout_ms: cluster.timeout_ms(),
         validate_only: false,
     };
-    cluster.change(ErrorCode::InvalidPartitions, |client| {
-        let answer = client.send(&request)?;
-        let what = || format!("adding partitions to {name}");
-        let mut topics = answer
-            .read::<CreatePartitionsResponse<'_>>()?
-            .results
-            .into_iter();
-        topics.try_for_each(|it| check_with(it.error_code, it.error_message, what))
-    })
+    let wanted = usize::try_from(partitions).unwrap_or(0);
+    let has_fewer = partition_count(cluster, name)?.is_some_and(|it| it < wanted);
+    cluster.change(
+        has_fewer.then_some(ErrorCode::InvalidPartitions),
+        |client| {
+            let answer = client.send(&request)?;
+            let what = || format!("adding partitions to {name}");
+            let mut topics = answer
+                .read::<CreatePartitionsResponse<'_>>()?
+                .results
+                .into_iter();
+            topics.try_for_each(|it| check_with(it.error_code, it.error_message, what))
+        },
+    )
 }
 
 pub fn remove(cluster: &mut Cluster, name: &str) -> Result<(), ClientError> {
     let timeout_ms = cluster.timeout_ms();
-    cluster.change(ErrorCode::UnknownTopicOrPartition, |client| {
-        client.delete_topics(&[name], timeout_ms)
-    })
+    let exists = partition_count(cluster, name)?.is_some();
+    cluster.change(
+        exists.then_some(ErrorCode::UnknownTopicOrPartition),
+        |client| client.delete_topics(&[name], timeout_ms),
+    )
 }
 
 /// Deletes a topic that the caller has described. If the brokers support topic ids, a newer topic with the same name is kept.

@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use ringlog_client::links::{IdleLinks, Link};
+use ringlog_client::repeated::CONSOLE_ID;
 use ringlog_client::{ClientError, Cluster, Entity, LoginFailure};
 use ringlog_http::route::{ProxyRoute, Route};
 use serde_json::Value;
@@ -23,8 +24,6 @@ use super::visitor::Visitor;
 use crate::limits::{CONSOLE_LOGIN_MS_MAX, CONSOLE_REQUEST_MS_MAX, CONSOLE_THREADS_MAX};
 use crate::protocol::ErrorCode;
 use crate::tools::commands::CommandError;
-
-const CLIENT_ID: &str = "ringlog-console";
 
 /// The time for a whole request, and for each answer of a broker.
 const REQUEST_LIMIT: Duration = Duration::from_millis(CONSOLE_REQUEST_MS_MAX);
@@ -160,7 +159,7 @@ impl Brokers {
                 outcome => return outcome,
             }
         }
-        let link = Link::open(route, CLIENT_ID, ANSWER_LIMIT)?;
+        let link = Link::open(route, CONSOLE_ID, ANSWER_LIMIT)?;
         workers.work(link, limits, work)
     }
 

@@ -90,6 +90,8 @@ pub struct Session {
     last_api: &'static str,
     /// How the newest login has failed. The released [`Fault::Refused`] has no field for that.
     login_failure: Option<LoginFailure>,
+    /// True if the newest answer has the mark of [`crate::repeated`].
+    pub(super) was_repeated: bool,
 }
 
 #[derive(Default)]
@@ -315,6 +317,7 @@ impl Session {
             return Err(Fault::Protocol(why));
         }
         let header_len = reader.position();
+        self.was_repeated = crate::repeated::is_marked(&frame[..header_len]);
         frame.advance(header_len);
         Ok(Answer {
             body: frame,

@@ -321,11 +321,14 @@ fn alter(
     cluster: &mut Cluster,
     request: &AlterUserScramCredentialsRequest<'_>,
 ) -> Result<(), ClientError> {
-    let answer = cluster.ask(request)?;
-    let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
-    response.results.iter().try_for_each(|it| {
-        let what = || format!("changing the password of {}", it.user);
-        check_with(it.error_code, it.error_message, what)
+    // Only a deletion gets this error, and only passwords that were listed before are deleted.
+    cluster.change(ErrorCode::ResourceNotFound, |client| {
+        let answer = client.send(request)?;
+        let response: AlterUserScramCredentialsResponse<'_> = answer.read()?;
+        response.results.iter().try_for_each(|it| {
+            let what = || format!("changing the password of {}", it.user);
+            check_with(it.error_code, it.error_message, what)
+        })
     })
 }
 

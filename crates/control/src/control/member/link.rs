@@ -172,6 +172,8 @@ pub(crate) struct Link {
     open: Option<(String, Connection)>,
     /// The controller of the last call.
     called: Option<String>,
+    /// The number of requests that may have reached a controller.
+    pub(super) sent: u64,
 }
 
 impl Link {
@@ -217,6 +219,7 @@ impl Link {
             silence: Duration::from_millis(silence_ms_max),
             is_wanted: &is_wanted,
         };
+        self.sent += 1;
         let answered = connection.call_while(request, patience).await;
         if answered.is_err() {
             self.open = None;

@@ -5,6 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::{Arc, Once};
 
+use ringlog_client::repeated;
 use tokio::sync::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
@@ -162,7 +163,7 @@ impl Asker<'_> {
         None
     }
 
-    /// Passes a client's request on. The controller's response goes back to the client as it is.
+    /// Passes a client's request on. The controller's response goes back as it is, except for the mark of [`repeated`].
     async fn forward(
         &mut self,
         request: &ForwardedRequest,
@@ -192,16 +193,21 @@ impl Asker<'_> {
             request_principal: Some(&principal),
             client_host_address: &client_host_address,
         };
+        let sent_before = self.link.sent;
         let frame = self
             .ask(&envelope, |answer| {
                 let response: EnvelopeResponse<'_> = answer.read()?;
-                let frame = response.response_data.map(framed);
+                let frame = response.response_data.map(<[u8]>::to_vec);
                 Ok((response.error_code, frame.ok_or(known(response.error_code))))
             })
             .await;
         let frame = frame.unwrap_or(Err(ErrorCode::RequestTimedOut));
+        let mut frame = frame.map_err(ForwardError::Failed)?;
+        if self.link.sent > sent_before + 1 && request.api.is_flexible(request.version) {
+            repeated::mark(&mut frame, request.client_id.as_deref());
+        }
         Ok(ForwardedResponse {
-            frame: frame.map_err(ForwardError::Failed)?,
+            frame: framed(&frame),
             mutations: request.mutations,
         })
     }
