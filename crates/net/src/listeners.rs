@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use ringlog_security::tls::{
     Expiry, TlsConfigError, build_server_config, expiry, listener_warnings, load_client_config,
@@ -11,12 +11,16 @@ use ringlog_security::tls::{
 use rustls::ServerConfig;
 use thiserror::Error;
 
+use crate::base::lock;
 use crate::certificates::{MappingRuleError, Rules, alternative_names, subject};
 use crate::expiry::{record, record_outgoing};
 use crate::io::clock;
 use crate::metadata::config::{BrokerConfig, PeerTls, Tls};
 use crate::stamps::{Stamp, stamps};
 pub use compat::{check_renewal, load};
+
+/// The settings for connections to other nodes and the state of their files, when [`reload_outgoing`] last read them.
+static OUTGOING: Mutex<Vec<(PeerTls, Vec<Stamp>)>> = Mutex::new(Vec::new());
 
 /// The listeners with TLS, by name.
 pub type Certificates = BTreeMap<String, Loaded>;
@@ -143,6 +147,7 @@ fn listener_stamps(settings: &Tls) -> Vec<Stamp> {
 pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certificates {
     if logs {
         record_outgoing(config);
+        reload_outgoing(config);
     }
     for (listener, old) in &mut all {
         let Some(settings) = tls_of(config, listener) else {
@@ -158,7 +163,6 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
             Ok(()) => {
                 warn_of(listener, settings, old.expiry);
                 record(listener, old.expiry);
-                reload_outgoing(config);
                 tracing::info!(
                     target: "ringlog::shard::clients::certificates", listener,
                     "new connections get the changed certificate"
@@ -174,10 +178,19 @@ pub fn reload(mut all: Certificates, config: &BrokerConfig, logs: bool) -> Certi
     all
 }
 
-/// Makes the current files those that connections to other nodes fall back on in the middle of the next renewal.
+/// Makes the current files those that connections to other nodes fall back on in the middle of the next renewal. They need
+/// not be the files of a listener, so this looks for changes itself.
 fn reload_outgoing(config: &BrokerConfig) {
     let peers = config.peers();
-    for settings in peers.brokers.tls.iter().chain(&peers.controllers.tls) {
+    let all = peers.brokers.tls.iter().chain(&peers.controllers.tls);
+    let state = Vec::from_iter(all.map(|it| {
+        let keystores = it.identity.iter().chain(&it.own);
+        (it.clone(), stamps(keystores.chain([&it.authorities])))
+    }));
+    if std::mem::replace(&mut *lock(&OUTGOING), state.clone()) == state {
+        return;
+    }
+    for (settings, _) in &state {
         // The next connection logs a failure.
         let _ = load_client_config(settings);
     }
@@ -243,5 +256,43 @@ mod compat {
         after: &BrokerConfig,
     ) -> Result<(), String> {
         validate_renewal(all, before, after).map_err(|why| why.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use ringlog_security::tls::client_session;
+
+    use super::*;
+
+    #[test]
+    fn the_fallback_follows_a_truststore_that_no_listener_uses() {
+        let folder = tempfile::tempdir().unwrap();
+        let truststore = folder.path().join("ca.pem").display().to_string();
+        let (config, _) = BrokerConfig::parse(&[
+            ("process.roles", "broker"),
+            ("listeners", "PLAINTEXT://localhost:9092"),
+            (
+                "listener.security.protocol.map",
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
+            ),
+            ("controller.listener.names", "CONTROLLER"),
+            ("controller.quorum.voters", "2@localhost:9093"),
+            ("ssl.truststore.type", "PEM"),
+            ("ssl.truststore.location", &truststore),
+        ])
+        .unwrap();
+        let settings = config.peers().controllers.tls.as_ref().unwrap();
+        reload(Certificates::new(), &config, true);
+        assert!(client_session(settings, "localhost").is_err());
+
+        let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+        let authority = format!("{root}/tests/certificates/trust/root.pem");
+        fs::copy(authority, &truststore).unwrap();
+        reload(Certificates::new(), &config, true);
+        fs::remove_file(&truststore).unwrap();
+        client_session(settings, "localhost").unwrap();
     }
 }

@@ -12,7 +12,8 @@ use crate::shard::Shard;
 /// Reads changed files, and those of changed settings. Connections that are open keep the old certificate.
 pub async fn run_reload(shard: Rc<Shard>) {
     let certificates: &RefCell<Certificates> = &shard.clients.certificates;
-    if certificates.borrow().is_empty() {
+    let calls_with_tls = shard.image().settings().peers().controllers.tls.is_some();
+    if certificates.borrow().is_empty() && !calls_with_tls {
         return;
     }
     loop {
