@@ -31,7 +31,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(crate) struct Wait {
     pub reasons: Vec<String>,
-    /// True if waiting protects nothing, because this node or the quorum is down already.
+    /// True if waiting protects nothing, because this node or the quorum is down already, or the quorum can never be asked.
     pub is_futile: bool,
 }
 
@@ -148,9 +148,14 @@ fn check_tls_files(config: &BrokerConfig) -> Result<(), ReadinessError> {
 
 fn ask_cluster(config: &BrokerConfig) -> Wait {
     if let Err(why) = check_tls_files(config) {
+        // A renewal will end. But new settings may name a file that only the node's next container will have.
+        let is_futile = matches!(
+            &why,
+            ReadinessError::Tls(TlsConfigError::Unreadable { why: cause, .. }) if cause.kind() == io::ErrorKind::NotFound
+        );
         return Wait {
             reasons: vec![why.to_string()],
-            is_futile: false,
+            is_futile,
         };
     }
     let (voters, mut reasons) = (voters(config), Vec::new());
@@ -273,6 +278,10 @@ mod tests {
         let reasons = reasons_to_wait(&config);
         assert_eq!(reasons.len(), 1, "{reasons:?}");
         assert!(reasons[0].starts_with("this node's TLS files") && reasons[0].contains(&keystore));
+
+        assert!(ask_cluster(&config).is_futile);
+        std::fs::write(&keystore, "half of a file").unwrap();
+        assert!(!ask_cluster(&config).is_futile);
     }
 
     #[test]
