@@ -239,17 +239,18 @@ impl Reset {
         let to = position(self.to.as_deref(), self.time)?;
         let to = to.ok_or_else(|| Failure::wrong("Give the new position as to or as time."))?;
         let group = cluster.group(&self.name)?;
-        let before = cluster.committed_by(&group)?;
+        let known = cluster.known_offsets(&group)?;
+        let before = &known.offsets;
         let topics = match &self.topic {
             Some(topic) => vec![cluster.topic(topic)?],
-            None => read_topics(cluster, before.keys())?,
+            None => read_topics(cluster, known.places())?,
         };
         let mut after = BTreeMap::new();
         for topic in &topics {
             after.extend(cluster.positions(topic, to)?);
         }
         let is_partial = unknown_ends(&topics, &after).is_some()
-            || has_uncommitted_records(cluster, &topics, &before)?;
+            || has_uncommitted_records(cluster, &topics, before)?;
         let why_not = match group.has_members() {
             true => Some("The group has members: stop them first."),
             false if unknown_ends(&topics, &after).is_some() => {
@@ -258,6 +259,9 @@ impl Reset {
             false if after.is_empty() => Some("The group has no offsets: name a topic."),
             false => None,
         };
+        if why_not.is_none() {
+            known.require(&topics)?;
+        }
         let scope = self.scope(&topics, &after);
         if is_confirmed
             && why_not.is_none()

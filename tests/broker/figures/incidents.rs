@@ -194,12 +194,27 @@ fn await_brokers(cluster: &Cluster, count: i32) {
 }
 
 #[test]
-fn the_size_of_a_move_without_a_leader_is_unknown() {
+fn plans_and_moves_show_the_figures_of_a_leaderless_partition_as_unknown() {
     let mut cluster = Cluster::with_controller(2);
     await_brokers(&cluster, 2);
     cluster.create("away", [2], "1");
+    for topic in ["near", "__consumer_offsets", "__share_group_state"] {
+        cluster.create(topic, [1], "1");
+    }
+    for topic in ["away", "near"] {
+        reset_share_group(&mut cluster.connect(1), "workers", topic, 0);
+    }
     cluster.stop(2);
     await_brokers(&cluster, 1);
+    for (line, code, words) in [
+        ("reset workers --to latest", 1, "away-0 has no leader"),
+        ("reset workers --topic near --to latest", 2, "near 0 0 0"),
+        ("delete workers --topic away", 2, "away 0 unknown"),
+        ("delete workers --yes", 0, "workers empty at least 1"),
+    ] {
+        let (exit, said) = cluster.run(1, &format!("group {line} --timeout 60"));
+        assert!(exit == code && has_words(&said, words), "{line}: {said}");
+    }
     // The commands do not start a move that has no leader to copy from.
     let partition = ReassignablePartition::default().with_replicas(Some(vec![BrokerId(1)]));
     let topic = ReassignableTopic::default()

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use crate::admin::groups::Group;
 use crate::leaders::{Place, Topic};
 use crate::metadata::topic_name::SHARE_GROUP_STATE;
+use crate::offsets::places;
 use crate::protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
@@ -36,6 +37,56 @@ pub struct Share {
     pub lag: Option<i64>,
 }
 
+/// The offsets of a group, as far as they can be read now.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct KnownOffsets {
+    pub offsets: BTreeMap<Place, i64>,
+    /// The partitions for which the broker returns an error instead of a share group's start offset, usually for lack of a leader.
+    pub withheld: BTreeSet<Place>,
+}
+
+impl KnownOffsets {
+    /// The partitions in which the group has an offset, known or not.
+    pub fn places(&self) -> impl Iterator<Item = &Place> {
+        self.offsets.keys().chain(&self.withheld)
+    }
+
+    /// Fails if an offset in these topics is withheld.
+    pub fn require(&self, topics: &[Topic]) -> Result<(), ClientError> {
+        let mut all = topics.iter().flat_map(places);
+        match all.find(|it| self.withheld.contains(it)) {
+            Some((name, index)) => Err(ClientError::not_yet(
+                format!("reading the group's offset in {name}-{index}"),
+                "its leader does not respond to the group's coordinator",
+            )),
+            None => Ok(()),
+        }
+    }
+}
+
+/// A broker's response about a share group.
+#[derive(Debug, Default)]
+struct ShareResponse {
+    partitions: SharePartitions,
+    /// The partitions with an error.
+    withheld: BTreeSet<Place>,
+    took: Duration,
+}
+
+impl ShareResponse {
+    /// True if a partition of a needed topic has neither a start offset nor an error.
+    fn lacks_offset(&self, is_needed: &dyn Fn(&str) -> bool) -> bool {
+        let mut all = self.partitions.iter();
+        all.any(|(place, it)| it.is_none() && is_needed(&place.0) && !self.withheld.contains(place))
+    }
+
+    fn shares(&self) -> impl Iterator<Item = (Place, Share)> {
+        let all = self.partitions.iter();
+        all.filter_map(|(place, it)| Some((place.clone(), (*it)?)))
+    }
+}
+
 impl Group {
     pub fn is_share(&self) -> bool {
         self.kind.eq_ignore_ascii_case("share")
@@ -62,16 +113,43 @@ impl Cluster {
     ) -> Result<BTreeMap<Place, Share>, ClientError> {
         let names = BTreeSet::from_iter(topics.iter().map(|it| it.name.as_str()));
         let is_needed = |name: &str| names.is_empty() || names.contains(name);
-        let (all, took) = self.read_shares(group, &is_needed)?;
-        let lacks_offset = all
-            .iter()
-            .any(|(place, it)| it.is_none() && is_needed(&place.0));
+        let response = self.verified_shares(group, &is_needed, &is_needed)?;
+        Ok(response.shares().collect())
+    }
+
+    /// The offsets of a group of any kind, for a plan. Unlike [`committed_by`](Self::committed_by), it does not wait for leaders.
+    #[doc(hidden)]
+    pub fn known_offsets(&mut self, group: &Group) -> Result<KnownOffsets, ClientError> {
+        if !group.is_share() {
+            return Ok(KnownOffsets {
+                offsets: self.committed_by(group)?,
+                withheld: BTreeSet::new(),
+            });
+        }
+        let response = self.verified_shares(group, &|_| true, &|_| false)?;
+        let starts = response.shares().map(|(place, it)| (place, it.start));
+        let offsets = starts.collect();
+        Ok(KnownOffsets {
+            offsets,
+            withheld: response.withheld,
+        })
+    }
+
+    /// Fails if an offline share coordinator may hide an offset in a needed topic, or if a topic that must have leaders has an error.
+    fn verified_shares(
+        &mut self,
+        group: &Group,
+        is_needed: &dyn Fn(&str) -> bool,
+        needs_leaders: &dyn Fn(&str) -> bool,
+    ) -> Result<ShareResponse, ClientError> {
+        let response = self.read_shares(group, needs_leaders)?;
         // The delay is the only sign for a user who may not describe the share coordinators' topic.
-        if lacks_offset && (took > SHARE_ANSWER_HELD_MIN || self.lacks_share_coordinator()?) {
+        if response.lacks_offset(is_needed)
+            && (response.took > SHARE_ANSWER_HELD_MIN || self.lacks_share_coordinator()?)
+        {
             return Err(offline_share_coordinator(group));
         }
-        let known = all.into_iter().filter_map(|(place, it)| Some((place, it?)));
-        Ok(known.collect())
+        Ok(response)
     }
 
     /// True if the user sees a partition of the share coordinators' topic that has no leader that answers.
@@ -86,24 +164,23 @@ impl Cluster {
         &mut self,
         group: &Group,
     ) -> Result<SharePartitions, ClientError> {
-        Ok(self.read_shares(group, &|_| false)?.0)
+        Ok(self.read_shares(group, &|_| false)?.partitions)
     }
 
-    /// The same with the time that the response took. It fails if a partition of a needed topic has an error.
+    /// The whole response. It fails if a partition of a needed topic has an error.
     fn read_shares(
         &mut self,
         group: &Group,
         is_needed: &dyn Fn(&str) -> bool,
-    ) -> Result<(SharePartitions, Duration), ClientError> {
+    ) -> Result<ShareResponse, ClientError> {
         if !group.is_share() {
-            return Ok((SharePartitions::new(), Duration::ZERO));
+            return Ok(ShareResponse::default());
         }
         let read = self.retry(|cluster| {
             let described = cluster.at_group(group, |client| {
-                let began = Instant::now();
                 match describe_shares(client, group, is_needed) {
                     Err(slow @ ClientError::Slow { .. }) => Ok(Err(slow)),
-                    described => described.map(|it| Ok((it, began.elapsed()))),
+                    described => described.map(Ok),
                 }
             })?;
             // The broker that holds the request is not at fault then, and would hold another one just as long.
@@ -134,7 +211,7 @@ impl Cluster {
             client.set_timeout(timeout);
             match described {
                 Err(ClientError::Slow { .. }) => Ok(None),
-                described => described.map(Some),
+                described => described.map(|it| Some(it.partitions)),
             }
         });
         let (is_late, waited) = (matches!(shares, Ok(None)), began.elapsed());
@@ -213,24 +290,27 @@ fn describe_shares(
     client: &mut Client,
     group: &Group,
     is_needed: &dyn Fn(&str) -> bool,
-) -> Result<SharePartitions, ClientError> {
+) -> Result<ShareResponse, ClientError> {
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![DescribeShareGroupOffsetsRequestGroup {
             group_id: &group.name,
             topics: None,
         }],
     };
+    let began = Instant::now();
     let answer = client.send(&request)?;
+    let took = began.elapsed();
     let response: DescribeShareGroupOffsetsResponse<'_> = answer.read()?;
-    partitions_in(&response, is_needed)
+    let read = partitions_in(&response, is_needed)?;
+    Ok(ShareResponse { took, ..read })
 }
 
 /// A broker withholds the start offset of a partition whose leader does not report its end, and returns that error instead.
 fn partitions_in(
     response: &DescribeShareGroupOffsetsResponse<'_>,
     is_needed: &dyn Fn(&str) -> bool,
-) -> Result<SharePartitions, ClientError> {
-    let mut shares = SharePartitions::new();
+) -> Result<ShareResponse, ClientError> {
+    let mut read = ShareResponse::default();
     for described in &response.groups {
         let what = || format!("reading the offsets of the group {}", described.group_id);
         check_with(described.error_code, described.error_message, what)?;
@@ -242,14 +322,18 @@ fn partitions_in(
                     })?;
                 }
                 let (start, lag) = (it.start_offset, Some(it.lag).filter(|lag| *lag >= 0));
-                shares.insert(
-                    (topic.topic_name.to_owned(), it.partition_index),
+                let place = (topic.topic_name.to_owned(), it.partition_index);
+                if it.error_code != 0 {
+                    read.withheld.insert(place.clone());
+                }
+                read.partitions.insert(
+                    place,
                     (it.error_code == 0 && start >= 0).then_some(Share { start, lag }),
                 );
             }
         }
     }
-    Ok(shares)
+    Ok(read)
 }
 
 #[cfg(test)]
@@ -284,8 +368,10 @@ mod tests {
         };
         let error = partitions_in(&response, &|it| it == "orders").unwrap_err();
         assert!(error.is(ErrorCode::LeaderNotAvailable), "{error}");
-        let partitions = partitions_in(&response, &|it| it == "other").unwrap();
-        assert!(partitions[&("orders".to_owned(), 0)].is_none());
+        let read = partitions_in(&response, &|it| it == "other").unwrap();
+        let place = ("orders".to_owned(), 0);
+        assert!(read.partitions[&place].is_none() && read.withheld.contains(&place));
+        assert!(!read.lacks_offset(&|_| true));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use ringlog_client::Cluster;
+use ringlog_client::admin::group_kinds::KnownOffsets;
 use ringlog_client::admin::groups::{Group, read_topics};
 use ringlog_client::admin::lags::Lags;
 use ringlog_client::admin::members::{Member, members};
@@ -318,13 +319,14 @@ fn reset(
     let (name, yes) = (&asked.name, asked.yes);
     // A new group may begin at a chosen position, too.
     let group = cluster.find_group(name)?;
-    let before = match &group {
-        Some(group) => cluster.committed_by(group)?,
-        None => BTreeMap::new(),
+    let known = match &group {
+        Some(group) => cluster.known_offsets(group)?,
+        None => KnownOffsets::default(),
     };
+    let before = &known.offsets;
     let topics = match &asked.topic {
         Some(topic) => vec![narrow(cluster.topic(topic)?, &asked.partition)?],
-        None => read_topics(cluster, before.keys())?,
+        None => read_topics(cluster, known.places())?,
     };
     if topics.is_empty() {
         let why = format!("the group {name} has no offsets: name a topic with --topic");
@@ -332,8 +334,9 @@ fn reset(
     }
     let mut after = BTreeMap::new();
     for topic in &topics {
-        after.extend(new_offsets(cluster, topic, asked, &before)?);
+        after.extend(new_offsets(cluster, topic, asked, before)?);
     }
+    known.require(&topics)?;
     if after.is_empty() {
         let why = format!("the group {name} has no offsets there that --by could move: give --to");
         return Err(CommandError::Usage(why));
@@ -414,13 +417,14 @@ fn delete(
     yes: bool,
 ) -> Result<ExitCode, CommandError> {
     let group = cluster.group(name)?;
-    let offsets = cluster.committed_by(&group)?.len();
+    let known = cluster.known_offsets(&group)?;
+    let offsets = Total::new(known.offsets.len() as u64, known.withheld.is_empty());
     let plan = Table {
         columns: &["group", "state", "deleted_offsets"],
         rows: vec![vec![
             Cell::text(name),
             Cell::text(group.state.to_lowercase()),
-            Cell::Count(offsets as i64),
+            Cell::count(offsets),
         ]],
     };
     if !server.is_confirmed(yes, &plan)? {

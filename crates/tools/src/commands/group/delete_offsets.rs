@@ -1,5 +1,6 @@
 //! `ringlog group delete NAME --topic TOPIC`: deletes the offsets of one topic, and keeps the rest of the group.
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -49,9 +50,10 @@ pub(super) fn run(
             "{name} is a share group, whose offsets can be deleted only for a whole topic: omit the partitions"
         )));
     }
-    let mut offsets = cluster.committed_by(&group)?;
-    offsets.retain(|(of, index), _| of == topic && (wanted.is_empty() || wanted.contains(index)));
-    let partitions = Vec::from_iter(offsets.keys().map(|(_, index)| *index));
+    let known = cluster.known_offsets(&group)?;
+    let mut places = BTreeSet::from_iter(known.places());
+    places.retain(|it| it.0 == topic && (wanted.is_empty() || wanted.contains(&it.1)));
+    let partitions = Vec::from_iter(places.iter().map(|it| it.1));
     let missing = match wanted.iter().find(|it| !partitions.contains(it)) {
         Some(index) => Some(format!("{topic}-{index}")),
         None => partitions.is_empty().then(|| topic.to_owned()),
@@ -61,11 +63,12 @@ pub(super) fn run(
             "the group {name} has no offset for {missing}: `ringlog group {name}` lists its offsets"
         )));
     }
-    let rows = (offsets.iter()).map(|((_, index), offset)| {
+    let rows = places.into_iter().map(|place| {
+        let offset = known.offsets.get(place);
         vec![
             Cell::text(topic),
-            Cell::Count((*index).into()),
-            Cell::Count(*offset),
+            Cell::Count(place.1.into()),
+            offset.map_or(Cell::Unknown, |it| Cell::Count(*it)),
         ]
     });
     let plan = Table {
