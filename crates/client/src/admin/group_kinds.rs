@@ -26,6 +26,9 @@ const SHARE_LIMIT_MIN: Duration = Duration::from_millis(100);
 /// A broker waits at least twice as long for a share coordinator that is offline or loading, and then responds without its offsets.
 const SHARE_ANSWER_HELD_MIN: Duration = Duration::from_secs(5);
 
+/// After this many slow responses in a row that lack an offset, a share coordinator counts as offline.
+const SHARE_ANSWERS_HELD_MAX: usize = 2;
+
 pub(super) type SharePartitions = BTreeMap<Place, Option<Share>>;
 
 /// The progress of a share group in a partition.
@@ -142,14 +145,14 @@ impl Cluster {
         is_needed: &dyn Fn(&str) -> bool,
         needs_leaders: &dyn Fn(&str) -> bool,
     ) -> Result<ShareResponse, ClientError> {
-        let response = self.read_shares(group, needs_leaders)?;
-        // The delay is the only sign for a user who may not describe the share coordinators' topic.
-        if response.lacks_offset(is_needed)
-            && (response.took > SHARE_ANSWER_HELD_MIN || self.lacks_share_coordinator()?)
-        {
-            return Err(offline_share_coordinator(group));
-        }
-        Ok(response)
+        let response = first_credible(is_needed, || {
+            let response = self.read_shares(group, needs_leaders)?;
+            match response.lacks_offset(is_needed) && self.lacks_share_coordinator()? {
+                true => Err(offline_share_coordinator(group)),
+                false => Ok(response),
+            }
+        })?;
+        response.ok_or_else(|| offline_share_coordinator(group))
     }
 
     /// True if the user sees a partition of the share coordinators' topic that has no leader that answers.
@@ -275,6 +278,21 @@ impl Cluster {
     }
 }
 
+/// The first response that was not held for a share coordinator. The delay is the only sign of that for a user who may not describe
+/// the share coordinators' topic. A stall or a failover delays one response, but an offline coordinator delays all of them.
+fn first_credible(
+    is_needed: &dyn Fn(&str) -> bool,
+    mut read: impl FnMut() -> Result<ShareResponse, ClientError>,
+) -> Result<Option<ShareResponse>, ClientError> {
+    for _ in 0..SHARE_ANSWERS_HELD_MAX {
+        let response = read()?;
+        if response.took <= SHARE_ANSWER_HELD_MIN || !response.lacks_offset(is_needed) {
+            return Ok(Some(response));
+        }
+    }
+    Ok(None)
+}
+
 /// The time limit for the next share group of an overview. It gets a third of the rest, which leaves time for the groups after it.
 fn share_limit(timeout: Duration, waited: Duration) -> Option<Duration> {
     let limit = timeout.saturating_sub(waited) / 3;
@@ -372,6 +390,22 @@ mod tests {
         let place = ("orders".to_owned(), 0);
         assert!(read.partitions[&place].is_none() && read.withheld.contains(&place));
         assert!(!read.lacks_offset(&|_| true));
+    }
+
+    #[test]
+    fn one_slow_response_does_not_mean_that_a_share_coordinator_is_offline() {
+        for (seconds, expected) in [([0, 10], Some(0)), ([6, 1], Some(1)), ([10, 10], None)] {
+            let mut seconds = seconds.into_iter();
+            let read = || {
+                Ok(ShareResponse {
+                    partitions: SharePartitions::from([(("idle".to_owned(), 0), None)]),
+                    withheld: BTreeSet::new(),
+                    took: Duration::from_secs(seconds.next().unwrap()),
+                })
+            };
+            let response = first_credible(&|_| true, read).unwrap();
+            assert_eq!(response.map(|it| it.took.as_secs()), expected);
+        }
     }
 
     #[test]
