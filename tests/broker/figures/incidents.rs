@@ -270,9 +270,23 @@ fn a_hidden_topic_of_offline_coordinators_makes_the_group_count_unknown() {
     });
     let said = cluster.run(1, "group").1;
     assert!(said.contains("some groups may be missing"), "{said}");
-    eventually((1, true), || {
+    check_backup(&cluster, 1, "COORDINATOR_NOT_AVAILABLE");
+
+    // Broker 2 has no coordinator, but only a user who may describe all groups can find that out.
+    cluster.start(&[3]);
+    await_brokers(&cluster, 3);
+    cluster.stop(2);
+    await_brokers(&cluster, 2);
+    check_backup(&cluster, 0, "orders");
+    succeed(&cluster, "acl add --user * --deny all --group ringlog-*");
+    check_backup(&cluster, 1, "needs Describe permission");
+}
+
+#[track_caller]
+fn check_backup(cluster: &Cluster, expected_code: i32, part: &str) {
+    eventually((expected_code, true), || {
         let (code, said) = cluster.run(1, "backup saved --timeout 1");
-        (code, said.contains("needs Describe permission"))
+        (code, said.contains(part))
     });
 }
 

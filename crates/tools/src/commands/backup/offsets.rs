@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ringlog_client::admin::groups::Group;
 use ringlog_client::leaders::Topic;
 use ringlog_client::routes::leaderless;
 use ringlog_client::{ClientError, Cluster};
@@ -23,10 +24,7 @@ pub(super) fn of_groups(
         cluster.refresh(offsets.as_slice())?;
         let groups = cluster.list_groups()?;
         if cluster.may_hide_offline_coordinator(topics)? {
-            let why = format!(
-                "a broker is down, and checking for offline coordinators needs Describe permission on the topic {CONSUMER_OFFSETS}"
-            );
-            return Err(ClientError::not_yet("listing all groups", why));
+            return list_with_probes(cluster);
         }
         let is_led = |topic, index| {
             cluster
@@ -54,4 +52,23 @@ pub(super) fn of_groups(
         }
     }
     Ok(by_topic)
+}
+
+/// Lists all groups while a broker is down, for a user who cannot see whether that broker was a coordinator.
+fn list_with_probes(cluster: &mut Cluster) -> Result<Vec<Group>, ClientError> {
+    let Some(coordinators) = cluster.group_coordinators()? else {
+        let why = format!(
+            "a broker is down, and checking for offline coordinators needs Describe permission on the topic {CONSUMER_OFFSETS}"
+        );
+        return Err(ClientError::not_yet("listing all groups", why));
+    };
+    // An earlier list may lack the groups of a coordinator that has just returned.
+    let groups = cluster.list_groups()?;
+    match coordinators.into_iter().find(|it| !cluster.is_up(*it)) {
+        Some(node) => Err(ClientError::not_yet(
+            "listing all groups",
+            format!("node {node} is a coordinator and does not respond"),
+        )),
+        None => Ok(groups),
+    }
 }
