@@ -250,6 +250,13 @@ impl Cluster {
         &self.id
     }
 
+    /// The user name in the SASL settings, if there are any.
+    #[doc(hidden)]
+    pub fn sasl_user(&self) -> Option<&str> {
+        let account = self.dialer.security.account.as_ref();
+        account.map(|it| it.user.as_str())
+    }
+
     /// The node ids. Of those that share the first connection, only one counts.
     pub fn nodes(&self) -> Vec<i32> {
         let same = self.first_nodes.get(1..).unwrap_or_default();

@@ -167,6 +167,20 @@ fn lists_leave_out_only_what_the_user_may_not_see() {
             "{line}: {said}"
         );
     }
+    check_incomplete_user_removal(&broker);
+}
+
+/// Without a SASL login, the command does not know that it deletes its own ACLs, so it may not delete the password afterwards.
+fn check_incomplete_user_removal(broker: &Broker) {
+    run(broker, "user add ANONYMOUS", "");
+    for user in ["ANONYMOUS", "bob"] {
+        let line = format!("acl add --user {user} --allow alter --cluster");
+        run(broker, &line, "");
+    }
+    let said = run(broker, "user remove ANONYMOUS --yes", "");
+    for part in ["CLUSTER_AUTHORIZATION_FAILED", "2 ACLs succeeded"] {
+        assert!(said.contains(part), "{said}");
+    }
 }
 
 #[test]

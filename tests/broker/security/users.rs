@@ -114,9 +114,8 @@ fn a_user_comes_with_rules_and_goes_with_them() {
     assert!(!run(admin, "user list").contains("shop"));
     has(run(shop, "consume other"), "invalid credentials");
 
-    // Without its ACLs, a user may not delete its own password.
+    // A user needs its ACLs to delete its own password.
     run(admin, "acl add --user ops --allow alter --cluster");
     let said = run(("ops", &first), "user remove ops --yes");
-    has(said.clone(), "CLUSTER_AUTHORIZATION_FAILED");
-    has(said, "ACLs succeeded");
+    assert!(!run(admin, "user list").contains("ops"), "{said}");
 }

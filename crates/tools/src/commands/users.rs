@@ -150,10 +150,14 @@ pub fn remove(server: &ServerArgs, name: &str, yes: bool) -> Result<ExitCode, Co
     if !server.is_confirmed(yes, &table(&plan))? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    // The rules come first, because they also stop connections that are open.
+    // The rules come first, because they also stop connections that are open. But the caller needs its own rules until the end.
+    let User { hashes, acls } = &plan[name];
+    let is_own = cluster.sasl_user() == Some(name);
+    let (early, late) = hashes.split_at(if is_own { hashes.len() } else { 0 });
     let mut done = CompletedSteps::default();
-    delete_user_acls(&mut cluster, &plan[name].acls, &mut done)?;
-    delete_password(&mut cluster, name, &plan[name].hashes, &mut done)
+    delete_password(&mut cluster, name, early, &mut done)
+        .and_then(|()| delete_user_acls(&mut cluster, acls, &mut done))
+        .and_then(|()| delete_password(&mut cluster, name, late, &mut done))
         .inspect_err(|_| done.print())?;
     Ok(ExitCode::SUCCESS)
 }
