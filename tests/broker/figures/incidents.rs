@@ -206,6 +206,10 @@ fn plans_and_moves_show_the_figures_of_a_leaderless_partition_as_unknown() {
     }
     cluster.stop(2);
     await_brokers(&cluster, 1);
+    eventually((1, true), || {
+        let (code, said) = cluster.run(1, "backup saved --timeout 1");
+        (code, has_words(&said, "near 1 0 0 B 1"))
+    });
     for (line, code, words) in [
         ("reset workers --to latest", 1, "away-0 has no leader"),
         ("reset workers --topic near --to latest", 2, "near 0 0 0"),

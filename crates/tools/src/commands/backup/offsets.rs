@@ -2,14 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use ringlog_client::admin::groups::Group;
+use ringlog_client::admin::groups::{Committed, Group};
 use ringlog_client::leaders::Topic;
 use ringlog_client::routes::leaderless;
 use ringlog_client::{ClientError, Cluster};
 
+use super::gaps::note_outage;
 use super::manifest::SavedGroup;
 use crate::commands::CommandError;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
+use crate::protocol::ErrorCode;
+
+/// A broker returns one of these instead of a share group's offset if the partition's leader does not report its end.
+const LEADER_ERRORS: [ErrorCode; 3] = [
+    ErrorCode::NotLeaderOrFollower,
+    ErrorCode::LeaderNotAvailable,
+    ErrorCode::OffsetNotAvailable,
+];
+
+pub(super) struct GroupOffsets {
+    pub by_topic: BTreeMap<String, BTreeMap<String, SavedGroup>>,
+    /// The topics whose offsets are incomplete, each with the reason.
+    pub incomplete: BTreeMap<String, ClientError>,
+}
 
 /// The offsets of all groups in the `wanted` topics, by topic. Fails if a coordinator is missing, because its groups would be left
 /// out unnoticed.
@@ -17,7 +32,7 @@ pub(super) fn of_groups(
     cluster: &mut Cluster,
     topics: &[Topic],
     wanted: &[&Topic],
-) -> Result<BTreeMap<String, BTreeMap<String, SavedGroup>>, CommandError> {
+) -> Result<GroupOffsets, CommandError> {
     let offsets = topics.iter().find(|it| it.name == CONSUMER_OFFSETS);
     let groups = cluster.retry(|cluster| {
         cluster.forget_absences();
@@ -38,7 +53,14 @@ pub(super) fn of_groups(
         }
     })?;
     let wanted = Vec::from_iter(wanted.iter().copied().cloned());
-    let mut committed = cluster.committed_in(&groups, &wanted)?;
+    let mut incomplete = BTreeMap::new();
+    let mut committed = match cluster.committed_in(&groups, &wanted) {
+        Err(error) if error.is_any(&LEADER_ERRORS) => {
+            note_outage(cluster, &error);
+            without_leaders(cluster, &groups, &wanted, &mut incomplete)?
+        }
+        committed => committed?,
+    };
     let mut by_topic = BTreeMap::<String, BTreeMap<String, SavedGroup>>::new();
     for group in groups {
         for ((topic, index), offset) in committed.remove(&group.name).unwrap_or_default() {
@@ -51,7 +73,30 @@ pub(super) fn of_groups(
             saved.offsets.insert(index, offset);
         }
     }
-    Ok(by_topic)
+    Ok(GroupOffsets {
+        by_topic,
+        incomplete,
+    })
+}
+
+/// The offsets that can be read although a partition has no leader. It adds the topics that lack some to `incomplete`.
+fn without_leaders(
+    cluster: &mut Cluster,
+    groups: &[Group],
+    wanted: &[Topic],
+    incomplete: &mut BTreeMap<String, ClientError>,
+) -> Result<Committed, ClientError> {
+    let (shares, others): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(Group::is_share);
+    let mut committed = cluster.committed_in(&others, wanted)?;
+    for group in shares {
+        let known = cluster.known_offsets(&group)?;
+        for (topic, index) in known.withheld {
+            let why = leaderless(&topic, index);
+            incomplete.insert(topic, why);
+        }
+        committed.insert(group.name, known.offsets);
+    }
+    Ok(committed)
 }
 
 /// Lists all groups while a broker is down, for a user who cannot see whether that broker was a coordinator.

@@ -150,16 +150,19 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
         saved.since_ms = began_ms;
         saved.outdated.clear();
         copy.manifest.gaps.remove(&name);
-        match &mut groups {
-            Ok(groups) => saved.groups = groups.remove(&name).unwrap_or_default(),
-            Err(why) => {
-                let earlier = copy.manifest.topics.get(&name);
-                saved.groups = earlier.map(|it| it.groups.clone()).unwrap_or_default();
-                let why = format!(
-                    "{name} has its records, but not the current offsets of its groups: {why}"
-                );
-                gaps.add(&name, why);
+        let failure = match &mut groups {
+            Ok(groups) => {
+                saved.groups = groups.by_topic.remove(&name).unwrap_or_default();
+                groups.incomplete.get(&name).map(ToString::to_string)
             }
+            Err(why) => Some(why.to_string()),
+        };
+        if let Some(why) = failure {
+            let earlier = copy.manifest.topics.get(&name);
+            saved.groups = earlier.map(|it| it.groups.clone()).unwrap_or_default();
+            let why =
+                format!("{name} has its records, but not the current offsets of its groups: {why}");
+            gaps.add(&name, why);
         }
         copy.manifest.topics.insert(name.clone(), saved);
         finished.push(name);
