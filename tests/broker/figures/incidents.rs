@@ -282,7 +282,8 @@ fn a_hidden_topic_of_offline_coordinators_makes_the_group_count_unknown() {
     cluster.stop(2);
     await_brokers(&cluster, 2);
     check_backup(&cluster, 0, "orders");
-    succeed(&cluster, "acl add --user * --deny all --group ringlog-*");
+    let deny = "acl add --user * --deny all --group ringlog-* --timeout 60";
+    succeed(&cluster, deny);
     check_backup(&cluster, 1, "needs Describe permission");
 }
 
