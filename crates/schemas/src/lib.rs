@@ -264,6 +264,12 @@ impl Schema {
         Protobuf::serialized_unlinked(text.trim_start_matches(ringlog_base::text::MARK))
     }
 
+    /// True for a stored Protobuf schema that uses a type of this file, but does not import the file.
+    #[doc(hidden)]
+    pub fn uses_without_import(&self, file: &str) -> bool {
+        matches!(&self.parsed, Parsed::Protobuf(schema) if schema.uses_without_import(file))
+    }
+
     /// The full name of the record or of the first message, or the title.
     pub fn name(&self) -> Option<String> {
         match &self.parsed {

@@ -165,7 +165,15 @@ impl Comparison {
                 completed.imports.extend_from_slice(&self.new.imports);
                 let imported = completed.imports.iter().map(|it| it.1.as_str().len());
                 budget.spend(old.text.as_str().len() + imported.sum::<usize>())?;
-                completed.parse().map_err(|_| why)
+                // A file that the version does not import may define another type with the same name.
+                let is_guessed = |schema: &Schema| {
+                    self.new.imports.iter().any(|(name, _)| {
+                        schema.uses_without_import(name)
+                            && old.imports.iter().all(|own| own.0 != *name)
+                    })
+                };
+                let schema = completed.parse().ok();
+                schema.filter(|it| !is_guessed(it)).ok_or(why)
             }
             parsed => parsed,
         }

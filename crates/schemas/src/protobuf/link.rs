@@ -47,6 +47,7 @@ struct Prepared {
     full: Option<FileDescriptorProto>,
     /// `plain` with its features resolved, unless the linker understands the file's syntax.
     lowered: Option<FileDescriptorProto>,
+    added_imports: BTreeSet<String>,
 }
 
 impl Linker {
@@ -114,6 +115,7 @@ impl Linker {
             POOL_BYTES + self.budget.used() * STEP_BYTES - self.dropped_bytes + self.standard_bytes;
         Ok(Protobuf {
             written: file.written,
+            added_imports: file.added_imports,
             declared,
             linked,
             has_linked_options,
@@ -144,12 +146,15 @@ impl Linker {
         let mut written = parse::file(name, source, origin)?;
         self.check_file(&written.file)?;
         let mut full = self.with_all_imports(&written, origin)?;
-        if origin == Origin::Stored {
-            for import in self.missing_imports(&full) {
-                self.provide(&import)?;
-                full.dependency.push(import.clone());
-                written.file.dependency.push(import);
-            }
+        let added_imports = if origin == Origin::Stored {
+            self.missing_imports(&full)
+        } else {
+            BTreeSet::new()
+        };
+        for import in &added_imports {
+            self.provide(import)?;
+            full.dependency.push(import.clone());
+            written.file.dependency.push(import.clone());
         }
         let has_edition = written.edition.is_some();
         let defaults = if has_edition {
@@ -174,6 +179,7 @@ impl Linker {
             plain,
             full: has_custom_options.then_some(full),
             lowered: lowered.transpose()?,
+            added_imports,
         })
     }
 

@@ -27,6 +27,8 @@ mod tokens;
 mod values;
 mod weigh;
 
+use std::collections::BTreeSet;
+
 use prost_reflect::FileDescriptor;
 use prost_reflect::prost::Message;
 
@@ -40,6 +42,8 @@ const OWN_FILE: &str = "default";
 
 pub(crate) struct Protobuf {
     written: ParsedFile,
+    /// The files whose types a stored file uses without importing them.
+    added_imports: BTreeSet<String>,
     /// With full names and interpreted options, for the normalized text and the descriptor.
     declared: FileDescriptor,
     /// The same with its features resolved, for comparisons and records.
@@ -117,6 +121,10 @@ impl Protobuf {
             return descriptor;
         }
         tokens::tokens(text).flat_map(|it| [it.text, " "]).collect()
+    }
+
+    pub(crate) fn uses_without_import(&self, file: &str) -> bool {
+        self.added_imports.contains(file)
     }
 
     pub(crate) fn name(&self) -> Option<String> {

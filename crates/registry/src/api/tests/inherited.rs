@@ -255,6 +255,12 @@ fn a_version_without_references_is_compared_with_the_imports_of_the_next() {
     model.inherit("u", 1, 3, &order("Undefined total = 1;"));
     let same = with_reference("Money total = 1;");
     assert_eq!(model.register("u", &same), Err(42201));
+    // Another file says nothing about the type `Money` in money.proto.
+    let text = "syntax = 'proto3'; import 'money_v2.proto'; message Order { Money total = 1; }";
+    let mut other_file = body("PROTOBUF", text);
+    other_file["references"] =
+        json!([{"name": "money_v2.proto", "subject": "money", "version": 1}]);
+    assert_eq!(model.register("s", &other_file), Err(42201));
     assert_eq!(
         model.register("s", &with_reference("int32 total = 1;")),
         Err(409)
