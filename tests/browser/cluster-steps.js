@@ -144,6 +144,12 @@ exports.groups = async (browser) => {
   for (let step = 0; step < 3; step++) await page.keyboard.press("ArrowLeft");
   await browser.see("530", page.getByRole("dialog").getByRole("status"));
   await browser.inspect("reset");
+  // After a rejection, the dialog loads a new preview.
+  browser.expected = /409.*group\/reset/;
+  const outdated = { status: 409, json: { error: "The preview was out of date." } };
+  await page.route("**/api/group/reset", (route) => route.fulfill(outdated), { times: 1 });
+  await Promise.all([page.waitForResponse(/group\/reset\?/), browser.press("Reset")]);
+  await browser.see("out of date");
   await browser.press("Reset");
   await browser.see("601", page.getByRole("definition").first());
 

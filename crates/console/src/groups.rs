@@ -16,7 +16,7 @@ use ringlog_client::{ClientError, Cluster};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::changes::plan::{confirmed_steps, fingerprint, outdated};
+use super::changes::plan::{confirmed_steps, fingerprint};
 use super::gaps::{self, lag_fields};
 use super::http::{Body, Failure, Paging, Query};
 use super::records::position;
@@ -269,11 +269,11 @@ impl Reset {
         {
             let (previewed_scope, offsets): Previewed = confirmed_steps(confirm)?;
             if previewed_scope != scope {
-                return Err(outdated());
+                return Err(outdated_preview());
             }
             let starts = cluster.offsets(&topics, EARLIEST)?;
             let ends = cluster.offsets(&topics, LATEST)?;
-            after = within_logs(&after, &offsets, &starts, &ends).ok_or_else(outdated)?;
+            after = within_logs(&after, &offsets, &starts, &ends).ok_or_else(outdated_preview)?;
         }
         let confirm = (!is_confirmed && why_not.is_none())
             .then(|| json!([scope, Vec::from_iter(after.values())]).to_string());
@@ -311,6 +311,14 @@ impl Reset {
         let partitions = Vec::from_iter(offsets.keys());
         fingerprint(&json!([self.name, self.to, self.time, ids, partitions]).to_string())
     }
+}
+
+/// The dialog has no button for a preview: it loads the next one by itself.
+fn outdated_preview() -> Failure {
+    Failure::new(
+        StatusCode::CONFLICT,
+        "The preview was out of date, so nothing was changed. Check the new offsets, and confirm again.",
+    )
 }
 
 /// Assigns the offsets of a preview to the partitions. `None` if they do not fit, for example after a truncation.

@@ -144,7 +144,7 @@ def emptying(root):
     reset = root.get("group/reset", name="audit", to="latest")
     root.post("produce", topic="orders", value="after the plan")
     # An offset reset does not skip the record that has arrived after its preview.
-    root.post("group/reset", 409, name="audit", to="earliest", confirm=reset["confirm"])
+    assert "Check the new offsets" in root.post("group/reset", 409, name="audit", to="earliest", confirm=reset["confirm"])
     assert root.post("group/reset", name="audit", to="latest", confirm=reset["confirm"])["rows"] == reset["rows"]
     assert root.get("group", name="audit")["lag"] == 1
     # A plan from another leader epoch may have offsets that an election has given to new records.

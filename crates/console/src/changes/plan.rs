@@ -101,7 +101,7 @@ pub(crate) fn confirmed_steps<T: DeserializeOwned>(confirm: &str) -> Outcome<T> 
     serde_json::from_str(confirm).map_err(|_| outdated())
 }
 
-pub(crate) fn outdated() -> Failure {
+pub(super) fn outdated() -> Failure {
     Failure::new(
         StatusCode::CONFLICT,
         "The plan is out of date, so nothing was changed. Preview the change again.",
