@@ -235,4 +235,14 @@ exports.deadLetters = async (browser, shop) => {
   await browser.planned("This deletes up to 1 record ");
   await browser.apply("Delete all records");
   await browser.see("No dead-letter records");
+
+  // The broker lists an ordinary topic like this if a group has configured it as its dead-letter topic.
+  const json = { topics: [{ name: "orders", groups: ["workers"], letters: null }] };
+  await browser.page.route("**/api/letters", (route) => route.fulfill({ json }));
+  await browser.page.route("**/api/letters/show*", (route) => route.fulfill({ json: { letters: [] } }));
+  await browser.visit("letters/orders?dialog=purge");
+  await browser.planned("This is not a dead-letter topic");
+  await browser.page.getByRole("button", { name: "Delete all records", disabled: true }).waitFor();
+  await browser.visit("topics");
+  for (const path of ["**/api/letters", "**/api/letters/show*"]) await browser.page.unroute(path);
 };

@@ -94,8 +94,10 @@ function Plan({ redriven, too_often, gone, left, stuck }) {
 /** Empties the topic as planned, so that records which arrive while the dialog is open are kept. */
 export function Purge({ topic }) {
   const answer = useData("letters");
-  // Anyone can write an address that names another topic.
-  const isDeadLetterTopic = !!answer.data?.topics.some(({ name }) => name === topic);
+  // Anyone can write an address that names another topic. The list also has ordinary topics that a group has
+  // configured as its dead-letter topic, but without a count.
+  const row = answer.data?.topics.find(({ name }) => name === topic);
+  const isDeadLetterTopic = (row?.letters ?? row?.letters_at_least) != null;
   const confirmation = html`<${Loaded} from=${answer}>
     ${() =>
       isDeadLetterTopic
