@@ -61,6 +61,10 @@ pub(super) fn check_with_last_broker_down(cluster: &Cluster) {
     let health = status["health"].as_str().expect("a sentence");
     assert!(health.contains(&lacking), "{health}");
     assert_eq!(of_brokers(&run_json(cluster, 1, "cluster").1), loads);
+    let top = format!("top --interval 1 --admin {}", cluster.admin(1));
+    let screen = cluster.run(1, &top).1;
+    let counts = format!(" {topics} topics, {partitions} partitions,");
+    assert!(screen.contains(&counts), "{screen}");
 
     let console = Http::at(cluster.admin(1));
     assert_eq!(of_brokers(&console.get("/api/cluster")["nodes"]), loads);

@@ -76,7 +76,7 @@ impl Snapshot {
     }
 
     pub(crate) fn headline(&self, earlier: &Snapshot) -> Headline {
-        let topics = || self.topics.iter().filter(|it| !it.is_internal);
+        let listed = self.topics.iter().filter(|it| !it.is_internal);
         let all = || self.topics.iter().flat_map(|it| &it.partitions);
         let offline = all().filter(|it| it.leader < 0).count();
         let counts = [
@@ -84,7 +84,7 @@ impl Snapshot {
             (self.under_replicated, "under-replicated"),
         ];
         let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-        let written = self.written(topics().flat_map(places), earlier);
+        let written = self.written(listed.flat_map(places), earlier);
         let amount = |total: Total, noun: &str| total.text(|it| some(it as usize, noun));
         Headline {
             title: "cluster".to_owned(),
@@ -99,8 +99,8 @@ impl Snapshot {
             facts: vec![
                 [
                     some(self.nodes, "node"),
-                    some(topics().count(), "topic"),
-                    some(topics().map(|it| it.partitions.len()).sum(), "partition"),
+                    some(self.topics.len(), "topic"),
+                    some(all().count(), "partition"),
                     amount(self.groups.count(), "group").unwrap_or("groups unknown".to_owned()),
                     amount(written, "record")
                         .map_or("records/s unknown".to_owned(), |it| it + "/s"),
