@@ -89,6 +89,11 @@ fn an_unchecked_keyword_is_neither_negated_nor_counted() {
                 "7",
             ),
             (
+                "'type':'string','oneOf':[{'pattern':'^(?!id-).+$'},{'pattern':'^id-.+$'}]",
+                "'id-7'",
+                "7",
+            ),
+            (
                 "'oneOf':[{'format':'date'},{'format':'time'},{'const':1},{'enum':[1]}]",
                 "'2020-01-01'",
                 "1",
