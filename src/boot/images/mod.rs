@@ -102,7 +102,7 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, ImageError> {
     if has_defaults && flags.data_dir.is_none() {
         volumes::place_data(draft, is_stand_in)?;
     }
-    let has_data = volumes::node_has_data(draft, flags.data_dir.as_deref());
+    let has_data = volumes::node_has_data(draft, flags.data_dir.as_deref(), has_defaults);
     bitnami::check_cluster_files(draft, of_cluster, has_data)?;
     if is_stand_in {
         bitnami::check_quorum_commands(draft, has_data)?;

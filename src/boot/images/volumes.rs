@@ -14,6 +14,7 @@ use crate::boot::BootError;
 use crate::boot::data_dir::DataDirError;
 use crate::boot::environment::IMAGE_ROOT;
 use crate::log::files::META_PROPERTIES;
+use crate::metadata::config::BrokerConfig;
 
 const OWN_DATA: &str = "/var/lib/ringlog/data";
 
@@ -44,13 +45,15 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Ima
     Ok(())
 }
 
-/// True if the node has started before. Call this after [`place_data`]. `flag` is the value of `--data-dir`.
-pub(super) fn node_has_data(draft: &Draft, flag: Option<&Path>) -> bool {
+/// True if the node has started before. Call this after [`place_data`]. `flag` is the value of `--data-dir`, and
+/// `has_defaults` is true if the node reads the image's own file of settings.
+pub(super) fn node_has_data(draft: &Draft, flag: Option<&Path>, has_defaults: bool) -> bool {
     let given = draft.setting("log.dirs").or(draft.setting("log.dir"));
     let all = match (flag, given) {
         (Some(directory), _) => vec![directory.to_owned()],
         (None, Some(list)) => directories(list),
-        (None, None) => vec![draft.path(OWN_DATA)],
+        (None, None) if has_defaults => vec![draft.path(OWN_DATA)],
+        (None, None) => directories(&BrokerConfig::default().log_dirs.join(",")),
     };
     all.iter().any(|it| has_data(it))
 }

@@ -1,6 +1,8 @@
 //! The users of Bitnami's variables, and the mistakes in them that need not stop the start.
 
-use super::{Container, KRAFT, Start};
+use std::path::Path;
+
+use super::{Container, KRAFT, OWN_FILE, Start};
 use crate::boot::config;
 
 const SASL: &str = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1";
@@ -131,6 +133,18 @@ fn a_node_with_data_starts_without_the_commands_and_files_that_name_its_cluster(
             "{warnings}"
         );
     }
+}
+
+#[test]
+fn the_images_data_directory_counts_only_with_the_images_settings() {
+    let unreadable = ["KAFKA_CLUSTER_ID_FILE=@/none"];
+    let used = Container::new().with("var/lib/ringlog/data/meta.properties", "");
+    assert!(used.start(&unreadable).is_ok());
+
+    // The default is relative to the working directory, where a developer may have started a broker.
+    let has_data = Path::new("ringlog-data/meta.properties").exists();
+    let own = used.with(OWN_FILE, "num.partitions=2");
+    assert_eq!(own.start(&unreadable).is_ok(), has_data);
 }
 
 #[test]
