@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use kafka_protocol::messages::MetadataRequest;
 use kafka_protocol::protocol::Request;
 
+use crate::command_line::run;
 use crate::common::codes::{BROKER_RESOURCE, THROTTLING_QUOTA_EXCEEDED};
 use crate::common::metrics;
 use crate::common::quotas::{self, Entity};
@@ -152,6 +153,8 @@ fn answers_without_records_do_not_use_up_a_quota() {
 #[test]
 fn creating_topics_is_refused_or_throttled_once_the_quota_is_used_up() {
     let broker = Broker::start(Options::default());
+    let commands: Entity<'_> = &[("client-id", Some("ringlog-cli"))];
+    set_quota(&broker, commands, "controller_mutation_rate", Some(0.05));
     set_quota(
         &broker,
         &[("client-id", None)],
@@ -178,6 +181,10 @@ fn creating_topics_is_refused_or_throttled_once_the_quota_is_used_up() {
     let (error, throttled_ms) = create(5, "c", 4);
     assert_eq!(error, 0);
     assert!((1..=9000).contains(&throttled_ms), "{throttled_ms} ms");
+
+    // The command has less than one token, so its check of the name must not take any.
+    let said = run(&broker, "topic create d -p 1", "");
+    assert!(said.ends_with("\n0"), "{said}");
 }
 
 #[test]

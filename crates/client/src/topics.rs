@@ -41,16 +41,15 @@ pub fn submit_creation(
     })
 }
 
-/// True if the controller has no topic with this name. A broker's metadata may be too old to tell. The request has one partition,
-/// because it counts against the quota for partition mutations.
+/// True if a broker reports that it has no topic with this name. A dry run at the controller would use up the quota for partition
+/// mutations that the creation needs.
 fn is_free(cluster: &mut Cluster, name: &str) -> Result<bool, ClientError> {
-    let (topic, timeout_ms) = (new_topic(name, 1, 1, &[]), cluster.timeout_ms());
-    match cluster.retry(|it| it.any()?.create_topic(topic.clone(), timeout_ms, true)) {
-        Ok(()) => Ok(true),
-        Err(error) if error.is_transient() || error.code().is_none() => Err(error),
-        // Controllers look for the name before they apply policies and quotas.
-        Err(error) => Ok(!error.is(ErrorCode::TopicAlreadyExists)),
-    }
+    cluster.retry(|it| match leaders::describe(it.any()?, Some(&[name])) {
+        Err(ClientError::Unknown { .. }) => Ok(true),
+        // The controller's answer to the creation has the reason for an error of this topic.
+        Err(error) if error.code().is_none() => Err(error),
+        _ => Ok(false),
+    })
 }
 
 /// The number of partitions of a topic, if a broker shows it. Otherwise, the controller's answer to the change has the reason.
