@@ -108,6 +108,7 @@ pub struct RecordError {
 }
 
 impl BatchError {
+    #[cold]
     fn new(code: ErrorCode, message: impl Into<String>) -> BatchError {
         BatchError {
             code,
@@ -166,6 +167,7 @@ impl ValidBatch {
 
     /// The header of the stored batch. The `payload` after it does not change. It is read only if a field changes that
     /// the checksum covers.
+    #[inline]
     pub fn stamped_header(
         &self,
         payload: &[u8],
@@ -236,6 +238,8 @@ pub fn validate_except_checksum(bytes: &[u8], options: &ValidateOptions<'_>) -> 
     check_contents(&batch, None, options).ok()
 }
 
+// Both ways to validate use the next steps. As calls, they would copy the header and the results for each batch.
+#[inline(always)]
 fn check_contents(
     batch: &BatchView<'_>,
     inflated: Option<&[u8]>,
@@ -263,6 +267,7 @@ fn check_contents(
     })
 }
 
+#[inline(always)]
 fn the_only_batch<'a>(
     bytes: &'a [u8],
     options: &ValidateOptions<'_>,
@@ -305,6 +310,7 @@ fn the_only_batch<'a>(
 }
 
 /// The size of the first batch, if it is complete. As in Kafka, an incomplete batch at the end does not count.
+#[inline(always)]
 fn framed_size(bytes: &[u8]) -> Result<Option<usize>, BatchError> {
     /// The smallest record of the oldest format. Kafka checks against this size first.
     const RECORD_OVERHEAD_V0: i32 = 14;
@@ -331,6 +337,7 @@ fn framed_size(bytes: &[u8]) -> Result<Option<usize>, BatchError> {
 }
 
 /// The first checks of `analyzeAndValidateRecords`: base offset and size.
+#[inline(always)]
 fn check_framing(batch: &BatchView<'_>, options: &ValidateOptions<'_>) -> Result<(), BatchError> {
     let header = batch.header();
     let name = Name(options);
@@ -366,6 +373,7 @@ fn check_checksum(batch: &BatchView<'_>, options: &ValidateOptions<'_>) -> Resul
 }
 
 /// The checks of `LogValidator.validateBatch`, which apply only to producers.
+#[inline(always)]
 fn check_header(header: &BatchHeader, options: &ValidateOptions<'_>) -> Result<(), BatchError> {
     if !is_client(options) {
         return Ok(());

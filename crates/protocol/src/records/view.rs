@@ -43,6 +43,7 @@ impl<'a> BatchView<'a> {
     }
 
     /// Compares the stored checksum with the bytes.
+    #[inline]
     pub fn verify_checksum(&self) -> Result<(), BatchFault> {
         let covered = self.bytes.get(super::header::CRC_COVERS_FROM..);
         let computed = crc::crc32c(covered.unwrap_or_default());

@@ -172,23 +172,29 @@ impl RecordErrors {
         }
     }
 
-    /// As in Kafka, one invalid timestamp determines the error of the whole batch.
+    #[inline]
     fn into_result(self) -> Result<(), BatchError> {
         if self.total == 0 {
             return Ok(());
         }
+        Err(self.into_error())
+    }
+
+    /// As in Kafka, one invalid timestamp determines the error of the whole batch.
+    #[cold]
+    fn into_error(self) -> BatchError {
         let (code, message) = if self.any_timestamp {
             let message = "One or more records have been rejected due to invalid timestamp";
             (ErrorCode::InvalidTimestamp, message.to_string())
         } else {
             (ErrorCode::InvalidRecord, self.summary())
         };
-        Err(BatchError {
+        BatchError {
             code,
             message,
             record_errors: self.kept,
             reached_log: true,
-        })
+        }
     }
 
     fn summary(&self) -> String {
