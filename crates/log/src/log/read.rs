@@ -118,9 +118,7 @@ impl Log {
         let bound = next_segment.map_or(upper_bound, |next| next.min(upper_bound));
         let position_max = u64::from(head.position) + u64::from(max_bytes);
         let beyond = self.recent.end_of(first, |b| {
-            b.last_offset < head.base_offset
-                || (b.last_offset < bound
-                    && u64::from(b.position) + u64::from(b.size_bytes) <= position_max)
+            b.last_offset < bound && u64::from(b.position) + u64::from(b.size_bytes) <= position_max
         });
         let last = match beyond.checked_sub(1).filter(|&last| last >= first) {
             Some(last) => last,

@@ -53,9 +53,18 @@ impl RecentBatches {
         self.batches.get(index)
     }
 
-    /// The number of batches from `from` on that satisfy `inside`. These must be consecutive.
+    /// The index of the first batch from `from` on that does not satisfy `inside`. No later one may satisfy it.
     pub(crate) fn end_of(&self, from: usize, inside: impl Fn(&RecentBatch) -> bool) -> usize {
-        self.partition_point(inside).max(from)
+        if self.batches.back().is_none_or(&inside) {
+            return self.batches.len();
+        }
+        // The window is a ring, so its batches are in two slices.
+        let (older, newer) = self.batches.as_slices();
+        if from < older.len() && !newer.first().is_some_and(&inside) {
+            return from + older[from..].partition_point(inside);
+        }
+        let start = from.max(older.len());
+        start + newer[start - older.len()..].partition_point(inside)
     }
 
     /// Most readers want the newest batches, and each step of a binary search would miss the processor's cache.
@@ -115,6 +124,28 @@ mod tests {
             for offset in 0..=len {
                 let expected = (offset < len).then_some(offset as usize);
                 assert_eq!(recent.find(Offset(offset)), expected, "{offset} of {len}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_range_is_found_wherever_the_ring_wraps() {
+        let mut recent = RecentBatches::default();
+        for offset in 0..40 {
+            recent.push(RecentBatch {
+                base_offset: Offset(offset),
+                last_offset: Offset(offset),
+                position: 0,
+                size_bytes: 70,
+                max_timestamp: TimestampMs(0),
+            });
+            let first = (offset - 6).max(0);
+            recent.evict_while(|batch| batch.last_offset < Offset(first));
+            let len = recent.batches.len();
+            for (from, end) in (0..len).flat_map(|from| (0..=len).map(move |end| (from, end))) {
+                let bound = Offset(first + end as i64);
+                let found = recent.end_of(from, |batch| batch.last_offset < bound);
+                assert_eq!(found, end.max(from), "{from}..{end} at {offset}");
             }
         }
     }
