@@ -40,9 +40,11 @@ pub(super) struct Bell {
     starved: Box<[AtomicBool]>,
 }
 
-/// In a large mesh, several ends share a bit.
-pub(super) fn bit_of(place: usize) -> u64 {
-    1 << (place % 64)
+/// In a larger mesh than this, several ends share a bit.
+pub(super) const SENDER_BITS: usize = u64::BITS as usize;
+
+fn bit_of(place: usize) -> u64 {
+    1 << (place % SENDER_BITS)
 }
 
 impl Bell {
@@ -61,6 +63,7 @@ impl Bell {
     }
 
     /// Wakes the end if it sleeps. Call it after publishing the data that the end should find.
+    #[inline]
     pub(super) fn ring_if_asleep(&self) {
         fence(Ordering::SeqCst);
         if self.asleep.load(Ordering::Relaxed) && self.asleep.swap(false, Ordering::AcqRel) {
@@ -80,6 +83,7 @@ impl Bell {
     }
 
     /// Publishes the messages in the ring of a sender.
+    #[inline]
     pub(super) fn add_sender(&self, from: usize) {
         self.senders.fetch_or(bit_of(from), Ordering::Release);
     }
@@ -89,6 +93,7 @@ impl Bell {
         self.senders.load(Ordering::Relaxed) != 0
     }
 
+    #[inline]
     pub(super) fn take_senders(&self) -> u64 {
         self.senders.swap(0, Ordering::Acquire)
     }
@@ -99,6 +104,7 @@ impl Bell {
         fence(Ordering::SeqCst);
     }
 
+    #[inline]
     pub(super) fn wake_up(&self) {
         self.asleep.store(false, Ordering::Relaxed);
     }
@@ -111,6 +117,7 @@ impl Bell {
     }
 
     /// Wakes this end if it waits for room that the end `to` has just made.
+    #[inline]
     pub(super) fn feed_if_starved(&self, to: usize) {
         fence(Ordering::SeqCst);
         let starved = &self.starved[to];

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 
 use rtrb::Consumer;
 
-use super::bell::{Bell, Waiter, bit_of};
+use super::bell::{Bell, SENDER_BITS, Waiter};
 use super::sender::Sender;
 
 /// The most that one batch takes from one sender, so that none of them waits long.
@@ -100,25 +100,33 @@ impl<M: Send> Receiver<M> {
         if !self.bell().has_senders() {
             return false;
         }
-        let (senders, mut any) = (self.bell().take_senders(), false);
-        for (from, ring) in self.rings.iter_mut().enumerate() {
-            if senders & bit_of(from) == 0 {
-                continue;
-            }
-            let Some(ring) = ring else { continue };
-            let count = ring.slots().min(BATCH_PER_SENDER);
-            if count == 0 {
-                continue;
-            }
-            if count == BATCH_PER_SENDER {
-                self.bells[self.place].add_sender(from);
-            }
-            if let Ok(chunk) = ring.read_chunk(count) {
-                out.extend(chunk);
-                any = true;
-                self.bells[from].feed_if_starved(self.place);
+        let mut senders = self.bell().take_senders();
+        let before = out.len();
+        while senders != 0 {
+            let mut from = senders.trailing_zeros() as usize;
+            senders &= senders - 1;
+            while from < self.rings.len() {
+                self.drain_ring(from, out);
+                from += SENDER_BITS;
             }
         }
-        any
+        out.len() > before
+    }
+
+    fn drain_ring(&mut self, from: usize, out: &mut Vec<M>) {
+        let Some(ring) = &mut self.rings[from] else {
+            return;
+        };
+        let count = ring.slots().min(BATCH_PER_SENDER);
+        if count == 0 {
+            return;
+        }
+        if count == BATCH_PER_SENDER {
+            self.bells[self.place].add_sender(from);
+        }
+        if let Ok(chunk) = ring.read_chunk(count) {
+            out.extend(chunk);
+            self.bells[from].feed_if_starved(self.place);
+        }
     }
 }

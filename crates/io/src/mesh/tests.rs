@@ -175,6 +175,25 @@ fn requests_are_held_back_and_replies_are_not() {
 }
 
 #[test]
+fn senders_that_share_a_bit_are_all_heard() {
+    let ends = connect::<u32>(70, TIGHT).unwrap();
+    on_tokio(async move {
+        let (_sender, mut receiver) = ends.control.open_on_tokio().unwrap();
+        let senders = [1, 63, 65, 69];
+        for (number, end) in (0..).zip(ends.shards) {
+            if senders.contains(&number) {
+                let (sender, _receiver) = end.open_on_tokio().unwrap();
+                sender.try_send(Address::Control, number).unwrap();
+            }
+        }
+        let mut batch = Vec::new();
+        receiver.recv_batch(&mut batch).await;
+        batch.sort_unstable();
+        assert_eq!(batch, senders);
+    });
+}
+
+#[test]
 fn a_dropped_wait_loses_no_message() {
     let mut ends = connect::<u32>(1, TIGHT).unwrap();
     let end = ends.shards.pop().unwrap();
