@@ -143,8 +143,8 @@ impl BrokerConfig {
         listener_limit_def(name).is_some() && own.any(|it| it.name.eq_ignore_ascii_case(listener))
     }
 
-    /// Fails if Kafka has stored other listeners, or another protection of them, than the settings of the start have. So it does
-    /// for a stored setting that Ringlog must not ignore.
+    /// Fails if settings that Kafka has stored would change the listeners or the security settings that the node started with.
+    /// It also fails for a stored setting that Ringlog does not support and must not ignore.
     #[doc(hidden)]
     pub fn check_stored_settings(&self) -> Result<(), StoredSettingsError> {
         if let Some(why) = refusal(&self.dynamic) {

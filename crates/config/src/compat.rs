@@ -19,7 +19,7 @@ impl BrokerConfig {
         self.audit_settings().map_err(|why| why.to_string())
     }
 
-    /// Fails if the stored settings ask for other listeners or other security settings than those of the start.
+    /// Fails if stored settings would change the listeners or the security settings that the node started with.
     pub fn check_stored_protection(&self) -> Result<(), String> {
         self.check_stored_settings().map_err(|why| why.to_string())
     }

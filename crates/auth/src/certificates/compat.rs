@@ -2,7 +2,7 @@
 
 use super::{Rules, Store, read_keystore};
 
-/// Reads a keystore in any format. The password of the key is that of the store, unless it is given.
+/// Reads a keystore in any format. Without `key_password`, the key is decrypted with the keystore's password.
 pub fn read(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<Store, String> {
     read_keystore(bytes, password, key_password).map_err(|why| why.to_string())
 }

@@ -55,8 +55,8 @@ use store::Contents;
 
 const PEM_START: &[u8] = b"-----BEGIN ";
 
-/// Reads a keystore. Its format shows in its first bytes, so a setting with another one does no harm. The password of the
-/// key is that of the store, unless it is given.
+/// Reads a keystore. It detects the format from the first bytes, so a wrong keystore type in the settings does no harm.
+/// Without `key_password`, the key is decrypted with the keystore's password.
 #[doc(hidden)]
 pub fn read_keystore(
     bytes: &[u8],

@@ -70,7 +70,7 @@ pub(in crate::boot::images) fn apply_users(draft: &mut Draft) -> Result<Vec<NewU
     for listener in &listeners {
         scram.extend(users.apply_to(draft, listener));
     }
-    // As in the image, a node's password wins over that of a client with the same name. Both are called `user` by default.
+    // If a node and a client have the same user name, the image stores the node's password. Both names default to `user`.
     for (name, password) in users.of_nodes(draft) {
         if let Some(stored) = scram.get_mut(name) {
             stored.clone_from(password);

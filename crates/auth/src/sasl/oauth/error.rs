@@ -43,7 +43,7 @@ pub enum TokenError {
     InvalidScope { claim: String },
     #[error("the provider has left out its claim {claim}")]
     OmittedGroups { claim: String },
-    /// `name` is that of a claim or of a field of the header.
+    /// A claim or a header field is not a string.
     #[error("its {name} is not text")]
     NotText { name: String },
     #[error("its claim {claim} is neither text nor a list of texts")]

@@ -41,7 +41,7 @@ enum Algorithm {
 }
 
 impl Keys {
-    /// Reads a key set. Keys for encryption, and those of unknown types, are left out (RFC 7517, section 5).
+    /// Reads a key set. It ignores encryption keys and keys of unknown types (RFC 7517, section 5).
     #[doc(hidden)]
     pub fn from_json(json: &[u8]) -> Result<Keys, DocumentError> {
         let set: Object = serde_json::from_slice(json).map_err(|_| DocumentError::NotJson)?;
@@ -184,7 +184,7 @@ mod compat {
     use super::Keys;
 
     impl Keys {
-        /// Reads a key set. Keys for encryption, and those of unknown types, are left out (RFC 7517, section 5).
+        /// Reads a key set. It ignores encryption keys and keys of unknown types (RFC 7517, section 5).
         pub fn parse(json: &[u8]) -> Result<Keys, String> {
             Keys::from_json(json).map_err(|why| why.to_string())
         }

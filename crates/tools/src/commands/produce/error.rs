@@ -16,7 +16,7 @@ pub(super) enum RecordError {
     #[error("{} in column {}: {FORM}", without_position(why), why.column())]
     JsonSyntax { why: serde_json::Error },
     #[error(
-        "{FORM}, each a whole object: `jq -c .` writes them so, and `jq -c '.[]'` those of an array"
+        "{FORM}, each a whole object: convert the input with `jq -c .`, or with `jq -c '.[]'` if it is an array"
     )]
     NotAnObject,
     #[error("{FORM}; omit --json to write the line as it is")]
