@@ -41,9 +41,6 @@ pub(crate) const ADOPTION_WAIT_MS: i64 = 5_000;
 /// The topics in one DescribeConfigs request. A round sends one such request, so its cost does not grow with the link.
 pub(crate) const DESCRIBED_TOPICS_MAX: usize = 500;
 
-/// The metadata records that one request causes, unless a single topic needs more. The controller accepts 10,000.
-pub(crate) const REQUEST_RECORDS_MAX: usize = 2_000;
-
 /// The pause between two checks of a promotion. It also limits the work while the cluster image changes quickly.
 pub(crate) const PROMOTION_PAUSE: Duration = Duration::from_millis(500);
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::thread;
 
+use ringlog_client::admin::topic_changes::TopicChange;
 use ringlog_metadata::links::status::{Problem, kinds};
 use ringlog_metadata::links::topics::{end_of_promotion, is_promotion_complete};
 
@@ -16,7 +17,7 @@ use crate::metadata::config::link::{LinkState, TopicState, names};
 use crate::metadata::{ClusterImage, Topic};
 use crate::outlet::Outlet;
 use crate::problems::problem;
-use crate::requests::{self, TopicChange};
+use crate::requests;
 use crate::target::Target;
 
 /// `wakes` has a message after each change of the cluster image. The thread ends when it is closed.
@@ -107,8 +108,8 @@ impl Promoter<'_> {
     fn change(&mut self, topics: &[&Topic], changes: &[(String, Option<String>)]) -> usize {
         let all = Vec::from_iter(topics.iter().map(|it| TopicChange {
             topic: it.name.to_string(),
-            changes: changes.to_vec(),
-            partitions: 0,
+            values: changes.to_vec(),
+            partition_count: 0,
         }));
         match requests::alter_topics(&mut self.target, &all) {
             Ok(refusals) => {

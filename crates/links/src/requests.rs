@@ -3,33 +3,18 @@
 use std::collections::BTreeSet;
 
 use ringlog_client::admin::cluster_links::describe_links_on;
-use ringlog_client::admin::settings::Resource;
-use ringlog_client::{Answer, ClientError, check_with};
+use ringlog_client::admin::settings::{Refusals, Resource, submit_each};
+use ringlog_client::admin::topic_changes::{TopicChange, batches, submit_batch};
+use ringlog_client::{ClientError, check_with};
 use ringlog_metadata::links::status::LinkStatus;
-use ringlog_metadata::links::topics::Changes;
 
-use crate::limits::{REQUEST_RECORDS_MAX, TARGET_TIMEOUT};
+use crate::limits::TARGET_TIMEOUT;
 use crate::metadata::config::link::{keys, setting_name};
-use crate::metadata::controller::{CreateTopic, operation};
+use crate::metadata::controller::CreateTopic;
 use crate::metadata::{ClusterImage, Topic};
-use crate::protocol::messages::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
-use crate::protocol::messages::{
-    CreateTopicsRequest, CreateTopicsResponse, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
-};
-use crate::protocol::{ErrorCode, Message};
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::{CreateTopicsRequest, CreateTopicsResponse};
 use crate::target::Target;
-
-/// The topics whose part of a request was refused, each with the reason.
-pub(crate) type Refusals = Vec<(String, ClientError)>;
-
-/// A change of one topic's settings.
-pub(crate) struct TopicChange {
-    pub topic: String,
-    pub changes: Changes,
-    /// The number of partitions whose records the change may write.
-    pub partitions: usize,
-}
 
 /// Creates copies. A topic that exists already is no error: this broker's image may lack the result of the last round.
 pub(crate) fn create_topics(
@@ -45,7 +30,7 @@ pub(crate) fn create_topics(
             timeout_ms: TARGET_TIMEOUT.as_millis() as i32,
             validate_only: false,
         };
-        let answer = send(target, &request)?;
+        let answer = again_if_lost(|| target.own()?.send(&request))?;
         let response: CreateTopicsResponse<'_> = answer.read()?;
         for it in &response.topics {
             let checked = check_with(it.error_code, it.error_message, || {
@@ -65,15 +50,9 @@ pub(crate) fn alter_topics(
     changes: &[TopicChange],
 ) -> Result<Refusals, ClientError> {
     let mut refusals = Refusals::new();
-    for batch in batches(changes, |it| it.changes.len() + it.partitions) {
-        let resources = batch
-            .iter()
-            .map(|it| resource(Resource::Topic(&it.topic), &it.topic, &it.changes));
-        refusals.extend(alter(
-            target,
-            resources.collect(),
-            "changing the settings of the copy",
-        )?);
+    let what = |_: &str| "changing the settings of the copy".to_owned();
+    for batch in batches(changes, TopicChange::record_count) {
+        refusals.extend(again_if_lost(|| submit_batch(target.own()?, batch, what))?);
     }
     Ok(refusals)
 }
@@ -95,8 +74,9 @@ pub(crate) fn pin_source(
             Some(cluster_id.to_owned()),
         ),
     ];
-    let resources = vec![resource(Resource::AllNodes, "", &changes)];
-    let mut refusals = alter(target, resources, "storing the source's cluster ID")?;
+    let changes = [(Resource::AllNodes, changes.as_slice())];
+    let what = |_: &str| "storing the source's cluster ID".to_owned();
+    let mut refusals = again_if_lost(|| submit_each(target.own()?, &changes, false, what))?;
     refusals.pop().map_or(Ok(()), |(_, why)| Err(why))
 }
 
@@ -123,80 +103,10 @@ pub(crate) fn describe_link(
     (merged, errors)
 }
 
-fn resource<'a>(
-    kind: Resource<'_>,
-    name: &'a str,
-    changes: &'a [(String, Option<String>)],
-) -> AlterConfigsResource<'a> {
-    let configs = changes.iter().map(|(name, value)| AlterableConfig {
-        name,
-        config_operation: match value {
-            Some(_) => operation::SET,
-            None => operation::DELETE,
-        },
-        value: value.as_deref(),
-    });
-    AlterConfigsResource {
-        resource_type: kind.address().0,
-        resource_name: name,
-        configs: configs.collect(),
-    }
-}
-
-fn alter(
-    target: &mut Target,
-    resources: Vec<AlterConfigsResource<'_>>,
-    what: &str,
-) -> Result<Refusals, ClientError> {
-    let request = IncrementalAlterConfigsRequest {
-        resources,
-        validate_only: false,
-    };
-    let answer = send(target, &request)?;
-    let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
-    let refusals = response.responses.iter().filter_map(|it| {
-        let why = check_with(it.error_code, it.error_message, || what.to_owned()).err()?;
-        Some((it.resource_name.to_owned(), why))
-    });
-    Ok(refusals.collect())
-}
-
-fn send<'m, Q: Message<'m>>(target: &mut Target, request: &Q) -> Result<Answer, ClientError> {
-    again_if_lost(|| target.own()?.send(request))
-}
-
 /// A broker closes idle connections.
 fn again_if_lost<T>(mut request: impl FnMut() -> Result<T, ClientError>) -> Result<T, ClientError> {
     match request() {
         Err(ClientError::Lost { .. }) => request(),
         result => result,
     }
-}
-
-/// Splits items into requests whose metadata records fit into one change.
-fn batches<T>(items: &[T], records: impl Fn(&T) -> usize) -> Vec<&[T]> {
-    let (mut batches, mut start, mut sum) = (Vec::new(), 0, 0);
-    for (at, item) in items.iter().enumerate() {
-        if at > start && sum + records(item) > REQUEST_RECORDS_MAX {
-            batches.push(&items[start..at]);
-            (start, sum) = (at, 0);
-        }
-        sum += records(item);
-    }
-    if start < items.len() {
-        batches.push(&items[start..]);
-    }
-    batches
-}
-
-#[test]
-fn a_large_topic_gets_a_request_of_its_own() {
-    let lengths =
-        |items: &[usize]| Vec::from_iter(batches(items, |it| *it).iter().map(|it| it.len()));
-    let half = REQUEST_RECORDS_MAX / 2;
-    assert!(lengths(&[]).is_empty());
-    assert_eq!(
-        lengths(&[9 * half, half, half, 1, 9 * half, 1]),
-        [1, 2, 1, 1, 1]
-    );
 }

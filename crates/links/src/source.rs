@@ -150,7 +150,8 @@ impl Source {
         Ok(all)
     }
 
-    /// The high watermark of each partition of these topics. `None` if its leader has not answered.
+    /// The high watermark of each partition of these topics. `None` if its leader has not answered. Unlike [`Cluster::ends`],
+    /// this does not retry, so one unavailable leader does not delay the other partitions.
     pub(crate) fn ends(&mut self, topics: &[&SourceTopic]) -> Vec<Vec<Option<Offset>>> {
         let mut by_leader = BTreeMap::<NodeId, Vec<(&str, i32)>>::new();
         for topic in topics {

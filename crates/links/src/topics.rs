@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ringlog_client::ClientError;
+use ringlog_client::admin::topic_changes::TopicChange;
 use ringlog_metadata::links::status::{Problem, SyncReport, kinds};
 use ringlog_metadata::links::topics::{
     Obstacle, Planner, Relation, Selection, SourceSettings, SourceTopic,
@@ -19,7 +20,7 @@ use crate::metadata::config::link::{LinkSettings, TopicState};
 use crate::metadata::controller::CreateTopic;
 use crate::metadata::{ClusterImage, topic_name};
 use crate::problems::problem;
-use crate::requests::{self, TopicChange};
+use crate::requests;
 use crate::source::{Source, SourceError};
 use crate::target::Target;
 
@@ -230,8 +231,8 @@ impl TopicCopier {
                     if !layout.is_empty() {
                         changes.push(TopicChange {
                             topic: topic.name.clone(),
-                            changes: layout,
-                            partitions: topic.leaders.len().max(copy.partitions.len()),
+                            values: layout,
+                            partition_count: topic.leaders.len().max(copy.partitions.len()),
                         });
                     }
                     followed.push(topic);
@@ -303,8 +304,8 @@ impl Plan {
                 if !changes.is_empty() {
                     self.changes.push(TopicChange {
                         topic: name.clone(),
-                        changes,
-                        partitions: 0,
+                        values: changes,
+                        partition_count: 0,
                     });
                 }
                 errors

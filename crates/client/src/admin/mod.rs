@@ -16,3 +16,4 @@ pub mod roster;
 pub mod settings;
 pub mod sizes;
 pub mod tiers;
+pub mod topic_changes;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use crate::metadata::config::unknown_setting;
+use crate::metadata::controller::operation;
 use crate::protocol::messages::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,
 };
@@ -14,11 +15,7 @@ use crate::protocol::messages::{
 };
 use crate::retry::Backoff;
 use crate::values::setting;
-use crate::{ClientError, Cluster, check_with};
-
-/// Operations of IncrementalAlterConfigs.
-const SET: i8 = 0;
-const DELETE: i8 = 1;
+use crate::{Client, ClientError, Cluster, check_with};
 
 /// The time limit for a change to take effect.
 const APPLY_LIMIT: Duration = Duration::from_secs(2);
@@ -32,6 +29,12 @@ pub const NODE_SOURCE: i8 = 2;
 const GROUP_SOURCE: i8 = 8;
 /// The source of a value that all brokers share.
 pub const CLUSTER_SOURCE: i8 = 3;
+
+/// The name of a setting and its new value. `None` returns to the default.
+pub type NewValue<S = String> = (S, Option<S>);
+
+/// The names of the resources whose part of a request was rejected, each with the reason.
+pub type Refusals = Vec<(String, ClientError)>;
 
 /// Refuses an unknown name, which brokers would store without an effect. It can still be removed.
 pub fn check_name(text: &str) -> Result<(), ClientError> {
@@ -249,36 +252,58 @@ pub fn submit(
     changes: &[(&str, Option<&str>)],
     validate_only: bool,
 ) -> Result<(), ClientError> {
-    let (code, owner) = resource.address();
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: code,
-            resource_name: &owner,
-            configs: changes
-                .iter()
-                .map(|&(name, value)| AlterableConfig {
-                    name,
-                    config_operation: if value.is_none() { DELETE } else { SET },
-                    value,
-                })
-                .collect(),
-        }],
-        validate_only,
+    let what = |owner: &str| match resource {
+        Resource::AllNodes => "changing the settings of all brokers".to_owned(),
+        _ => format!("changing the settings of {owner}"),
     };
-    // Only a broker itself can check its new settings.
-    let answer = match resource {
-        Resource::Node(id) => cluster.retry(|it| it.node(id)?.send(&request))?,
-        _ => cluster.ask(&request)?,
-    };
-    let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
-    for result in &response.responses {
-        let what = || match resource {
-            Resource::AllNodes => "changing the settings of all brokers".to_owned(),
-            _ => format!("changing the settings of {owner}"),
+    let mut refusals = cluster.retry(|cluster| {
+        // Only a broker itself can check its new settings.
+        let client = match resource {
+            Resource::Node(id) => cluster.node(id)?,
+            _ => cluster.any()?,
         };
-        check_with(result.error_code, result.error_message, what)?;
+        submit_each(client, &[(resource, changes)], validate_only, what)
+    })?;
+    refusals.pop().map_or(Ok(()), |(_, why)| Err(why))
+}
+
+/// Changes settings in one request, or only lets the broker check them. `what` describes the change of a resource, for its error.
+pub fn submit_each<S: AsRef<str>>(
+    client: &mut Client,
+    changes: &[(Resource<'_>, &[NewValue<S>])],
+    validate_only: bool,
+    what: impl Fn(&str) -> String,
+) -> Result<Refusals, ClientError> {
+    let addresses = Vec::from_iter(changes.iter().map(|(resource, _)| resource.address()));
+    let mut resources = Vec::new();
+    for ((code, name), (_, values)) in addresses.iter().zip(changes) {
+        resources.push(AlterConfigsResource {
+            resource_type: *code,
+            resource_name: name,
+            configs: values.iter().map(alterable).collect(),
+        });
     }
-    Ok(())
+    let answer = client.send(&IncrementalAlterConfigsRequest {
+        resources,
+        validate_only,
+    })?;
+    let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
+    let refusals = response.responses.iter().filter_map(|it| {
+        let why = check_with(it.error_code, it.error_message, || what(it.resource_name)).err()?;
+        Some((it.resource_name.to_owned(), why))
+    });
+    Ok(refusals.collect())
+}
+
+fn alterable<S: AsRef<str>>((name, value): &NewValue<S>) -> AlterableConfig<'_> {
+    AlterableConfig {
+        name: name.as_ref(),
+        config_operation: match value {
+            Some(_) => operation::SET,
+            None => operation::DELETE,
+        },
+        value: value.as_ref().map(S::as_ref),
+    }
 }
 
 /// The settings after a change. Kafka answers before the change has taken effect.

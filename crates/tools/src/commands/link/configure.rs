@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::Args;
+use ringlog_client::admin::settings::NewValue;
+use ringlog_client::admin::topic_changes::TopicChange;
 use ringlog_client::values::some;
 use ringlog_client::{ClientError, Cluster};
 use ringlog_metadata::links::status::{Probe, ProbedTopic, Verdict};
 use serde_json::json;
 
 use super::options::{LinkOptions, Resettable};
-use super::requests::{self, NewValue, Settings, TopicChange};
+use super::requests::{self, Settings};
 use super::{abridged, copies, show, watch};
 use crate::commands::table::{Cell, Table};
 use crate::commands::users::describe_acls;

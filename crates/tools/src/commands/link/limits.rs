@@ -2,18 +2,13 @@
 
 use std::time::Duration;
 
-use crate::limits::{PARTITIONS_PER_REQUEST_MAX, STRING_BYTES_MAX};
+use crate::limits::STRING_BYTES_MAX;
 
 /// The names in one sentence. Tables and JSON have all of them.
 pub(super) const NAMES_SHOWN_MAX: usize = 5;
 
 /// The lines of one list of faults or problems, so that the rest of the output stays on the screen.
 pub(super) const LINES_SHOWN_MAX: usize = 20;
-
-/// The metadata records that one request causes. It is far below the controller's limit, so other changes wait only briefly.
-pub(super) const RECORDS_PER_REQUEST_MAX: usize = 2_000;
-
-const _: () = assert!(RECORDS_PER_REQUEST_MAX < PARTITIONS_PER_REQUEST_MAX);
 
 /// The partitions of one topic that are truncated at a time. Each needs less than 40 bytes of one setting.
 pub(super) const CUTS_PER_TOPIC_MAX: usize = STRING_BYTES_MAX / 40;

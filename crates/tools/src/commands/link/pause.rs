@@ -3,9 +3,10 @@
 use std::process::ExitCode;
 
 use ringlog_client::Cluster;
+use ringlog_client::admin::topic_changes::TopicChange;
 use ringlog_metadata::links::status::LinkStatus;
 
-use super::requests::{self, TopicChange};
+use super::requests;
 use super::{Change, abridged, has_copies, is_in_state, topics_where, watch};
 use crate::commands::table::{Cell, Table};
 use crate::commands::{CommandError, NOT_CONFIRMED, ServerArgs};

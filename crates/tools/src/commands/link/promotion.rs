@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use ringlog_client::admin::topic_changes::TopicChange;
 use ringlog_client::{ClientError, Cluster};
 use ringlog_metadata::links::status::{LinkStatus, TopicStatus};
 
-use super::requests::{self, TopicChange};
+use super::requests;
 use super::watch::{self, Waited};
 use super::{Target, abridged, copies, is_in_state, partitions, topics_where};
 use crate::commands::CommandError;

@@ -3,44 +3,17 @@
 use std::collections::BTreeMap;
 
 use ringlog_client::admin::cluster_links::{describe_links, probe_link};
-use ringlog_client::admin::settings::{Resource, submit};
+use ringlog_client::admin::settings::{NewValue, Refusals, Resource, submit};
+use ringlog_client::admin::topic_changes::{TopicChange, batches, submit_batch};
 use ringlog_client::values::some;
-use ringlog_client::{ClientError, Cluster, Entity, check_with};
-use ringlog_metadata::links::status::{LinkStatus, Probe, TopicStatus};
+use ringlog_client::{ClientError, Cluster, Entity};
+use ringlog_metadata::links::status::{LinkStatus, Probe};
 
-use super::limits::RECORDS_PER_REQUEST_MAX;
 use crate::metadata::config::link::{LinkState, keys, setting_name};
-use crate::metadata::controller::operation;
 use crate::protocol::ErrorCode;
-use crate::protocol::messages::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
-use crate::protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 
 /// A link's settings, by key.
 pub(super) type Settings = BTreeMap<String, String>;
-
-/// The new value of a setting. `None` deletes it.
-pub(super) type NewValue = (String, Option<String>);
-
-/// Changes of the settings of one topic.
-#[derive(Clone, Debug)]
-pub(super) struct TopicChange {
-    pub(super) topic: String,
-    /// The change may raise the leader epoch of each partition, which takes one metadata record.
-    pub(super) partition_count: usize,
-    pub(super) values: Vec<NewValue>,
-}
-
-impl TopicChange {
-    pub(super) fn of(topic: &TopicStatus, values: &[(&str, Option<&str>)]) -> TopicChange {
-        let values = values.iter();
-        let values = values.map(|&(name, value)| (name.to_owned(), value.map(str::to_owned)));
-        TopicChange {
-            topic: topic.name.clone(),
-            partition_count: topic.partition_count,
-            values: values.collect(),
-        }
-    }
-}
 
 pub(super) fn find(cluster: &mut Cluster, name: &str) -> Result<Option<LinkStatus>, ClientError> {
     Ok(describe_links(cluster, &[name])?.pop())
@@ -108,8 +81,8 @@ pub(super) fn alter_topics(
     cluster: &mut Cluster,
     changes: &[TopicChange],
 ) -> Result<(), ClientError> {
-    let mut refusals: Vec<(String, ClientError)> = Vec::new();
-    for batch in batches(changes) {
+    let mut refusals = Refusals::new();
+    for batch in batches(changes, TopicChange::record_count) {
         refusals.extend(cluster.retry(|cluster| send(cluster, batch))?);
     }
     let others = refusals.len().saturating_sub(1);
@@ -123,75 +96,13 @@ pub(super) fn alter_topics(
     }
 }
 
-/// Divides the changes among requests. A topic that exceeds the limit by itself gets a request of its own.
-fn batches(changes: &[TopicChange]) -> Vec<&[TopicChange]> {
-    let (mut batches, mut start, mut records) = (Vec::new(), 0, 0);
-    for (at, change) in changes.iter().enumerate() {
-        let needed = change.partition_count + change.values.len();
-        if at > start && records + needed > RECORDS_PER_REQUEST_MAX {
-            batches.push(&changes[start..at]);
-            (start, records) = (at, 0);
-        }
-        records += needed;
-    }
-    if start < changes.len() {
-        batches.push(&changes[start..]);
-    }
-    batches
-}
-
 /// Returns the topics whose changes are refused for good.
-fn send(
-    cluster: &mut Cluster,
-    batch: &[TopicChange],
-) -> Result<Vec<(String, ClientError)>, ClientError> {
-    let request = IncrementalAlterConfigsRequest {
-        resources: batch.iter().map(resource).collect(),
-        validate_only: false,
-    };
-    let answer = cluster.any()?.send(&request)?;
-    let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
-    let mut refusals = Vec::new();
-    for result in &response.responses {
-        let what = || format!("changing the settings of {}", result.resource_name);
-        match check_with(result.error_code, result.error_message, what) {
-            Err(error) if error.is_transient() => return Err(error),
-            Err(error) if !error.is(ErrorCode::UnknownTopicOrPartition) => {
-                refusals.push((result.resource_name.to_owned(), error));
-            }
-            _ => {}
-        }
+fn send(cluster: &mut Cluster, batch: &[TopicChange]) -> Result<Refusals, ClientError> {
+    let what = |topic: &str| format!("changing the settings of {topic}");
+    let mut refusals = submit_batch(cluster.any()?, batch, what)?;
+    if let Some(at) = refusals.iter().position(|(_, error)| error.is_transient()) {
+        return Err(refusals.swap_remove(at).1);
     }
+    refusals.retain(|(_, error)| !error.is(ErrorCode::UnknownTopicOrPartition));
     Ok(refusals)
-}
-
-fn resource(change: &TopicChange) -> AlterConfigsResource<'_> {
-    let configs = change.values.iter().map(|(name, value)| AlterableConfig {
-        name: name.as_str(),
-        config_operation: match value {
-            Some(_) => operation::SET,
-            None => operation::DELETE,
-        },
-        value: value.as_deref(),
-    });
-    AlterConfigsResource {
-        resource_type: Resource::Topic(&change.topic).address().0,
-        resource_name: &change.topic,
-        configs: configs.collect(),
-    }
-}
-
-#[test]
-fn a_request_changes_a_bounded_number_of_partitions() {
-    let sizes = |counts: &[usize]| {
-        let changes = Vec::from_iter(counts.iter().map(|count| TopicChange {
-            topic: String::new(),
-            partition_count: *count,
-            values: vec![(String::new(), None)],
-        }));
-        Vec::from_iter(batches(&changes).iter().map(|it| it.len()))
-    };
-    assert!(sizes(&[]).is_empty());
-    assert_eq!(sizes(&[1; 2_500]), [1_000, 1_000, 500]);
-    assert_eq!(sizes(&[9_000, 1, 1, 9_000]), [1, 2, 1]);
 }

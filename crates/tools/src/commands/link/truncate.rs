@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::Args;
+use ringlog_client::admin::topic_changes::TopicChange;
 use ringlog_client::leaders::LATEST_TIERED;
 use ringlog_client::retry::Backoff;
 use ringlog_client::values::some;
@@ -12,7 +13,7 @@ use ringlog_client::{ClientError, Cluster};
 use ringlog_metadata::links::status::{Cut, LinkStatus, PartitionStatus, TopicStatus};
 
 use super::limits::{COMPARISON_WAIT_MAX, CUT_LIFETIME, CUTS_PER_TOPIC_MAX};
-use super::requests::{self, TopicChange};
+use super::requests;
 use super::{Change, Target, abridged, copies, is_in_state, show, watch};
 use crate::base::{NodeId, PartitionIndex};
 use crate::commands::table::{Cell, Table};
