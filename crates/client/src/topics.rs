@@ -5,9 +5,11 @@ use crate::protocol::messages::create_partitions::CreatePartitionsTopic;
 use crate::protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use crate::protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsTopic};
 use crate::protocol::messages::delete_topics::DeleteTopicState;
+use crate::protocol::messages::metadata::MetadataRequestTopic;
 use crate::protocol::messages::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse,
     DeleteRecordsRequest, DeleteRecordsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
+    MetadataRequest, MetadataResponse,
 };
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::{Client, ClientError, Cluster, check_with, values};
@@ -58,6 +60,22 @@ fn partition_count(cluster: &mut Cluster, name: &str) -> Result<Option<usize>, C
         Err(error) if error.is_transient() => Err(error),
         topic => Ok(topic.ok().map(|it| it.partitions.len())),
     }
+}
+
+/// Asks for a topic as a producer does, so that the brokers create it with their defaults if `auto.create.topics.enable` allows that.
+/// Returns false if the ACLs forbid it.
+pub fn ask_for_creation(cluster: &mut Cluster, name: &str) -> Result<bool, ClientError> {
+    let answer = cluster.ask(&MetadataRequest {
+        topics: Some(vec![MetadataRequestTopic {
+            name: Some(name),
+            ..MetadataRequestTopic::default()
+        }]),
+        allow_auto_topic_creation: true,
+        ..MetadataRequest::default()
+    })?;
+    let response: MetadataResponse<'_> = answer.read()?;
+    let denied = ErrorCode::TopicAuthorizationFailed.code();
+    Ok(response.topics.iter().all(|it| it.error_code != denied))
 }
 
 /// A topic for [`Client::create_topic`], whose replicas the controller places.

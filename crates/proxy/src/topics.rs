@@ -7,6 +7,7 @@ use std::time::Instant;
 use ringlog_client::Cluster;
 use ringlog_client::admin::settings::{Resource, describe_visible};
 use ringlog_client::leaders::{EARLIEST, LATEST, Partition, Topic};
+use ringlog_client::topics::ask_for_creation;
 use ringlog_http::gate::Caller;
 use serde_json::{Value, json};
 
@@ -15,9 +16,6 @@ use crate::codes::{KAFKA_PASSING, NO_TOPIC, no_partition, no_topic, of_client};
 use crate::fault::{Fault, Result};
 use crate::limits::CREATION_WAIT;
 use crate::metadata::topic_name;
-use crate::protocol::ErrorCode;
-use crate::protocol::messages::metadata::MetadataRequestTopic;
-use crate::protocol::messages::{MetadataRequest, MetadataResponse};
 
 /// What a request wants to know of a topic.
 #[derive(Clone, Copy)]
@@ -85,21 +83,7 @@ pub(crate) fn find_or_create(cluster: &mut Cluster, caller: &Caller, name: &str)
     {
         return found;
     }
-    let request = MetadataRequest {
-        topics: Some(vec![MetadataRequestTopic {
-            name: Some(name),
-            ..Default::default()
-        }]),
-        allow_auto_topic_creation: true,
-        ..Default::default()
-    };
-    let answer = cluster.ask(&request).map_err(of_client)?;
-    let response: MetadataResponse<'_> = answer.read().map_err(of_client)?;
-    if response
-        .topics
-        .iter()
-        .any(|it| it.error_code == ErrorCode::TopicAuthorizationFailed.code())
-    {
+    if !ask_for_creation(cluster, name).map_err(of_client)? {
         return found;
     }
     let deadline = Instant::now() + CREATION_WAIT;

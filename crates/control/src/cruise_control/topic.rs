@@ -11,8 +11,6 @@ use super::error::ReportError;
 use crate::limits::REPORTER_NEW_TOPIC_MS_MAX;
 use crate::metadata::config::cruise_control::TopicLayout;
 use crate::protocol::ErrorCode;
-use crate::protocol::messages::MetadataRequest;
-use crate::protocol::messages::metadata::MetadataRequestTopic;
 
 /// Describes the topic. If it is missing, it is created with `layout`, or else as for any producer.
 pub(super) fn find_or_create(
@@ -25,7 +23,7 @@ pub(super) fn find_or_create(
     }
     match layout {
         Some(layout) => create(cluster, name, layout)?,
-        None => ask_for_auto_creation(cluster, name)?,
+        None => topics::ask_for_creation(cluster, name).map(drop)?,
     }
     let deadline = Instant::now() + Duration::from_millis(REPORTER_NEW_TOPIC_MS_MAX);
     let mut backoff = Backoff::default();
@@ -83,19 +81,6 @@ fn create(cluster: &mut Cluster, name: &str, layout: TopicLayout) -> Result<(), 
         Err(error) if error.is(ErrorCode::TopicAlreadyExists) => Ok(()),
         created => created,
     }
-}
-
-/// The brokers then create the topic with their defaults, if `auto.create.topics.enable` and the ACLs allow that.
-fn ask_for_auto_creation(cluster: &mut Cluster, name: &str) -> Result<(), ClientError> {
-    let request = MetadataRequest {
-        topics: Some(vec![MetadataRequestTopic {
-            name: Some(name),
-            ..MetadataRequestTopic::default()
-        }]),
-        allow_auto_topic_creation: true,
-        ..MetadataRequest::default()
-    };
-    cluster.ask(&request).map(drop)
 }
 
 fn maintained_settings(layout: TopicLayout) -> Vec<(String, String)> {
