@@ -284,9 +284,7 @@ fn len_bytes(labels: &Labels) -> usize {
 }
 
 fn short(text: &str) -> String {
-    let ends = text.char_indices().map(|(at, c)| at + c.len_utf8());
-    let end = ends.take_while(|end| *end <= CLIENT_TEXT_BYTES_MAX).last();
-    text[..end.unwrap_or(0)].to_owned()
+    text[..text.floor_char_boundary(CLIENT_TEXT_BYTES_MAX)].to_owned()
 }
 
 #[cfg(test)]
