@@ -3,6 +3,7 @@
 use super::broker::BrokerConfig;
 use super::link::{self, keys};
 use super::security::without_prefixes;
+use super::table::link::link_def;
 use super::table::{broker_setting, client_metrics_settings, group_settings, topic_settings};
 use crate::topic_name::{self, TopicNameError};
 
@@ -124,7 +125,7 @@ pub fn is_public(name: &str) -> bool {
 fn is_public_link_key(key: &str) -> bool {
     match key.strip_prefix(keys::TOPIC_SETTING) {
         Some(name) => topic_settings().any(|it| it.def.name == name && !it.def.is_sensitive()),
-        None => keys::ALL.contains(&key),
+        None => link_def(key).is_some_and(|it| !it.is_sensitive()),
     }
 }
 

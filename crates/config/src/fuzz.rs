@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::java::SystemProperties;
 use super::link::{LinkSettings, TopicLink, keys};
+use super::table::link::link_def;
 use super::{BrokerConfig, librdkafka, properties, read_client_security, references};
 use crate::base::fuzz::{Parser, texts};
 
@@ -99,7 +100,7 @@ fn fuzz_link(text: &str) -> bool {
     let is_file_name = |it: &str| !it.contains('/') && !it.starts_with('.');
     assert!(link.client_config.as_deref().is_none_or(is_file_name));
     for key in settings.keys() {
-        assert!(keys::ALL.contains(&key.as_str()) || key.starts_with(keys::TOPIC_SETTING));
+        assert!(link_def(key).is_some() || key.starts_with(keys::TOPIC_SETTING));
     }
     true
 }

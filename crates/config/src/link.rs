@@ -3,13 +3,15 @@
 mod topic;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
 pub use topic::{TopicLink, TopicState, names};
 
-use crate::limits::{LINK_CONNECTIONS_MAX, LINK_NAME_BYTES_MAX};
+use crate::def::{Check, ConfigDef, ConfigType};
+use crate::limits::LINK_NAME_BYTES_MAX;
 use crate::listener::Listener;
+use crate::table::link::{LINK, link_def, with_link_fields};
 use crate::table::topic_config_def;
+use crate::values::Values;
 
 /// The start of the names of all link settings, of the cluster and of topics.
 pub const PREFIX: &str = "ringlog.link.";
@@ -17,7 +19,7 @@ pub const PREFIX: &str = "ringlog.link.";
 /// A link's own requests have this client id, followed by its name. Brokers refuse them once a topic is promoted.
 const CLIENT_ID_PREFIX: &str = "ringlog-link.";
 
-/// The names of a link's settings, after `ringlog.link.NAME.`.
+/// The keys that other code refers to. The [table](crate::table::link_settings) defines the settings.
 pub mod keys {
     pub const SOURCE: &str = "source";
     pub const CLUSTER_ID: &str = "cluster.id";
@@ -35,24 +37,6 @@ pub mod keys {
     pub const REPLICATION_FACTOR: &str = "replication.factor";
     /// Followed by the name of a topic setting.
     pub const TOPIC_SETTING: &str = "topic.";
-
-    /// All keys but those of topic settings.
-    pub const ALL: [&str; 14] = [
-        SOURCE,
-        CLUSTER_ID,
-        CLIENT_CONFIG,
-        STATE,
-        TOPICS,
-        EXCLUDED_TOPICS,
-        GROUPS,
-        ACLS,
-        SCHEMAS,
-        KEEP_RECORDS,
-        BYTES_PER_SECOND,
-        CONNECTIONS,
-        PARTITIONS_MAX,
-        REPLICATION_FACTOR,
-    ];
 }
 
 /// What a link does as a whole.
@@ -74,36 +58,33 @@ impl LinkState {
     }
 }
 
-/// The settings of one link, parsed and checked. Its patterns are still text.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LinkSettings {
-    pub name: String,
-    /// The bootstrap servers of the source.
-    pub source: Vec<Listener>,
-    /// The id of the source. `None` until the link has reached it.
-    pub cluster_id: Option<String>,
-    /// The file in `ringlog.links.directory` with the settings for TLS and SASL. Without it, the link uses neither.
-    pub client_config: Option<String>,
-    pub state: LinkState,
-    /// Regular expressions for whole names. An empty one matches nothing.
-    pub topics: String,
-    pub excluded_topics: String,
-    pub groups: String,
-    pub copies_acls: bool,
-    pub copies_schemas: bool,
-    /// True if the copies keep the records that the source deletes.
-    pub keeps_records: bool,
-    /// The limit for each broker of this cluster.
-    pub bytes_per_second: Option<u64>,
-    /// The connections from each broker of this cluster to each broker of the source. Each shard opens at least one.
-    pub connections: usize,
-    /// The link creates no topic that would raise the number of its partitions above this.
-    pub partitions_max: usize,
-    /// `None` for the cluster's default.
-    pub replication_factor: Option<i16>,
-    /// Settings that new copies get. They are not copied from the source.
-    pub topic_settings: BTreeMap<String, String>,
+/// The conversion for the setting `state`, whose row allows no other values.
+fn link_state(name: String) -> LinkState {
+    match name.as_str() {
+        "paused" => LinkState::Paused,
+        "promoted" => LinkState::Promoted,
+        _ => LinkState::Copying,
+    }
 }
+
+with_link_fields!({
+    /// The settings of one link, parsed and checked. Its patterns are still text.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    pub struct LinkSettings {
+        pub name: String = name.to_owned(),
+        /// The bootstrap servers of the source.
+        pub source: Vec<Listener> = source,
+        /// Settings that new copies get. They are not copied from the source.
+        pub topic_settings: BTreeMap<String, String> = topic_settings,
+    }
+
+    fn new(
+        values: &Values,
+        name: &str,
+        source: Vec<Listener>,
+        topic_settings: BTreeMap<String, String>,
+    );
+});
 
 /// A link's settings are invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -166,38 +147,40 @@ impl LinkSettings {
         if !(1..=LINK_NAME_BYTES_MAX).contains(&name.len()) || !name.chars().all(is_legal) {
             return Err(LinkSettingsError::Name(name.to_owned()));
         }
-        let mut given = Given {
-            link: name,
-            unread: settings.iter().map(|it| (&**it.0, it.1.trim())).collect(),
+        let invalid = |key: &str, text: &str, expected: &str| LinkSettingsError::Invalid {
+            setting: setting_name(name, key),
+            value: text.to_owned(),
+            expected: expected.to_owned(),
         };
-        let source = given.read(keys::SOURCE, "a list of HOST:PORT", addresses)?;
-        let file = "the name of a file in ringlog.links.directory";
-        let states = [LinkState::Copying, LinkState::Paused, LinkState::Promoted];
-        let state = |text: &str| states.into_iter().find(|it| it.name() == text);
-        let parsed = LinkSettings {
-            name: name.to_owned(),
-            source: source
-                .ok_or_else(|| LinkSettingsError::Missing(setting_name(name, keys::SOURCE)))?,
-            cluster_id: given.text(keys::CLUSTER_ID),
-            client_config: given.read(keys::CLIENT_CONFIG, file, file_name)?,
-            state: (given.read(keys::STATE, "copying, paused or promoted", state)?)
-                .unwrap_or(LinkState::Copying),
-            topics: given.text(keys::TOPICS).unwrap_or_default(),
-            excluded_topics: given.text(keys::EXCLUDED_TOPICS).unwrap_or_default(),
-            groups: given.text(keys::GROUPS).unwrap_or_else(|| ".*".to_owned()),
-            copies_acls: given.flag(keys::ACLS)?,
-            copies_schemas: given.flag(keys::SCHEMAS)?,
-            keeps_records: given.flag(keys::KEEP_RECORDS)?,
-            bytes_per_second: given.number(keys::BYTES_PER_SECOND, 1..=1 << 40)?,
-            connections: (given.number(keys::CONNECTIONS, 1..=LINK_CONNECTIONS_MAX)?).unwrap_or(8),
-            partitions_max: (given.number(keys::PARTITIONS_MAX, 1..=10_000_000)?).unwrap_or(20_000),
-            replication_factor: given.number(keys::REPLICATION_FACTOR, 1..=i16::MAX)?,
-            topic_settings: given.topic_settings()?,
-        };
-        match given.unread.keys().next() {
-            Some(key) => Err(LinkSettingsError::Unknown(setting_name(name, key))),
-            None => Ok(parsed),
+        let mut values = Values::new(LINK.iter().map(|it| (it.def.name, it.def.default_value())));
+        let mut topic_settings = BTreeMap::new();
+        for (key, text) in settings {
+            let text = text.trim();
+            let topic_def = topic_def(key);
+            let Some(def) = topic_def.or_else(|| link_def(key)) else {
+                return Err(LinkSettingsError::Unknown(setting_name(name, key)));
+            };
+            let value = (def.parse(text)).map_err(|_| invalid(key, text, &valid_values(def)))?;
+            if topic_def.is_some() {
+                topic_settings.insert(def.name.to_owned(), text.to_owned());
+            } else {
+                values.set(def.name, Some(value));
+            }
         }
+
+        let Some(servers) = values.text(keys::SOURCE) else {
+            return Err(LinkSettingsError::Missing(setting_name(name, keys::SOURCE)));
+        };
+        let Some(source) = addresses(&servers) else {
+            return Err(invalid(keys::SOURCE, &servers, "a list of HOST:PORT"));
+        };
+        if let Some(file) = values.text(keys::CLIENT_CONFIG)
+            && !is_file_name(&file)
+        {
+            let expected = "the name of a file in ringlog.links.directory";
+            return Err(invalid(keys::CLIENT_CONFIG, &file, expected));
+        }
+        Ok(LinkSettings::new(&values, name, source, topic_settings))
     }
 
     /// The bootstrap servers, separated by commas.
@@ -222,65 +205,19 @@ impl LinkSettings {
     }
 }
 
-/// The settings of a link that are not parsed yet.
-struct Given<'a> {
-    link: &'a str,
-    unread: BTreeMap<&'a str, &'a str>,
+/// The topic setting that a key such as `topic.segment.ms` gives to new copies. The settings that tie a copy to its link are excluded.
+fn topic_def(key: &str) -> Option<&'static ConfigDef> {
+    let name = key.strip_prefix(keys::TOPIC_SETTING)?;
+    topic_config_def(name).filter(|_| !name.starts_with(PREFIX))
 }
 
-impl Given<'_> {
-    fn text(&mut self, key: &str) -> Option<String> {
-        self.unread.remove(key).map(str::to_owned)
-    }
-
-    fn read<T>(
-        &mut self,
-        key: &str,
-        expected: &str,
-        parse: impl FnOnce(&str) -> Option<T>,
-    ) -> Result<Option<T>, LinkSettingsError> {
-        let Some(value) = self.unread.remove(key) else {
-            return Ok(None);
-        };
-        parse(value)
-            .map(Some)
-            .ok_or_else(|| LinkSettingsError::Invalid {
-                setting: setting_name(self.link, key),
-                value: value.to_owned(),
-                expected: expected.to_owned(),
-            })
-    }
-
-    fn flag(&mut self, key: &str) -> Result<bool, LinkSettingsError> {
-        let parse = |text: &str| text.to_ascii_lowercase().parse().ok();
-        Ok(self.read(key, "true or false", parse)?.unwrap_or(false))
-    }
-
-    fn number<T: std::str::FromStr + PartialOrd + std::fmt::Display>(
-        &mut self,
-        key: &str,
-        range: RangeInclusive<T>,
-    ) -> Result<Option<T>, LinkSettingsError> {
-        let expected = format!("a number from {} to {}", range.start(), range.end());
-        self.read(key, &expected, |text| {
-            text.parse().ok().filter(|it| range.contains(it))
-        })
-    }
-
-    fn topic_settings(&mut self) -> Result<BTreeMap<String, String>, LinkSettingsError> {
-        let mut settings = BTreeMap::new();
-        for key in Vec::from_iter(self.unread.keys().copied()) {
-            let name = key.strip_prefix(keys::TOPIC_SETTING);
-            if let Some(def) = name
-                .filter(|it| !it.starts_with(PREFIX))
-                .and_then(topic_config_def)
-            {
-                let parse = |text: &str| def.parse(text).ok().map(|_| text.to_owned());
-                let value = self.read(key, &format!("a valid value of {}", def.name), parse)?;
-                settings.extend(value.map(|it| (def.name.to_owned(), it)));
-            }
-        }
-        Ok(settings)
+/// Completes the sentence "must be".
+fn valid_values(def: &ConfigDef) -> String {
+    match (def.kind, def.check) {
+        (ConfigType::Boolean, _) => "true or false".to_owned(),
+        (_, Check::Between(min, max)) => format!("a number from {min} to {max}"),
+        (_, Check::OneOf([first @ .., last])) => format!("{} or {last}", first.join(", ")),
+        _ => format!("a valid value of {}", def.name),
     }
 }
 
@@ -298,10 +235,9 @@ fn addresses(text: &str) -> Option<Vec<Listener>> {
 }
 
 /// Whoever may create a link must not be able to make the brokers read other files.
-fn file_name(text: &str) -> Option<String> {
+fn is_file_name(text: &str) -> bool {
     let is_legal = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    let is_name = !text.is_empty() && !text.starts_with('.') && text.chars().all(is_legal);
-    is_name.then(|| text.to_owned())
+    !text.is_empty() && !text.starts_with('.') && text.chars().all(is_legal)
 }
 
 #[cfg(test)]
@@ -334,6 +270,14 @@ mod tests {
     }
 
     #[test]
+    fn each_state_is_read_from_its_name() {
+        for state in [LinkState::Copying, LinkState::Paused, LinkState::Promoted] {
+            let settings = map(&[("source", "x:1"), ("state", state.name())]);
+            assert_eq!(LinkSettings::parse("a", &settings).unwrap().state, state);
+        }
+    }
+
+    #[test]
     fn invalid_settings_are_named() {
         for (key, value, part) in [
             ("source", "x", "must be a list of HOST:PORT"),
@@ -345,6 +289,7 @@ mod tests {
             ),
             ("connections", "0", "a number from 1 to"),
             ("acls", "yes", "true or false"),
+            ("state", "stopped", "must be copying, paused or promoted"),
             ("topic.segment.ms", "soon", "a valid value of segment.ms"),
             ("topic.ringlog.link.state", "promoted", "not a setting"),
             ("topcis", "a", "ringlog.link.a.topcis is not a setting"),

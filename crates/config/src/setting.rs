@@ -78,7 +78,7 @@ macro_rules! typed {
             pub struct $struct:ident {
                 $($(#[$computed_attribute:meta])* $visibility:vis $computed:ident: $computed_type:ty = $value:expr,)*
             }
-            fn new($values:ident: $values_type:ty $(, $argument:ident: $argument_type:ty)*);
+            fn new($values:ident: $values_type:ty $(, $argument:ident: $argument_type:ty)* $(,)?);
         }
         $(
             $(#[doc = $doc:literal])*

@@ -8,6 +8,7 @@ use std::net::TcpStream;
 
 use clap::CommandFactory;
 use kafka_protocol::messages::DescribeConfigsRequest;
+use ringlog::metadata::config::table::{link_settings, topic_settings};
 use serde_json::Value;
 
 use crate::common::broker::Kind;
@@ -167,6 +168,9 @@ fn of_settings(broker: &Broker, found: &mut BTreeSet<String>) {
         let settings = answer.results[0].configs.iter();
         found.extend(settings.map(|it| format!("{label} {}", it.name)));
     }
+    // DescribeConfigs shows these settings only where they are set.
+    found.extend(link_settings().map(|it| format!("setting of links {}", it.def.name)));
+    found.extend(topic_settings().map(|it| format!("setting of topics {}", it.def.name)));
 }
 
 fn of_json(broker: &Broker, found: &mut BTreeSet<String>) {

@@ -3,6 +3,7 @@
 pub(crate) mod broker;
 pub mod cruise_control;
 pub(crate) mod group;
+pub(crate) mod link;
 pub(crate) mod not_yet;
 pub(crate) mod remote;
 mod security;
@@ -10,6 +11,8 @@ pub(crate) mod topic;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+
+pub use link::link_settings;
 
 use crate::def::ConfigDef;
 use crate::setting::{Setting, Unit};

@@ -2,7 +2,7 @@
 
 use ringlog::metadata::config::setting::Setting;
 use ringlog::metadata::config::table::{
-    broker_settings, client_metrics_settings, group_settings, topic_settings,
+    broker_settings, client_metrics_settings, group_settings, link_settings, topic_settings,
 };
 use ringlog::metadata::config::{Check, ConfigDef, READ_AT_START, is_of_store};
 
@@ -21,7 +21,8 @@ fn the_page_of_settings_is_up_to_date() {
         ("brokers", broker_table(&of_kafka)),
         ("topics", override_table(&of_topics)),
         ("groups", override_table(&of_groups)),
-        ("client metrics", client_metrics_table()),
+        ("client metrics", plain_table(client_metrics_settings())),
+        ("links", plain_table(link_settings())),
         ("brokers, no effect", names(&idle_of_brokers)),
         ("topics, no effect", names(&idle_of_topics)),
         ("groups, no effect", names(&idle_of_groups)),
@@ -56,8 +57,9 @@ fn override_table(settings: &[&Setting]) -> String {
     table(head, rows)
 }
 
-fn client_metrics_table() -> String {
-    let rows = client_metrics_settings().map(|setting| {
+/// The settings of an entity whose defaults do not come from the broker.
+fn plain_table<'a>(settings: impl Iterator<Item = &'a Setting>) -> String {
+    let rows = settings.map(|setting| {
         let [name, default, values, _, meaning] = row(&setting.def, "");
         [name, default, values, meaning]
     });
