@@ -37,10 +37,8 @@ impl VoterConfig {
     /// `None` for a broker without that role, and for a single node.
     pub(super) fn read(v: &Values) -> Result<Option<VoterConfig>, NodeSettingsError> {
         let is_broker = v.has_role("broker");
-        if !VoterConfig::is_wanted(
-            |name| v.items(name).to_vec(),
-            v.flag("ringlog.quorum.enable"),
-        ) {
+        let is_enabled = v.read::<Option<bool>>("ringlog.quorum.enable") == Some(true);
+        if !VoterConfig::is_wanted(|name| v.items(name).to_vec(), is_enabled) {
             return match v.has_role("controller") && v.flag(JOINS) {
                 true => Err(NodeSettingsError::NothingToJoin),
                 false => Ok(None),
