@@ -251,22 +251,16 @@ impl Registry {
         self.log.study(|mirror| work(&mirror.state, self.level))
     }
 
-    /// The id and the schema that a record of this subject means by a name. It checks no rights. The outer error is temporary.
-    pub fn named(
-        &self,
-        subject: &str,
-        name: SchemaName,
-    ) -> Result<schemas::Result<(i32, Arc<Schema>)>> {
-        let found = self
-            .log
-            .glance()
-            .state
-            .named(subject, name)
+    /// The id and the schema that a record of this subject means by a name. It checks no rights.
+    pub fn named(&self, subject: &str, name: SchemaName) -> schemas::Result<(i32, Arc<Schema>)> {
+        let found = (self.log.glance().state.named(subject, name))
             .map(|(subject, it)| (subject.clone(), it.clone()));
-        self.compiled(name, found)
+        let (subject, version) = found.ok_or_else(|| not_found(name))?;
+        Ok((version.id, self.parsed(&subject, &version.content)?))
     }
 
-    /// Like [`Registry::named`], but the caller must be allowed to see the schema and all that it references.
+    /// Like [`Registry::named`], but the caller must be allowed to see the schema and all that it references. The outer error
+    /// is a denial, or a temporary failure.
     #[doc(hidden)]
     pub fn named_for(
         &self,
@@ -287,7 +281,11 @@ impl Registry {
             Ok(found)
         });
         let found = found.inspect_err(|fault| record_denial(caller, Nature::Read, fault))?;
-        self.compiled(name, found)
+        let Some((subject, Version { id, content, .. })) = found else {
+            return Ok(Err(not_found(name)));
+        };
+        let gather = || Sources::gather(&self.log.glance().state, &subject, &content);
+        Ok(self.parsed.try_get(&content, gather)?.map(|it| (id, it)))
     }
 
     /// True if a caller with these rights may see all that a schema references. A decoded record shows the fields of all of them.
@@ -305,26 +303,16 @@ impl Registry {
         })
     }
 
-    fn compiled(
-        &self,
-        name: SchemaName,
-        found: Option<(Arc<str>, Version)>,
-    ) -> Result<schemas::Result<(i32, Arc<Schema>)>> {
-        let Some((subject, Version { id, content, .. })) = found else {
-            return Ok(Err(schemas::Error::Invalid(format!(
-                "Schema {name} not found"
-            ))));
-        };
-        let gather = || Sources::gather(&self.log.glance().state, &subject, &content);
-        Ok(self.parsed.try_get(&content, gather)?.map(|it| (id, it)))
-    }
-
     /// A schema of this subject, ready for records. It is not for the thread of a server either, nor for [`Registry::study`].
     pub fn parsed(&self, subject: &str, content: &Arc<Content>) -> schemas::Result<Arc<Schema>> {
         self.parsed.get(content, || {
             Sources::gather(&self.log.glance().state, subject, content)
         })
     }
+}
+
+fn not_found(name: SchemaName) -> schemas::Error {
+    schemas::Error::Invalid(format!("Schema {name} not found"))
 }
 
 impl Handler for Registry {
