@@ -62,7 +62,7 @@ impl AdminArgs {
 pub enum AdminError {
     #[error("{0}: start the broker, or name its admin address with --admin HOST:PORT")]
     Absent(ClientError),
-    #[error("cannot ask the admin port {address}: {why}")]
+    #[error("cannot query the admin port {address}: {why}")]
     Failed { address: String, why: String },
 }
 
@@ -88,8 +88,8 @@ impl Admin {
             (401 | 403, _) if tls.is_some() => get(tls, account)?,
             // Unlike SCRAM, HTTP shows the password to whoever has the port.
             (401, _) if account.is_some() && !self.is_named => {
-                let why = "the port wants the password without TLS, so the network could read it: set ringlog.admin.listener.name \
-                           to a listener with TLS. Only on a trusted network, name the port with --admin to send it anyway";
+                let why = "the port requires a password but does not use TLS, so the password would be sent in plain text: set ringlog.admin.listener.name \
+                           to a listener with TLS. To send the password anyway, specify the port with --admin. Do that only on a trusted network";
                 return Err(self.failed(why));
             }
             (401, _) if account.is_some() => get(None, account)?,

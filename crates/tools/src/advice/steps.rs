@@ -77,7 +77,7 @@ pub static STEPS: &[Step] = &[
         risk: "a burst after a pause may overload a slow link",
         wants: |_| vec![is("/proc/sys/net/ipv4/tcp_slow_start_after_idle", "0")] },
     Step { name: "completions", kind: Safe, cost: Low,
-        fixes: "another core than the shard's handles completed requests",
+        fixes: "completed disk requests are handled on a different core than the shard's",
         risk: "the cores interrupt each other more often",
         wants: |site| site.disks.iter().map(|disk| is(format!("/sys/block/{disk}/queue/rq_affinity"), "2")).collect() },
     Step { name: "open-files", kind: Safe, cost: Low,
@@ -114,7 +114,7 @@ pub static STEPS: &[Step] = &[
         risk: "packets wait longer under load, and some drivers reset the link",
         wants: |site| site.interface.iter().map(|it| (Setting::Coalescing(it.clone()), exactly("on"))).collect() },
     Step { name: "huge-pages", kind: Special, cost: Low, wants: |site| huge_pages(site).into_iter().collect(),
-        fixes: "unused huge pages are missing in the page cache",
+        fixes: "unused huge pages take memory away from the page cache",
         risk: "a program that is not running now, such as a database, may need them to start" },
 ];
 

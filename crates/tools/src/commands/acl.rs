@@ -91,7 +91,7 @@ pub enum AclError {
     #[error("give one of {}", Vec::from_iter(operations().map(names::operation)).join(", "))]
     UnknownOperation,
     #[error(
-        "a {resource} has no operation {operation}: add the rules of each resource by themselves"
+        "the operation {operation} does not apply to the resource type {resource}: add the rules for each resource type in a separate command"
     )]
     UnsupportedOperation {
         resource: &'static str,
@@ -99,7 +99,7 @@ pub enum AclError {
     },
     #[error("{0:?} is not a resource type")]
     UnknownResourceType(String),
-    #[error("{0:?} selects nothing: write a name, the beginning of names and a *, or only a *")]
+    #[error("{0:?} is not a valid pattern: give a name, a prefix followed by *, or * alone")]
     InvalidPattern(String),
 }
 
@@ -109,7 +109,7 @@ pub fn run(args: &AclArgs) -> Result<ExitCode, CommandError> {
     let mut existing = |is_selected: &dyn Fn(&Acl) -> bool| {
         let acls = describe_acls(&mut cluster)?.ok_or_else(|| {
             CommandError::Usage(
-                "the cluster lets everyone do everything: set authorizer.class.name".to_owned(),
+                "authorization is disabled on this cluster: set authorizer.class.name".to_owned(),
             )
         })?;
         Ok::<Vec<Acl>, CommandError>(acls.into_iter().filter(is_selected).collect())

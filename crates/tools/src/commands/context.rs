@@ -111,7 +111,7 @@ pub(crate) fn run(args: &ContextArgs) -> Result<ExitCode, CommandError> {
 
 fn unknown(name: &str) -> CommandError {
     CommandError::Usage(format!(
-        "no cluster has the name {name}: add it with `ringlog context set {name} --server HOST:PORT`"
+        "there is no context named {name}: add it with `ringlog context set {name} --server HOST:PORT`"
     ))
 }
 
@@ -122,7 +122,7 @@ fn path() -> Result<PathBuf, CommandError> {
             .filter(|it| it.is_absolute())
     };
     let folder = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
-    let why = "cannot find the names of clusters: set HOME or XDG_CONFIG_HOME";
+    let why = "cannot locate the file of saved contexts: set HOME or XDG_CONFIG_HOME";
     Ok(folder
         .ok_or_else(|| CommandError::Usage(why.to_owned()))?
         .join("ringlog/contexts.json"))

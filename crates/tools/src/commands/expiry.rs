@@ -329,7 +329,7 @@ impl Cause {
                 "may be deleted: a partition has no leader, and a replica that lacks records can take over".to_owned()
             }
             Cause::HiddenSettings => {
-                "may be deleted: this user cannot read the settings that decide it".to_owned()
+                "may be deleted: this user is not authorized to read the settings that determine their retention".to_owned()
             }
         }
     }

@@ -338,7 +338,9 @@ fn reset(
     }
     known.require(&topics)?;
     if after.is_empty() {
-        let why = format!("the group {name} has no offsets there that --by could move: give --to");
+        let why = format!(
+            "the group {name} has no committed offsets in the selected partitions, so --by has nothing to shift: use --to instead"
+        );
         return Err(CommandError::Usage(why));
     }
     let row = |(place, offset): (&Place, &i64)| {

@@ -209,7 +209,7 @@ impl ServerArgs {
         let ended = work(&mut cluster);
         for (node, why) in cluster.absences() {
             terminal::note(format!(
-                "Broker {node} does not answer, so its part may be missing: {why}"
+                "Broker {node} does not answer, so the output may be incomplete: {why}"
             ));
         }
         ended

@@ -223,7 +223,7 @@ impl Reading<'_> {
             && text.contains(&0)
             && matches!(text::utf16_order(&text), Ok(Some(_)))
         {
-            self.note("this looks like UTF-16, but is written as it is. To convert it, give --encoding utf-16le or utf-16be".into());
+            self.note("this line looks like UTF-16, but is produced without conversion. To convert it, give --encoding utf-16le or utf-16be".into());
         }
         let key_end = self.encoders[0]
             .as_ref()
@@ -238,7 +238,9 @@ impl Reading<'_> {
             None => (None, text),
         };
         if key.is_none() && is_blank {
-            self.note("an empty line is a record, too. --skip-empty-lines leaves them out".into());
+            self.note(
+                "empty lines are produced as records. Use --skip-empty-lines to skip them".into(),
+            );
         }
         let encoded = |side: usize, text: Option<Vec<u8>>| match (&self.encoders[side], text) {
             (Some(encoder), Some(text)) => encoder.text(&text),
@@ -260,18 +262,18 @@ impl Reading<'_> {
         let age_ms = line.time_ms.map(|it| now_ms().saturating_sub(it));
         if self.args.keep.is_empty() && age_ms.is_some_and(|it| !self.ages.accepts(it)) {
             self.note(
-                "the topic rejects the time of this record, so it gets the current time".into(),
+                "the topic would reject the timestamp of this record, so the current time is used instead".into(),
             );
             line.time_ms = None;
         }
         if !unused.is_empty() {
             self.note(format!(
-                "not used: {}. Each record gets a new offset, and --keep partition,time always keeps its partition and its time",
+                "ignored fields: {}. Each record gets a new offset. Use --keep partition,time to keep its partition and timestamp",
                 unused.join(", ")
             ));
         }
         for (name, why) in left_out {
-            self.note(format!("the field {name:?} is left out: {why}"));
+            self.note(format!("the field {name:?} is ignored: {why}"));
         }
         if let Some((time_ms, kept_ms)) = line.time_ms.zip(self.ages.kept_ms)
             && now_ms().saturating_sub(time_ms) > kept_ms
@@ -287,7 +289,7 @@ impl Reading<'_> {
     fn partition(&mut self, line: &Line, written: u64) -> i32 {
         let own = line.partition.filter(|it| (*it as u32) < self.partitions);
         if self.args.partition.is_none() && own != line.partition {
-            self.note("the topic lacks the partition of this line, so the key decides. Without --keep partition, it does for all lines".into());
+            self.note("the partition in this line does not exist in the topic, so the partition is chosen by the record's key. To partition all records by key, omit --keep partition".into());
         }
         let chosen = self.args.partition.or(own);
         chosen.unwrap_or_else(|| match &line.key {

@@ -163,7 +163,10 @@ pub(super) fn run(args: &QuotaArgs) -> Result<ExitCode, CommandError> {
         Some(QuotaCommand::Delete { whom, yes }) => {
             let had = all.get(&whom.entity());
             let had = had.ok_or_else(|| {
-                CommandError::Usage("it has no quotas: `ringlog quota` lists all".to_owned())
+                CommandError::Usage(
+                    "no quotas are set for this entity: `ringlog quota` lists all quotas"
+                        .to_owned(),
+                )
             })?;
             let keys = KINDS
                 .iter()

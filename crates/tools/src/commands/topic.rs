@@ -303,7 +303,7 @@ pub(super) fn narrow(mut topic: Topic, partitions: &[i32]) -> Result<Topic, Comm
     if let Some(index) = partitions.iter().find(|it| topic.partition(**it).is_none()) {
         let (name, last) = (&topic.name, topic.partitions.len().saturating_sub(1));
         return Err(CommandError::Usage(format!(
-            "{name} has no partition {index}: its last is {last}"
+            "{name} has no partition {index}: its highest partition is {last}"
         )));
     }
     topic

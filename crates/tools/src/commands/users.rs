@@ -353,7 +353,7 @@ pub fn create_acls(cluster: &mut Cluster, acls: &[Acl]) -> Result<(), ClientErro
     let response: CreateAclsResponse<'_> = answer.read()?;
     response.results.iter().zip(acls).try_for_each(|(it, acl)| {
         let said = match it.error_code == ErrorCode::SecurityDisabled.code() {
-            true => Some("the cluster lets everyone do everything: set authorizer.class.name"),
+            true => Some("authorization is disabled on this cluster: set authorizer.class.name"),
             false => it.error_message,
         };
         check_with(it.error_code, said, || {

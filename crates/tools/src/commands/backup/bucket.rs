@@ -104,7 +104,7 @@ impl Bucket {
         if let Some(name) = wanted.iter().find(|it| !is_found(it)) {
             return Err(self.objects.failed(match present.iter().any(|it| is_named(name, &it.name, it.id)) {
                 true => format!(
-                    "it has no {name} but the cluster's own topic, and to delete that would delete its objects: give --as NAME for a copy"
+                    "the only topic {name} in the bucket still exists in the cluster, and deleting that topic would also delete its objects: use --as NAME to restore a copy"
                 ),
                 false => format!("it has no topic {name}"),
             }));
@@ -131,7 +131,7 @@ impl Bucket {
             return Ok((manifest, gaps));
         }
         Err(if gaps.0.is_empty() {
-            let why = "it has no segment of a topic that the cluster lacks: check the prefix";
+            let why = "the bucket contains no segments, other than those of topics that still exist in the cluster: check the prefix";
             self.objects.failed(why)
         } else {
             CommandError::Usage(gaps.summarize())
@@ -149,7 +149,7 @@ impl Bucket {
         let [folder] = &folders[..] else {
             let folders = folders.join(", ");
             return Err(self.objects.failed(format!(
-                "it has several topics {name}: name one of {folders}"
+                "the bucket contains several topics named {name}: specify one of {folders}"
             )));
         };
         let mut remains = Vec::new();
@@ -171,13 +171,13 @@ impl Bucket {
             return match lost_offsets {
                 0 => Ok(None),
                 _ => Err(CommandError::Usage(format!(
-                    "{shortfall}, and has no others"
+                    "{shortfall}, and contains no other records of this topic"
                 ))),
             };
         }
         if lost_offsets > 0 && self.on_damage == OnDamage::Fail {
             let why = format!(
-                "{shortfall}. Its other records are restored. --skip-damage accepts this loss"
+                "{shortfall}. Its other records are restored. Use --skip-damage to accept this loss"
             );
             self.shortfalls.insert(name.to_owned(), why);
         }
@@ -246,13 +246,13 @@ impl Bucket {
             };
             if let others @ 1.. = listed.whole.iter().filter(is_other).count() {
                 terminal::note(format!(
-                    "Warning: {others} segments of {partition} are left out, because the newest one has other records or none at their offsets. \
+                    "Warning: {others} segments of {partition} are skipped, because the newest segment shows different records, or no records, at their offsets. \
                      To restore them instead, copy the topic's folder without the later .rsm-manifest files, and restore that copy."
                 ));
             }
             if let Some(first) = state.producers.first_open_transaction() {
                 terminal::note(format!(
-                    "Warning: {partition} has transactions from offset {first} on whose markers were never copied. Their records are left out."
+                    "Warning: {partition} has transactions, starting at offset {first}, whose commit or abort markers were never copied to the bucket. Their records are not restored."
                 ));
             }
             log_start = state
@@ -323,21 +323,21 @@ fn warn_of_gaps(
         let consequence = if gap.end == end {
             "Their objects are missing or damaged"
         } else if gap.start > log_start {
-            "A transaction that was aborted there comes back as committed"
+            "A transaction that was aborted in this range is restored as committed"
         } else if is_lost() {
             "Their objects are missing or damaged"
         } else {
             "Retention has deleted them since the last copy, or their objects are lost"
         };
         terminal::note(format!(
-            "Warning: {partition} lacks its offsets {} to {}. {consequence}.",
+            "Warning: {partition} is missing offsets {} to {}. {consequence}.",
             gap.start,
             gap.end.plus(-1)
         ));
     }
     if let Some(start) = listed.unfinished.iter().filter(|it| **it >= end).min() {
         terminal::note(format!(
-            "Warning: {partition} lacks its offsets from {start} on. Their segment has no usable manifest: its copy was not finished, or that object is lost."
+            "Warning: {partition} is missing offsets {start} and later. Their segment has no usable manifest: either the upload did not finish, or the manifest was lost."
         ));
     }
     // Two leaders may have copied the same offsets.

@@ -18,7 +18,7 @@ pub(super) fn open(
     let lock = lock.map_err(|why| failed("open", directory, why))?;
     // Some network file systems have no locks.
     if let Err(fs::TryLockError::WouldBlock) = lock.try_lock() {
-        return Err(failed("use", directory, "another backup writes to it"));
+        return Err(failed("use", directory, "another backup is writing to it"));
     }
     let manifest = match Manifest::read(directory)? {
         Some(manifest) if manifest.cluster == cluster => manifest,
@@ -27,7 +27,7 @@ pub(super) fn open(
                 "use",
                 directory,
                 format!(
-                    "it has a backup of the cluster {}: name a new directory",
+                    "it contains a backup of a different cluster, {}: use a new directory",
                     other.cluster
                 ),
             ));
@@ -37,7 +37,7 @@ pub(super) fn open(
                 "use",
                 directory,
                 format!(
-                    "it has a folder {TOPICS}, but no {}: name a new directory",
+                    "it contains a folder named {TOPICS}, but no {}: use a new directory",
                     manifest::NAME
                 ),
             ));
@@ -102,8 +102,9 @@ impl Folders {
             return Ok(());
         }
         let names = Vec::from_iter(similar.iter().map(String::as_str)).join(" and ");
-        let why =
-            format!("this disk does not tell the folders {names} apart: name a new directory");
+        let why = format!(
+            "the file system is case-insensitive, so the folders {names} would collide: use a new directory on a case-sensitive file system"
+        );
         Err(failed("use", &topics, why))
     }
 }

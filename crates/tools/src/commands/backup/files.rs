@@ -13,8 +13,7 @@ use crate::protocol::crc::{crc32c, crc32c_combine};
 /// The folder with one folder for each topic. A topic may have the name of the manifest.
 pub(super) const TOPICS: &str = "topics";
 
-const IS_LINK: &str =
-    "it is a symbolic link, and a backup follows none inside its directory: name a new directory";
+const IS_LINK: &str = "it is a symbolic link, and links inside a backup directory are not followed: use a new directory";
 
 pub(super) fn path_of(directory: &Path, folder: &str, index: i32, part: &Part) -> PathBuf {
     directory
@@ -173,7 +172,10 @@ pub(super) fn check_length(path: &Path, part: &Part) -> Result<(), CommandError>
         length if length < part.bytes => Err(failed(
             "use",
             path,
-            format!("it has {length} of its {} bytes", part.bytes),
+            format!(
+                "it is truncated: it has only {length} of its {} bytes",
+                part.bytes
+            ),
         )),
         _ => Ok(()),
     }

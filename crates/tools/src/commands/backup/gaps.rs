@@ -51,7 +51,7 @@ impl Gaps {
                 format!("the topic {name} does not exist, or was deleted during this run")
             }
             CommandError::Client(error) if note_outage(cluster, &error) => {
-                format!("{name} is left for a later run, because {error}")
+                format!("{name} is skipped until the next backup run, because {error}")
             }
             error => format!("{name} is not saved: {error}"),
         };

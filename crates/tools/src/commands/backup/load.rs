@@ -127,7 +127,7 @@ fn settled_ends(cluster: &mut Cluster, topic: &Topic) -> Result<Offsets, ClientE
             None => Ok(ends),
             Some((name, index)) => Err(ClientError::not_yet(
                 format!("finding the end of {name}-{index}"),
-                "not all of its replicas have its last records",
+                "its last records have not reached all replicas",
             )),
         }
     })
@@ -165,7 +165,7 @@ impl<'a> Job<'a> {
             let is_gone = self.is_finished && found.is_none();
             if restored > 0 && !is_gone && (last.is_none() || last != found) {
                 return Err(self.is_taken(&format!(
-                    "its partition {index} has other records than the backup"
+                    "its partition {index} contains records that differ from the backup"
                 )));
             }
         }
@@ -178,7 +178,7 @@ impl<'a> Job<'a> {
             terminal::note(format!("Warning: {name} is left out, because {why}."));
         } else if self.is_finished {
             terminal::note(format!(
-                "{name} is whole: its settings and its groups stay as they are."
+                "{name} is already fully restored. Its settings and group offsets are not changed."
             ));
         }
         Ok(())
@@ -396,7 +396,7 @@ impl<'a> Job<'a> {
         let counts = self.write_records(cluster, &topic, on_read)?;
         self.check_undamaged().map_err(|why| {
             CommandError::Usage(format!(
-                "only its intact partitions have records, and it lacks its settings and the offsets of its groups: {why}"
+                "only its intact partitions were restored, without the topic's settings and group offsets: {why}"
             ))
         })?;
         let ends = cluster.offsets([&topic], LATEST)?;

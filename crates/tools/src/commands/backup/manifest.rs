@@ -149,7 +149,7 @@ impl SavedTopic {
 enum ManifestError {
     #[error("it is damaged: {0}")]
     Damaged(serde_json::Error),
-    #[error("it has format {0}, which needs a later release")]
+    #[error("it uses format version {0}, which requires a newer release of Ringlog")]
     NewerFormat(u32),
     #[error("it is damaged or edited: its checksum is wrong")]
     WrongChecksum,
@@ -191,7 +191,7 @@ impl Manifest {
             Some(_) => {
                 "its backup was interrupted: run `ringlog backup` again to finish it. `ringlog restore --skip-damage` restores what it has".to_owned()
             }
-            None => format!("it has no {NAME}. The store of tiered storage needs file:// before its path"),
+            None => format!("it has no {NAME}. To restore from a tiered storage directory, put file:// before its path"),
         };
         Err(failed("use", directory, why))
     }

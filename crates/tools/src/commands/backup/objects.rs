@@ -143,7 +143,7 @@ impl Objects {
             (Err(why), OnDamage::Skip) => {
                 let warning = format!(
                     "Warning: records are left out, because {why}. Without a segment's indexes or manifest, a transaction that was \
-                     aborted in it comes back as committed."
+                     aborted in that segment is restored as committed."
                 );
                 if self.warnings.borrow_mut().insert(warning.clone()) {
                     terminal::note(warning);

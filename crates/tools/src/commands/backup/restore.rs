@@ -77,8 +77,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<ExitCode, CommandError> {
     let url = args.directory.to_str().filter(|it| it.contains("://"));
     let Some(url) = url else {
         if args.config.is_some() {
-            let why =
-                "--config is for a bucket: name that as s3://BUCKET/PREFIX or file://DIRECTORY";
+            let why = "--config applies only when restoring from a bucket: specify the bucket as s3://BUCKET/PREFIX or file://DIRECTORY";
             return Err(CommandError::Usage(why.to_owned()));
         }
         let manifest = read_directory(args)?;
@@ -255,7 +254,9 @@ fn jobs<'a>(
         return Err(failed(
             "use",
             &args.directory,
-            format!("it has no topic {name}: `ringlog backup --verify` lists all"),
+            format!(
+                "it has no topic {name}: `ringlog backup --verify` lists all topics in the backup"
+            ),
         ));
     }
     let changes = args.changes()?;
@@ -299,7 +300,7 @@ fn jobs<'a>(
     let named_gaps = args.topics.iter().filter(|it| gaps.0.contains_key(*it));
     match args.rename.is_some() && jobs.len() + named_gaps.count() != 1 {
         true => Err(CommandError::Usage(
-            "--as needs one topic: name it after the directory".to_owned(),
+            "--as requires exactly one topic: give the topic's name as the argument after the directory".to_owned(),
         )),
         false => Ok(jobs),
     }
@@ -349,7 +350,7 @@ fn check_groups(
             let group = groups.get(name)?;
             if group.is_share() != job.saved.groups[*name].is_share {
                 return Some(format!(
-                    "the group {name} is now of another kind than in the backup: delete it first"
+                    "the group {name} exists with a different group type than in the backup: delete the group first"
                 ));
             }
             (group.has_members()).then(|| format!("the group {name} has members: stop them first"))

@@ -38,7 +38,7 @@ pub(super) fn verify(directory: &Path, manifest: &Manifest) -> Result<(), Comman
         return Ok(());
     }
     let why = format!(
-        "{}. All other files are intact. Keep this backup until you have made one in a new directory",
+        "{}. All other files are intact. Keep this backup until you have created another backup in a new directory",
         damaged.summarize()
     );
     Err(failed("verify", directory, why))
@@ -73,7 +73,7 @@ fn recount_file(mut scan: Scan, partition: &str, part: &mut Part) -> Result<(), 
         ));
     } else if !scan.is_intact() {
         terminal::note(format!(
-            "Warning: {path} is damaged outside of its records. All are restored, but check the offsets of the groups of {partition}."
+            "Warning: {path} is damaged outside of its records. All records are restored, but check the group offsets for {partition}."
         ));
     }
     part.records = records;

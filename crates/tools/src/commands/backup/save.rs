@@ -82,7 +82,7 @@ fn check_named(names: &[String], cluster: &mut Cluster) -> Result<Gaps, CommandE
         match cluster.topic(name) {
             Ok(topic) if topic.is_internal => {
                 return Err(CommandError::Usage(format!(
-                    "{name} is internal: a backup has the offsets of groups without it"
+                    "{name} is internal and cannot be backed up: group offsets are saved with each topic"
                 )));
             }
             Ok(_) => {}
@@ -126,7 +126,10 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
         let settings = settings.map_err(CommandError::from);
         match settings.and_then(|it| copy.begin(cluster, topic, it, began_ms)) {
             Ok(Ok(reader)) => readers.push(reader),
-            Ok(Err(why)) => gaps.add(&topic.name, format!("{why}, so it needs a new directory")),
+            Ok(Err(why)) => gaps.add(
+                &topic.name,
+                format!("{why}, so it must be backed up to a new directory"),
+            ),
             Err(error) => gaps.add_unsaved(cluster, &topic.name, error),
         }
     }
@@ -160,8 +163,9 @@ fn save(args: &BackupArgs, cluster: &mut Cluster) -> Result<ExitCode, CommandErr
         if let Some(why) = failure {
             let earlier = copy.manifest.topics.get(&name);
             saved.groups = earlier.map(|it| it.groups.clone()).unwrap_or_default();
-            let why =
-                format!("{name} has its records, but not the current offsets of its groups: {why}");
+            let why = format!(
+                "the records of {name} are saved, but its current group offsets are not: {why}"
+            );
             gaps.add(&name, why);
         }
         copy.manifest.topics.insert(name.clone(), saved);
@@ -245,7 +249,7 @@ fn unsaved(
     if held_back > 0 {
         let records = some(held_back, "record");
         terminal::note(format!(
-            "{name}: an open transaction holds back {records} until a later run."
+            "{name}: an open transaction holds back {records}, which a later backup run will save."
         ));
     }
     Ok(Ok(unsaved))
@@ -345,7 +349,7 @@ impl Copy<'_> {
         }
         for name in topics.keys().filter(|it| is_for_all && !exists(it)) {
             terminal::note(format!(
-                "{name} stays as an earlier run has saved it: it was deleted, or this user may not describe it."
+                "The earlier backup of {name} is kept unchanged: the topic was deleted, or this user is not authorized to describe it."
             ));
         }
     }

@@ -27,7 +27,7 @@ type Found = Result<Vec<u8>, BatchDamage>;
 
 #[derive(Debug, Error)]
 enum BatchDamage {
-    #[error("a batch reaches beyond its end")]
+    #[error("a batch extends past the end of the file")]
     BeyondEnd,
     #[error(transparent)]
     Invalid(BatchFault),

@@ -266,7 +266,7 @@ pub(super) fn warn_of_replaced(topic: &str, own: &Settings, wanted: &Settings) {
     let lost = Vec::from_iter(lost.map(|(name, value)| format!("{name}={value}"))).join(" ");
     if !lost.is_empty() {
         terminal::note(format!(
-            "Warning: {topic} gets the settings of the backup instead of {lost}. Repeat those with --set to keep them."
+            "Warning: {topic} gets the settings of the backup instead of {lost}. To keep the current values, pass them with --set."
         ));
     }
 }
@@ -302,7 +302,7 @@ pub(super) fn warn_of_retention(
         && now_ms().saturating_sub(oldest_ms) > kept_ms
     {
         warn(format!(
-            "has records beyond its retention of {}, which are soon deleted. --set retention=forever keeps them.",
+            "has records older than its retention of {}, which will be deleted soon. Use --set retention=forever to keep them.",
             values::duration(kept_ms)
         ));
     }
@@ -316,7 +316,7 @@ pub(super) fn warn_of_retention(
         && largest > kept
     {
         warn(format!(
-            "has a partition of {}, beyond its retention.bytes of {}, so its oldest records are soon deleted. --set size=-1 keeps them.",
+            "has a partition of {}, which exceeds its retention.bytes of {}, so its oldest records will be deleted soon. Use --set size=-1 to keep them.",
             values::size(largest),
             values::size(kept)
         ));

@@ -31,11 +31,11 @@ pub(super) struct Decoder {
 /// The reasons why one key or value cannot be decoded.
 #[derive(Debug, Error)]
 enum DecodingError {
-    #[error("it names no schema")]
+    #[error("it has no schema ID")]
     NoSchema,
     #[error("its schema {name} is not available: {why}")]
     Unavailable { name: SchemaName, why: Failure },
-    #[error("it does not fit its schema {name}: {why}")]
+    #[error("it does not match its schema {name}: {why}")]
     Mismatch {
         name: SchemaName,
         why: schemas::Error,
@@ -101,7 +101,7 @@ impl Decoder {
                     let place = place.map(|it| format!(" at {}", it()));
                     let place = place.unwrap_or_default();
                     terminal::note(format!(
-                        "A {side}{place} stays as it is, as do others like it: {why}"
+                        "A {side}{place} is printed without decoding, as are others with the same problem: {why}"
                     ));
                 }
                 Err(_) => {}

@@ -69,7 +69,7 @@ const ESCAPES: [(char, Part); 5] = [
 
 /// A `%` or a backslash that is not followed by one of the `known` characters.
 #[derive(PartialEq, Eq, Debug, Error)]
-#[error("{first}{} has no meaning: write one of {}", String::from_iter(*second), spellings(*first, known))]
+#[error("{first}{} is not a known placeholder or escape: use one of {}", String::from_iter(*second), spellings(*first, known))]
 pub(super) struct UnknownPlaceholder {
     first: char,
     second: Option<char>,

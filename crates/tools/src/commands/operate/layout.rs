@@ -188,7 +188,7 @@ impl Layout {
                 && topic.partitions.iter().any(|it| !it.replicas.contains(&id))
             {
                 return Err(CommandError::Usage(format!(
-                    "broker {id} is down, so a move to it would not end"
+                    "broker {id} is down, so a reassignment to it could not complete"
                 )));
             }
         }
@@ -352,13 +352,15 @@ fn refuse_rest(plan: &Plan) -> Result<(), CommandError> {
     let why = match obstacle {
         Obstacle::NoLeader => "there is no leader to copy from",
         Obstacle::TooFewBrokers => {
-            "too few brokers can take its replicas. Each needs one that is up, not cordoned, and in --to if you give that. \
-             `ringlog cluster replicas` changes their number"
+            "too few brokers can take its replicas. Each replica needs a broker that is up, not cordoned, and listed in --to if that option is given. \
+             Use `ringlog cluster replicas` to change the replication factor"
         }
-        Obstacle::NoRoom => "the brokers that would keep the racks apart are full or down",
+        Obstacle::NoRoom => {
+            "the brokers needed to keep the replicas in separate racks are full or down"
+        }
         Obstacle::PausesWrites => "writes would pause",
         Obstacle::Fixed => {
-            "the topic has tiered storage, but not every broker has its store. Name its partitions and brokers with `ringlog cluster move`"
+            "the topic uses tiered storage, but not every broker is configured with its remote store. Specify the partitions and target brokers with `ringlog cluster move`"
         }
     };
     Err(CommandError::Usage(format!(

@@ -78,10 +78,12 @@ pub(super) fn remove_broker(
         .is_some_and(|it| it.voter(id).is_some())
     {
         terminal::note(format!(
-            "Node {id} stays a voter until `ringlog cluster voter remove {id}`."
+            "Node {id} remains a voter until you run `ringlog cluster voter remove {id}`."
         ));
     }
-    terminal::note("It has no replica in the topics that this user may describe.");
+    terminal::note(
+        "The broker has no replicas in the topics that this user is authorized to describe.",
+    );
     let plan = Table {
         columns: &["removed_broker", "address"],
         rows: vec![vec![
@@ -112,7 +114,7 @@ pub(super) fn change_voters(
     let quorum = quorum.map_err(|why| CommandError::Usage(why.to_string()))?;
     let before = Vec::from_iter(quorum.voters.iter().map(|it| it.id));
     if quorum.voters.iter().any(|it| it.directory.is_zero()) {
-        let why = "controller.quorum.voters names the voters of this cluster: raise kraft.version to 1 first";
+        let why = "this cluster has a static quorum, defined by controller.quorum.voters: raise kraft.version to 1 first";
         return Err(CommandError::Usage(why.to_owned()));
     }
     let (node, listener, yes) = match asked {
@@ -133,7 +135,7 @@ pub(super) fn change_voters(
     after.sort_unstable();
     if after.len() < VOTERS_WITH_SPARE {
         terminal::note(
-            "Warning: so few voters have none to spare. While one restarts, no leader can be replaced.",
+            "Warning: with so few voters, the quorum cannot tolerate the loss of one. While a controller restarts, no partition leader can be elected.",
         );
     }
     let plan = Table {
@@ -203,7 +205,7 @@ fn candidate(quorum: &Quorum, id: i32) -> Result<&Follower, CommandError> {
         .filter(|it| it.id == id && !it.directory.is_zero() && !quorum.is_silent(it));
     let why = || {
         format!(
-            "node {id} does not follow the controllers: start it with the role controller first"
+            "node {id} is not an observer of the controller quorum: start it with the controller role first"
         )
     };
     observers
@@ -215,12 +217,12 @@ fn candidate(quorum: &Quorum, id: i32) -> Result<&Follower, CommandError> {
 fn dispensable(quorum: &Quorum, id: i32) -> Result<&Follower, CommandError> {
     let voter = quorum
         .voter(id)
-        .ok_or_else(|| CommandError::Usage(format!("node {id} is no voter")))?;
+        .ok_or_else(|| CommandError::Usage(format!("node {id} is not a voter")))?;
     let others = quorum.voters.iter().filter(|it| it.id != id);
     match 2 * others.filter(|it| !quorum.is_silent(it)).count() > quorum.voters.len() - 1 {
         true => Ok(voter),
         false => Err(CommandError::Usage(format!(
-            "the voters that run would have no majority without node {id}"
+            "the running voters would have no majority without node {id}"
         ))),
     }
 }

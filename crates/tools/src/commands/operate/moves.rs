@@ -87,7 +87,7 @@ pub(super) fn run(
         }
         reassign(cluster, &Vec::from_iter(moves.keys().map(|it| (it, None))))?;
         terminal::note(
-            "If they were throttled, `ringlog cluster moves --unthrottle` removes that.",
+            "If the reassignments were throttled, run `ringlog cluster moves --unthrottle` to remove the throttles.",
         );
         return Ok(ExitCode::SUCCESS);
     }
@@ -120,7 +120,7 @@ fn tell_stalled(
     let down = moves.values().flat_map(|it| it.waits_for(cluster));
     for id in down.filter(|id| told.insert(*id)) {
         terminal::note(format!(
-            "Broker {id} is down, so the moves that need it wait. `ringlog cluster moves --cancel` ends them."
+            "Broker {id} is down, so the reassignments that need it are waiting. To cancel them, run `ringlog cluster moves --cancel`."
         ));
     }
     Ok(())
@@ -156,7 +156,7 @@ pub(super) fn carry_out(
 ) -> Result<ExitCode, CommandError> {
     if let Some((name, index)) = blocking_move(cluster, goal)? {
         let why = format!(
-            "{name}-{index} is moving: give `ringlog cluster moves` either --wait or --cancel first"
+            "{name}-{index} is being reassigned: first run `ringlog cluster moves` with --wait or --cancel"
         );
         return Err(CommandError::Usage(why));
     }
@@ -172,12 +172,12 @@ pub(super) fn carry_out(
     warnings.into_iter().for_each(terminal::note);
     if let Some(id) = cordoned {
         terminal::note(format!(
-            "Broker {id} gets no new replicas until `ringlog config set --node {id} cordoned.log.dirs=`."
+            "Broker {id} gets no new replicas until you run `ringlog config set --node {id} cordoned.log.dirs=`."
         ));
     }
     if let Some(rate) = pace.throttle {
         let rate = values::size(rate.unsigned_abs());
-        terminal::note(format!("Each broker copies at most {rate} in a second."));
+        terminal::note(format!("Each broker copies at most {rate} per second."));
     }
     if !server.confirms(pace.yes) {
         return Ok(ExitCode::from(NOT_CONFIRMED));
@@ -288,7 +288,7 @@ pub fn move_warnings(layout: &Layout, targets: &Targets) -> Vec<String> {
     }
     if weaker > 0 {
         warnings.push(format!(
-            "acks=all will need every replica in {}, so a restart of one stops those writes.",
+            "acks=all will need every replica in {}, so restarting any one replica blocks those writes.",
             some(weaker, "partition")
         ));
     }
@@ -343,7 +343,7 @@ fn follow(
     match changed {
         0 => Ok(()),
         _ => Err(CommandError::Usage(format!(
-            "someone else has moved {} meanwhile: run this command again",
+            "someone else reassigned {} in the meantime: run this command again",
             some(changed, "partition")
         ))),
     }
@@ -381,7 +381,7 @@ fn as_planned<'a>(
         if !is_same {
             *changed += usize::from(now.is_some());
             terminal::note(format!(
-                "{name}-{index} is left out: it was deleted or moved since the plan."
+                "{name}-{index} is skipped: it was deleted or reassigned after the plan was made."
             ));
         }
         is_same
@@ -411,8 +411,8 @@ fn check_result(
                 }
                 _ => {
                     return Err(ClientError::not_yet(
-                        format!("ending the move of {name}-{index}"),
-                        "it has other replicas than planned. Someone may have cancelled it",
+                        format!("completing the reassignment of {name}-{index}"),
+                        "its replicas differ from the plan. Someone may have cancelled the reassignment",
                     ));
                 }
             }

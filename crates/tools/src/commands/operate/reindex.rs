@@ -131,7 +131,8 @@ fn check_folders(objects: &Objects, topics: &[Topic], is_all: bool) -> Result<()
     if folders.iter().any(|it| own.contains(it)) {
         return Ok(());
     }
-    Err(objects.failed("it has no segment of these topics: check the bucket and the prefix"))
+    Err(objects
+        .failed("the bucket contains no segments of these topics: check the bucket and the prefix"))
 }
 
 /// The topic `__remote_log_metadata`. If it was deleted, the brokers create it in their next round.
@@ -205,7 +206,7 @@ fn warn(plan: &PartitionPlan<'_>, url: &str) {
     let name = format!("{topic}-{}", plan.index);
     if let Some(end) = plan.continues_at {
         terminal::note(format!(
-            "Warning: {name} has lost its local log, and continues at offset {end}. Records from there on had no copy, and are lost."
+            "Warning: {name} has lost its local log, and continues at offset {end}. Records at that offset and later had no copy in remote storage, and are lost."
         ));
     }
     if plan.open_transactions > 0 {
@@ -296,7 +297,9 @@ fn read_at(
     offset: Offset,
 ) -> Result<(), CommandError> {
     let answer = fetch_from(cluster, plan.topic, plan.index, offset.get())?;
-    let mut outcome = Err(CommandError::Usage("it sends no record".to_owned()));
+    let mut outcome = Err(CommandError::Usage(
+        "the fetch returned no records".to_owned(),
+    ));
     each_batch::<CommandError>(&answer, |_, _| {
         outcome = Ok(());
         Ok(())

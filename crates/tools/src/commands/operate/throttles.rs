@@ -49,7 +49,7 @@ impl Undo<'_> {
 
     pub(super) fn undo_or_warn(self, cluster: &mut Cluster) -> Result<(), CommandError> {
         self.undo(cluster).inspect_err(|_| {
-            terminal::note("A throttle stays. `ringlog cluster moves --unthrottle` removes it.")
+            terminal::note("A replication throttle is still set. Run `ringlog cluster moves --unthrottle` to remove it.")
         })
     }
 }
@@ -136,7 +136,7 @@ pub(super) fn remove_all(
     match are_down("broker", &down) {
         None => Ok(ExitCode::SUCCESS),
         Some(why) => Err(CommandError::Usage(format!(
-            "{why}, so a rate may be left there: run this again later"
+            "{why}, so a throttle rate may still be set there: run this command again later"
         ))),
     }
 }

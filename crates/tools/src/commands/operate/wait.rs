@@ -65,7 +65,7 @@ pub(super) fn wait(server: &ServerArgs, within: Duration) -> Result<ExitCode, Co
                 .is_some_and(|it| it.voters.len() < VOTERS_WITH_SPARE)
             {
                 terminal::note(
-                    "Warning: no voter is spare. While a controller restarts, no leader can be replaced.",
+                    "Warning: the quorum cannot tolerate the loss of a voter. While a controller restarts, no partition leader can be elected.",
                 );
             }
             without_spare(&mut cluster)?
@@ -74,7 +74,7 @@ pub(super) fn wait(server: &ServerArgs, within: Duration) -> Result<ExitCode, Co
     };
     if let Some(first) = without_spare.first() {
         terminal::note(format!(
-            "Warning: no replica is spare in {}, such as {first}. A restart stops writes with acks=all there.",
+            "Warning: acks=all needs every replica in {}, such as {first}. Restarting a broker blocks those writes.",
             some(without_spare.len(), "topic")
         ));
     }

@@ -99,9 +99,13 @@ impl SubjectArgs {
                 .parse(&stored)
                 .map_err(|why| failed(why.to_string()))?;
             if message.is_some() && schema.kind() != SchemaType::Protobuf {
-                return Err(failed("it is no Protobuf, so omit --message".to_owned()));
+                return Err(failed(
+                    "it is not a Protobuf schema, so omit --message".to_owned(),
+                ));
             }
-            let id = stored.id.ok_or_else(|| unexpected("it has no id"))?;
+            let id = stored
+                .id
+                .ok_or_else(|| unexpected("it contains no schema ID"))?;
             Ok(Encoder::new(
                 is_key,
                 name,

@@ -64,7 +64,7 @@ pub(super) fn parse(
     for (at, (name, raw)) in fields.iter().enumerate() {
         if let Some(known) = FIELDS.iter().position(|it| it == name) {
             if last[known] != Some(at) {
-                let why = "it is there twice, and only the last one counts";
+                let why = "it appears more than once, and only the last value is used";
                 parsed.left_out.push((name.clone(), why.into()));
                 continue;
             }
@@ -132,7 +132,7 @@ fn encode(
             }
             None if was_decoded => parsed.left_out.push((
                 id.into(),
-                format!("without {flag}, the record gets the JSON as it is"),
+                format!("without {flag}, the JSON is produced without schema encoding"),
             )),
             None => {}
         }
@@ -152,7 +152,11 @@ fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, Fi
         "headers" => line.headers = headers(raw)?,
         "partition" => match raw.get().parse() {
             Ok(index) => line.partition = Some(index),
-            Err(_) => return Ok(Some("it is no number, so the key decides".into())),
+            Err(_) => {
+                return Ok(Some(
+                    "it is not a number, so the partition is chosen by the record's key".into(),
+                ));
+            }
         },
         // A number is no time, because it may count seconds or milliseconds.
         "time" => match serde_json::from_str::<String>(raw.get()).map(|it| timestamp(&it)) {
@@ -160,7 +164,7 @@ fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, Fi
             Ok(Err(why)) => return Ok(Some(why.to_string())),
             Err(_) => {
                 return Ok(Some(
-                    "it is no time such as 2026-12-24T18:00:00.123Z".into(),
+                    "it is not a timestamp such as 2026-12-24T18:00:00.123Z".into(),
                 ));
             }
         },
@@ -288,14 +292,14 @@ mod tests {
             assert!(!told.ends_with('.'), "{wrong}: {told}");
         }
         for (field, cause) in [
-            (r#""value":2"#, "twice"),
+            (r#""value":2"#, "more than once"),
             (r#""Key":2"#, r#"mean "key""#),
             (r#""header":[]"#, r#"mean "headers""#),
             (r#""values":[2]"#, "has only"),
             (r#""headers":"a=b""#, "give pairs"),
-            (r#""time":5"#, "no time"),
+            (r#""time":5"#, "not a timestamp"),
             (r#""time":"2026-12-24 18:00 IST""#, "time zone IST"),
-            (r#""partition":"a""#, "no number"),
+            (r#""partition":"a""#, "not a number"),
         ] {
             let text = format!(r#"{{{field},"value":1}}"#);
             let parsed = parse(

@@ -54,7 +54,7 @@ pub(super) enum LineError {
          `iconv -f utf-16` before you cut it. If it was not cut, give --encoding utf-16be or --encoding bytes"
     )]
     CutUtf16,
-    #[error("it has more than {} MiB, which no broker takes", INPUT_LINE_BYTES_MAX >> 20)]
+    #[error("it is larger than {} MiB, which no broker accepts", INPUT_LINE_BYTES_MAX >> 20)]
     TooLong,
 }
 

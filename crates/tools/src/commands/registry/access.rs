@@ -52,7 +52,7 @@ enum Login {
 /// The reasons why the address or the settings of a registry cannot be used.
 #[derive(Debug, Error)]
 pub(super) enum AccessError {
-    #[error("the address of the registry is no URL: write it like http://HOST:8081")]
+    #[error("the address of the registry is not a URL: use the form http://HOST:8081")]
     InvalidUrl,
     #[error("--command-config {0}")]
     File(#[from] ClientFileError),
@@ -64,7 +64,7 @@ pub(super) enum AccessError {
     #[error(transparent)]
     Token(#[from] ProviderError),
     #[error(
-        "{setting} asks for the credentials for the brokers, but {} has no password or token for them: set basic.auth.user.info instead",
+        "{setting} is set to reuse the broker credentials, but {} has no password or token for the brokers: set basic.auth.user.info instead",
         file.display()
     )]
     NothingToInherit {
@@ -72,7 +72,7 @@ pub(super) enum AccessError {
         file: PathBuf,
     },
     #[error(
-        "the credentials for the brokers would reach the registry without TLS: name its https:// address with --registry URL or schema.registry.url"
+        "the broker credentials would be sent to the registry without TLS: specify its https:// address with --registry URL or schema.registry.url"
     )]
     CredentialsWithoutTls,
     #[error(transparent)]

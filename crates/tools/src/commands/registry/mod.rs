@@ -275,14 +275,14 @@ fn read(door: &Door, response: &Response<Bytes>) -> Answer {
         .and_then(Value::as_str)
         .filter(|_| code != 404);
     let why = message.map_or_else(
-        || format!("{url} answers {status}: check that a schema registry has this address"),
+        || format!("{url} returned {status}: check that this is the address of a schema registry"),
         |it| format!("{it:.4000}"),
     );
     match status.as_u16() {
         204 => Ok(Value::Null),
         200..300 => body.map_err(|_| {
             Failure::Away(format!(
-                "{url} answers without JSON: name a schema registry with --registry URL"
+                "{url} did not return JSON: specify a schema registry with --registry URL"
             ))
         }),
         401 if door.has_login => Err(Failure::Away(format!(

@@ -55,7 +55,7 @@ pub(super) fn run(
         })?
     } else {
         terminal::note(format!(
-            "Only a list of up to {WITH_SETTINGS_MAX} subjects has their settings: `ringlog schema list PREFIX` shows fewer."
+            "Settings are shown only for lists of up to {WITH_SETTINGS_MAX} subjects. Use `ringlog schema list PREFIX` to narrow the list."
         ));
         vec![[None, None]; all.len()]
     };

@@ -299,7 +299,7 @@ impl Proposal {
             &stored["version"],
             stored["id"]
                 .as_i64()
-                .ok_or_else(|| unexpected("it has no id"))?,
+                .ok_or_else(|| unexpected("it contains no schema ID"))?,
         );
         let what = if is_new {
             "registered as"
@@ -336,7 +336,7 @@ impl Proposal {
         };
         let fits = answer["is_compatible"]
             .as_bool()
-            .ok_or_else(|| unexpected("it has no verdict"))?;
+            .ok_or_else(|| unexpected("it has no is_compatible field"))?;
         let reasons = answer["messages"].as_array().into_iter().flatten();
         let reasons = Vec::from_iter(reasons.filter_map(Value::as_str).filter(|_| !fits));
         let verdict = match (fits, is_first) {
@@ -436,8 +436,9 @@ impl Delete {
         }
         versions.retain(|it| self.permanent || live.contains(it));
         if versions.is_empty() {
-            let why =
-                format!("{subject}: this is deleted already. --permanent also removes its schemas");
+            let why = format!(
+                "{subject}: already soft-deleted. Use --permanent to also remove its schemas"
+            );
             return Err(CommandError::Usage(why));
         }
         let has_live = versions.iter().any(|it| live.contains(it));

@@ -71,7 +71,9 @@ fn create_and_describe(
         Ok(()) => super::one(server, cluster, name),
         Err(error) if error.is(ErrorCode::TopicAuthorizationFailed) => {
             if result == CREATED {
-                terminal::note(format!("Created {name}. You may not describe it."));
+                terminal::note(format!(
+                    "Created {name}. You are not authorized to describe it."
+                ));
             }
             Ok(ExitCode::SUCCESS)
         }

@@ -208,7 +208,7 @@ fn plan(cluster: &mut Cluster, topics: &mut [Topic]) -> Result<Table, CommandErr
             REMOTE_LOG_METADATA
         };
         terminal::note(format!(
-            "Warning: without {topic}, no broker finds the records of any topic in remote storage."
+            "Warning: without {topic}, the brokers cannot find the records of any topic in remote storage."
         ));
     }
     Ok(Table {

@@ -300,8 +300,8 @@ fn abort_hanging(
     found.retain(|it| it.first_offset == offset);
     let Some(transaction) = found.first() else {
         return Err(CommandError::Usage(format!(
-            "no transaction hangs at offset {offset} there: `ringlog txn hanging` lists those that do, and `ringlog txn abort NAME` \
-             ends one that its coordinator knows"
+            "no hanging transaction starts at offset {offset} of this partition: `ringlog txn hanging` lists the hanging transactions, and `ringlog txn abort NAME` \
+             aborts a transaction that its coordinator still knows"
         )));
     };
     terminal::note(

@@ -37,7 +37,9 @@ pub enum HostError {
     Url { word: String },
     #[error("{word:?} needs a port from 1 to {CLIENT_PORT_MAX}")]
     InvalidPort { word: String },
-    #[error("{word:?} is no address that clients can connect to: name the host")]
+    #[error(
+        "{word:?} is not an address that clients can connect to: give the host's name or IP address"
+    )]
     UnspecifiedAddress { word: String },
     #[error("{word:?} is neither a DNS name nor an IP address")]
     InvalidName { word: String },

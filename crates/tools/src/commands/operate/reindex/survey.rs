@@ -290,7 +290,7 @@ impl PartitionPlan<'_> {
                     self.left_out.push((segment.start, why));
                 }
                 None if shared.is_empty() => {
-                    let why = "the log has other records at its offsets, or ends before them";
+                    let why = "the partition's log has different records at the segment's offsets, or ends before them";
                     self.left_out.push((segment.start, why.to_owned()));
                 }
                 _ if shared.is_empty() => {}
