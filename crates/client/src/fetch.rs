@@ -135,7 +135,7 @@ impl Fetch {
         }
         Err(ClientError::not_yet(
             format!("reading {}", topic.name),
-            "its leader has more records, but sends none, as when remote storage is away",
+            "its leader has more records, but returns none. Remote storage may be unavailable",
         ))
     }
 }

@@ -127,7 +127,7 @@ impl Cluster {
                 return Err(ClientError::Unknown {
                     kind: Entity::Topic,
                     name: topic.name,
-                    hint: " any more: it was deleted, and another one has its name",
+                    hint: " any more: it was deleted, and a new topic with the same name was created",
                 });
             }
             self.moved.insert(topic.name.clone(), topic);

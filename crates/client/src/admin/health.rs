@@ -132,13 +132,15 @@ impl Health {
     pub fn failures(&self) -> Vec<String> {
         let mut failures = Vec::new();
         match &self.control {
-            Control::Lost(_) => failures
-                .push("no active controller answers, so no leader can be replaced".to_owned()),
+            Control::Lost(_) => failures.push(
+                "no active controller answers, so no partition leader can be elected".to_owned(),
+            ),
             Control::Led(quorum)
                 if 2 * quorum.silent_voters().len() >= quorum.voters.len().max(1) =>
             {
                 failures.push(
-                    "the controllers have no majority, so no leader can be replaced".to_owned(),
+                    "the controllers have no majority, so no partition leader can be elected"
+                        .to_owned(),
                 );
             }
             _ => {}

@@ -309,7 +309,7 @@ fn dead_letter_topic(cluster: &mut Cluster, name: &str) -> Result<Topic, ClientE
     match takes_letters(&settings) {
         true => Ok(topic),
         false => Err(ClientError::Invalid(format!(
-            "{name} is no dead-letter topic: `ringlog topic trim` deletes the records of any topic"
+            "{name} is not a dead-letter topic: `ringlog topic trim` deletes the records of any topic"
         ))),
     }
 }

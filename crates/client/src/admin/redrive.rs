@@ -232,7 +232,7 @@ impl Run<'_> {
         let position = (letter.record.partition, letter.record.offset);
         let Some(mut record) = self.originals.record_of(self.cluster, letter)? else {
             self.report.gone += 1;
-            let why = "its record is gone, and it has no copy";
+            let why = "the original record no longer exists, and the dead-letter record contains no copy of it";
             (self.on_progress)(Progress::Skipped(position, why));
             return Ok(());
         };
