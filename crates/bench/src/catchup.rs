@@ -83,7 +83,8 @@ fn quiet_s(args: &CatchupArgs, length: &Length) -> Result<u64, BenchError> {
     };
     let quiet_s = args.quiet.unwrap_or(measured / 3);
     if quiet_s >= *measured {
-        let what = "--quiet: give less than --duration, or nothing is read".to_owned();
+        let what =
+            "--quiet: must be shorter than --duration, otherwise no records are read".to_owned();
         return Err(BenchError::Options(what));
     }
     Ok(quiet_s)

@@ -189,7 +189,7 @@ pub fn run(crew: Crew, watch: &mut Watch<'_>) -> Result<Measured, BenchError> {
 fn hear(heard: &Receiver<News>) -> Result<News, BenchError> {
     heard
         .recv()
-        .map_err(|_| io::Error::other("its threads are gone").into())
+        .map_err(|_| io::Error::other("the worker threads exited unexpectedly").into())
 }
 
 /// Reports the end of a thread, however it ends.
@@ -218,7 +218,7 @@ impl Teller {
 impl Drop for Teller {
     fn drop(&mut self) {
         if !self.has_ended {
-            let why = "a thread could not start: see the limits of locked memory and open files";
+            let why = "a thread could not start: check the limits on locked memory (ulimit -l) and open files (ulimit -n)";
             self.fail(io::Error::other(why).into());
         }
     }
@@ -375,7 +375,7 @@ impl Collector {
                 Ok(news) => self.take(news, watch),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
-                    return Err(io::Error::other("its threads are gone").into());
+                    return Err(io::Error::other("the worker threads exited unexpectedly").into());
                 }
             }
             // The run continues to the end of the current second, so that this second counts.

@@ -431,8 +431,9 @@ impl RecordArgs {
     pub fn shape(&self, stamped: bool) -> Result<Shape, BenchError> {
         if stamped && self.record_size < Stamp::BYTES {
             let least = Stamp::BYTES;
-            let what =
-                format!("--record-size: at least {least}, for the time when each batch was due");
+            let what = format!(
+                "--record-size: must be at least {least} bytes, to hold the timestamp that is used to measure latency"
+            );
             return Err(BenchError::Options(what));
         }
         for (option, bytes) in [
@@ -440,8 +441,9 @@ impl RecordArgs {
             ("--batch-size", self.batch_size),
         ] {
             if bytes > REQUEST_BYTES_MAX {
-                let what =
-                    format!("{option}: at most {REQUEST_BYTES_MAX}, what a request may have");
+                let what = format!(
+                    "{option}: must be at most {REQUEST_BYTES_MAX} bytes, the maximum size of a request"
+                );
                 return Err(BenchError::Options(what));
             }
         }
@@ -461,7 +463,7 @@ impl RecordArgs {
         }
         if !self.linger_ms.is_finite() || self.linger_ms < 0.0 {
             return Err(BenchError::Options(
-                "--linger-ms: give a number from 0 on".to_owned(),
+                "--linger-ms: give a number of 0 or more".to_owned(),
             ));
         }
         Ok(Shape {
