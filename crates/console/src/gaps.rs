@@ -13,7 +13,7 @@ use crate::metadata::topic_name::CONSUMER_OFFSETS;
 /// For the brokers that the work so far has done without.
 pub(super) fn of(cluster: &Cluster) -> Vec<String> {
     let absent = cluster.absences().keys();
-    let said = absent.map(|id| format!("Broker {id} does not answer, so its part is missing."));
+    let said = absent.map(|id| format!("Broker {id} does not answer, so its data is missing."));
     said.collect()
 }
 
@@ -27,7 +27,7 @@ pub(super) fn with_coordinators(
     let has_offline = partitions.any(|it| it.leader.get() < 0);
     let mut gaps = of(cluster);
     gaps.extend(
-        has_offline.then(|| "Some coordinators are offline, so their part is missing.".to_owned()),
+        has_offline.then(|| "Some coordinators are offline, so their data is missing.".to_owned()),
     );
     gaps
 }

@@ -237,7 +237,9 @@ pub(super) async fn reset(brokers: Brokers, Body(asked): Body<Reset>) -> Reply {
 impl Reset {
     fn run(&self, cluster: &mut Cluster, is_confirmed: bool) -> Outcome {
         let to = position(self.to.as_deref(), self.time)?;
-        let to = to.ok_or_else(|| Failure::wrong("Give the new position as to or as time."))?;
+        let to = to.ok_or_else(|| {
+            Failure::wrong("Specify the new position in the field 'to' or 'time'.")
+        })?;
         let group = cluster.group(&self.name)?;
         let known = cluster.known_offsets(&group)?;
         let before = &known.offsets;

@@ -58,7 +58,9 @@ impl Failure {
 impl From<Denied> for Failure {
     fn from(denied: Denied) -> Failure {
         match denied {
-            Denied::Unencrypted => Failure::forbidden("This port has TLS: open it with https."),
+            Denied::Unencrypted => {
+                Failure::forbidden("This port requires TLS: open it with https.")
+            }
             Denied::Unknown { .. } => Failure::new(StatusCode::UNAUTHORIZED, "Log in first."),
             Denied::Forbidden(why) => Failure::forbidden(why),
         }
@@ -79,7 +81,7 @@ impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Query<T> {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Query<T>, Failure> {
         let parsed = serde_urlencoded::from_str(parts.uri.query().unwrap_or_default());
-        let wrong = |why| Failure::wrong(format!("The parameters are wrong: {why}."));
+        let wrong = |why| Failure::wrong(format!("The query parameters are invalid: {why}."));
         parsed.map(Query).map_err(wrong)
     }
 }
@@ -98,7 +100,7 @@ impl<S: Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
             let why = format!("A request may have at most {CONSOLE_BODY_BYTES_MAX} bytes.");
             Failure::new(StatusCode::PAYLOAD_TOO_LARGE, why)
         })?;
-        let wrong = |why| Failure::wrong(format!("The request is wrong: {why}."));
+        let wrong = |why| Failure::wrong(format!("The request is invalid: {why}."));
         // A script may send a file as an editor has saved it. Latin-1 would be a guess, which a record would keep.
         let decoded = text::decode(&bytes).ok();
         let decoded = decoded.filter(|it| it.encoding != text::Encoding::Latin1);

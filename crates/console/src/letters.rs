@@ -35,7 +35,7 @@ pub(super) async fn list(brokers: Brokers) -> Reply {
 fn position(text: Option<&str>) -> Result<Option<Position>, Failure> {
     let position = text.map(redrive::position).transpose();
     position.map_err(|_| {
-        Failure::wrong("Take the position of a dead-letter record from an earlier answer.")
+        Failure::wrong("The position of the dead-letter record is invalid. Use a position from an earlier response.")
     })
 }
 

@@ -46,7 +46,7 @@ fn parse_cursor(text: &str) -> Outcome<Cursor> {
     };
     let pairs: Option<Vec<_>> = text.split_terminator(',').map(pair).collect();
     let cursor = pairs.map(|it| it.into_iter().collect_map());
-    cursor.ok_or_else(|| Failure::wrong("Take after, before and tail from an earlier answer."))
+    cursor.ok_or_else(|| Failure::wrong("The cursor is invalid. For 'after', 'before' and 'tail', use a value from an earlier response."))
 }
 
 fn cursor_text(cursor: &Cursor) -> String {

@@ -97,7 +97,7 @@ impl Seeker {
             Err(ClientError::Refused { why, .. } | ClientError::Invalid(why)) => {
                 let why = why.trim_end_matches('.');
                 Some(format!(
-                    "The console cannot read the topic {name} as you: {why}."
+                    "The console cannot read the topic {name} with your credentials: {why}."
                 ))
             }
             Err(other) => return Err(other.into()),
@@ -377,7 +377,7 @@ impl Progress {
                 )));
             } else if offset == from || Instant::now() >= deadline {
                 return Ok(Some(format!(
-                    "Newer schemas are missing: the console has read the topic {name} up to offset {offset} of {end}, and continues."
+                    "Newer schemas are missing: the console has read the topic {name} up to offset {offset} of {end}, and is still reading."
                 )));
             }
         }

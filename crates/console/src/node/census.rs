@@ -76,7 +76,7 @@ impl<T: Send + Sync + 'static> Shared<T> {
             task.await.ok()
         };
         let got = timeout(Duration::from_millis(CONSOLE_REQUEST_MS_MAX), getting).await;
-        let why = "The broker takes too long to answer: a disk may hang.";
+        let why = "The broker did not respond in time. A disk may be unresponsive.";
         let slow = || Failure::new(StatusCode::GATEWAY_TIMEOUT, why);
         got.ok().flatten().ok_or_else(slow)
     }

@@ -51,7 +51,9 @@ impl Job {
         };
         if let Err(why) = removed {
             let topic = &self.link.topic;
-            run.add_note(&format!("If the topic {topic} is left, delete it: {why}."));
+            run.add_note(&format!(
+                "If the topic {topic} still exists, delete it: {why}."
+            ));
         }
         tracing::info!(target: "ringlog::console::node::bench::child", state = ?run.state, note = run.note.as_deref(), "the console's benchmark has ended");
     }

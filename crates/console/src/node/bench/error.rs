@@ -22,11 +22,11 @@ pub(super) enum LinkError {
         "no listener has the security settings of the admin port (ringlog.admin.listener.name)"
     )]
     NoListener,
-    #[error("it does not have the key of your certificate")]
+    #[error("it does not have the private key of your client certificate")]
     NeedsClientKey,
     #[error("it can authenticate only with a password")]
     NoPassword,
-    #[error("no mechanism has your user")]
+    #[error("your user has no credentials for any enabled SASL mechanism")]
     NoMechanism,
     #[error(transparent)]
     Settings(#[from] ClientSecurityError),

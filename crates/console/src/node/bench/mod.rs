@@ -143,7 +143,7 @@ pub(super) async fn remove_leftover(node: Arc<Node>, image: watch::Receiver<Arc<
                 target: "ringlog::console::node::bench",
                 topic,
                 why,
-                "a benchmark of the console has left its topic: delete it"
+                "cannot delete the topic that a console benchmark left behind: delete it manually"
             );
         }
     });

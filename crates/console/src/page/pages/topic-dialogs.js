@@ -41,7 +41,7 @@ export function CreateTopic() {
     </div>
     <div class="fields">
       <${Field}
-        label="Keep records for"
+        label="Retention"
         placeholder="Default"
         hint="For example 12h or 3d, or -1 to keep records forever."
         ...${bind("retention")}

@@ -74,7 +74,7 @@ function Summary({ topic }) {
       "Partitions",
       html`${count(topic.partitions)} <small class="inline">× ${plural(topic.replicas, "replica")}</small>`,
     ],
-    ["Kept for", keptFor(topic)],
+    ["Retention", keptFor(topic)],
   ];
   return html`<${Card}><${Figures} items=${figures} /><//>`;
 }

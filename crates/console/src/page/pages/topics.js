@@ -51,7 +51,7 @@ function List({ time, topics, total }) {
     ...remoteColumns(topics).slice(0, 1),
     { title: "Records/s", kind: "number rate minor", cell: (topic) => dimmed(rate(topic, "written"), count) },
     ...(topics.some((topic) => topic.has_all_traffic) ? [traffic("In", "in_bytes"), traffic("Out", "out_bytes")] : []),
-    { title: "Kept for", kind: "minor", cell: keptFor },
+    { title: "Retention", kind: "minor", cell: keptFor },
     {
       title: "Groups and their lag",
       kind: "prose minor",
