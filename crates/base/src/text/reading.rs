@@ -222,7 +222,7 @@ impl fmt::Display for NotText {
         match self {
             NotText::TooLarge => write!(
                 out,
-                "it has more than {} MiB, the limit for a text: check the path",
+                "it has more than {} MiB, the limit for a text file: check the path",
                 TEXT_BYTES_MAX >> 20
             ),
             NotText::Utf32 => write!(out, "it is UTF-32: save it as UTF-8"),
@@ -230,7 +230,7 @@ impl fmt::Display for NotText {
                 out,
                 "it is UTF-16, but line {line} is cut off or has another encoding: save it as UTF-8"
             ),
-            NotText::Is(kind) => write!(out, "it is {kind}, and not a text: check the path"),
+            NotText::Is(kind) => write!(out, "it is {kind}, not a text file: check the path"),
             NotText::Binary { line } => write!(
                 out,
                 "line {line} has binary data, or UTF-16 among other text: check the path, or save the file as UTF-8"
