@@ -284,7 +284,7 @@ fn never_changes(request: &ControlRequest) -> bool {
 fn warn_of_new_topics(created: &[Arc<Topic>]) {
     warn_of(
         created.iter().filter(|topic| topic.lacks_replicas()),
-        "min.insync.replicas is more than the one replica of these topics: acks=all waits only for this node's disk",
+        "min.insync.replicas is greater than 1, but these topics have only one replica: acks=all waits only for this node's disk",
     );
 }
 

@@ -65,7 +65,8 @@ impl Topology for SingleNode {
     fn unregister_controller(&mut self, id: i32) -> Result<Vec<Record>, ApiError> {
         unregister_other_controller(&self.image, id)?;
         // The metadata log may have come from a cluster, with the registrations of its controllers.
-        let why = "A single node keeps the registrations of earlier controllers.";
+        let why =
+            "A single node cannot unregister earlier controllers: it keeps their registrations.";
         Err(ApiError::new(ErrorCode::InvalidRequest, why))
     }
 

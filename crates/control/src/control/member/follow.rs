@@ -368,7 +368,9 @@ pub(in crate::control) async fn download(
         let response: FetchSnapshotResponse<'_> = answer.read()?;
         let mut pieces = response.topics.iter().flat_map(|topic| &topic.partitions);
         let piece = pieces.next().filter(|it| it.error_code == 0);
-        let piece = piece.ok_or_else(|| io::Error::other("the controller refuses its snapshot"))?;
+        let piece = piece.ok_or_else(|| {
+            io::Error::other("the controller rejected the request for its metadata snapshot")
+        })?;
         let size = usize::try_from(piece.size).unwrap_or(usize::MAX);
         if size > METADATA_SNAPSHOT_BYTES_MAX {
             return Err(io::Error::other(format!(

@@ -261,7 +261,9 @@ pub async fn ask_for_cluster(config: &BrokerConfig) -> Result<String, MemberErro
                 None => first = Some((address, id)),
                 Some((_, known)) if *known == id => return Ok(id),
                 Some((other, known)) => {
-                    let why = format!("it belongs to cluster {id}, but {other} to cluster {known}");
+                    let why = format!(
+                        "it belongs to cluster {id}, but {other} belongs to cluster {known}"
+                    );
                     let (address, why) = (address.clone(), io::Error::other(why));
                     return Err(MemberError::Unreachable { address, why });
                 }
@@ -332,7 +334,7 @@ fn require_controller(connection: Connection) -> io::Result<Connection> {
     match connection.versions().contains_key(&ApiKey::Produce.code()) {
         false => Ok(connection),
         true => Err(io::Error::other(
-            "this is a broker's listener for clients: name the port of the controller listener in controller.quorum.voters or \
+            "this is a broker's listener for clients: use the port of the controller listener in controller.quorum.voters or \
              controller.quorum.bootstrap.servers",
         )),
     }
@@ -366,16 +368,19 @@ pub(in crate::control) async fn described_cluster(
     match response.cluster_id {
         "" if response.error_code == ErrorCode::UnsupportedVersion.code() => Err(io::Error::new(
             io::ErrorKind::Unsupported,
-            "Kafka's controllers name their cluster only from metadata.version 3.7 on, so an empty directory needs \
-             kafka-storage.sh format",
+            "Kafka's controllers report their cluster id only with metadata.version 3.7 or later, so an empty directory must be \
+             formatted with kafka-storage.sh format",
         )),
         "" if response.error_code == ErrorCode::ClusterAuthorizationFailed.code() => {
             Err(io::Error::other(
-                "the controller names its cluster only to a user with Alter on it: let this node authenticate, with SASL or mTLS, as \
-                 a user with that permission, or format this empty directory with the cluster's id",
+                "the controller reports its cluster id only to a user with the Alter permission on the cluster: let this node \
+                 authenticate, with SASL or mTLS, as a user with that permission, or format this empty directory with the cluster's \
+                 id",
             ))
         }
-        "" => Err(io::Error::other("the controller does not know its cluster")),
+        "" => Err(io::Error::other(
+            "the controller does not know its cluster id",
+        )),
         id => Ok(id.to_owned()),
     }
 }

@@ -57,7 +57,7 @@ const ADMIN_THREADS: usize = 2;
 pub enum MemberError {
     #[error("cannot follow the cluster's metadata: {0}")]
     Observe(#[from] ObserveError),
-    #[error("no controller of the cluster answers, the last one at {address}: {why}")]
+    #[error("no controller of the cluster answers, the last attempt was at {address}: {why}")]
     Unreachable { address: String, why: io::Error },
     #[error("the cluster rejects this broker: {0}")]
     Refused(String),
@@ -254,8 +254,8 @@ impl Member {
                 tracing::warn!(
                     target: "ringlog::control::member",
                     count = all.len(), such_as,
-                    "Kafka's controllers lead, and will drop the settings of topics and groups that begin with ringlog.: \
-                     give them to the brokers instead, and put group settings in ringlog.group.overrides"
+                    "the active controller runs Kafka, which will drop the topic and group settings whose names begin with \
+                     \"ringlog.\": set them on the brokers instead, and put group settings in ringlog.group.overrides"
                 );
             }
         }

@@ -111,7 +111,7 @@ async fn register(
         match code {
             ErrorCode::UnsupportedVersion => {
                 return refused(
-                    "the cluster uses features that this release lacks: kafka-features.sh describe lists them",
+                    "the cluster uses features that this release does not support: kafka-features.sh describe lists them",
                 );
             }
             ErrorCode::InvalidRegistration => {
@@ -131,7 +131,7 @@ async fn register(
                 tracing::warn!(
                     target: "ringlog::control::member::presence",
                     node = cluster.node.get(),
-                    "another broker that runs seems to have this node.id: give each its own"
+                    "another running broker seems to have this node.id: give each broker a unique node.id"
                 );
             }
             // Whether a controller of another cluster is a stray one shows to those who follow the log.

@@ -334,8 +334,7 @@ impl Asker<'_> {
                 tracing::warn!(
                     target: "ringlog::control::member::requests",
                     replicas = replicas.len(), %code,
-                    "cannot report the data directory of replicas to the controller: the next start reports it at \
-                     the latest"
+                    "cannot report the data directory of replicas to the controller: it is reported again at the next start or earlier"
                 );
                 return Err(code);
             }
@@ -472,7 +471,7 @@ fn ensured(results: &[(String, ErrorCode)]) -> Result<(), ErrorCode> {
                 tracing::warn!(
                     target: "ringlog::control::member::requests",
                     topic,
-                    "groups and transactions wait until the cluster has enough brokers for their topic: start more, or lower \
+                    "groups and transactions wait until the cluster has enough brokers for their topic: start more brokers, or lower \
                      offsets.topic.replication.factor and transaction.state.log.replication.factor"
                 );
             });

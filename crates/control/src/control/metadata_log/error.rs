@@ -12,8 +12,7 @@ use crate::metadata::ApplyError;
 use crate::metadata::upgrade::UpgradeError;
 
 /// What going back to an older log costs.
-const RESTORE_WARNING: &str = "Save the data directories first: later topics are then unknown, though their files and remote objects \
-    are kept, and older settings apply again, including a shorter retention";
+const RESTORE_WARNING: &str = "Back up the data directories first: the broker will no longer know topics that were created later, although their files and remote objects are kept, and older settings will apply again, including a shorter retention";
 
 #[derive(Debug, Error)]
 pub enum MetadataLogError {
@@ -91,8 +90,8 @@ pub enum MetadataLogError {
     },
     /// Ringlog would serve the topic without the records that are only in remote storage.
     #[error(
-        "topic {topic} has tiered storage (remote.storage.enable), but this broker has no store: give it Kafka's settings \
-         remote.log.storage.* and rsm.config.*, or ringlog.remote.url"
+        "topic {topic} has tiered storage (remote.storage.enable), but this broker has no remote storage configured: set Kafka's \
+         settings remote.log.storage.* and rsm.config.*, or ringlog.remote.url"
     )]
     Tiered { topic: String },
     /// A change is too large for a batch.

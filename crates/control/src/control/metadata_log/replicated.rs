@@ -113,7 +113,7 @@ fn read_recovery_epoch(path: &Path) -> Result<LeaderEpoch, MetadataLogError> {
         .ok_or_else(|| MetadataLogError::Damaged {
             path: path.to_owned(),
             position: 0,
-            reason: "it names no epoch".to_owned(),
+            reason: "it contains no epoch".to_owned(),
         })
 }
 
@@ -136,7 +136,7 @@ fn read_state(path: &Path) -> Result<Option<(Ballot, Vec<NodeId>)>, MetadataLogE
         _ => Err(MetadataLogError::Damaged {
             path: path.to_owned(),
             position: 0,
-            reason: "it names no epoch and vote".to_owned(),
+            reason: "the epoch or the vote is missing".to_owned(),
         }),
     }
 }

@@ -103,7 +103,7 @@ impl<'a> ActiveController<'a> {
         let decided = self.run_handler(&forwarded(api, asked, asked.access(&image, api)))?;
         let is_wanted = !asked.decode::<UpdateFeaturesRequest<'_>>()?.validate_only;
         if is_wanted && decided.frame.errors.is_empty() {
-            tracing::info!(target: "ringlog::control::voter", "raising kraft.version: the metadata log names the voters from now on");
+            tracing::info!(target: "ringlog::control::voter", "raising kraft.version: the voters are stored in the metadata log from now on");
             self.active.office.name_voters(&Quorum::of(voters), true)?;
         }
         Ok(decided.frame.buf)
@@ -213,7 +213,7 @@ fn refusal(api: ApiKey, asked: &Asked, office: &Office, is_forwarded: bool) -> O
         CreateDelegationToken | RenewDelegationToken | ExpireDelegationToken if !is_forwarded => {
             Some(ApiError::new(
                 ErrorCode::DelegationTokenRequestNotAllowed,
-                "Ask a broker.",
+                "Send this request to a broker, not to a controller.",
             ))
         }
         _ => None,

@@ -41,7 +41,10 @@ impl Machine {
                 if !has_left && self.twin_warnings.admit(self.now.mono).is_some() {
                     let (node, second) =
                         (sender.node.get(), endpoints.first().map(Listener::address));
-                    tracing::warn!(target: "ringlog::control::voter", node, first, second, "two controllers have the same node.id: give each its own");
+                    tracing::warn!(
+                        target: "ringlog::control::voter", node, first, second,
+                        "two controllers have the same node.id: give each controller a unique node.id"
+                    );
                 }
                 return Api::Quorum.bare(asked, ErrorCode::DuplicateVoter);
             }

@@ -44,7 +44,7 @@ impl From<ProposalError> for ApiError {
 /// Why the controller closes a connection.
 #[derive(Debug, Error)]
 pub(super) enum CloseReason {
-    #[error("the controller has {CONNECTIONS_MAX} connections already")]
+    #[error("the controller has reached its limit of {CONNECTIONS_MAX} connections")]
     TooManyConnections,
     #[error(
         "the client does not use TLS, but the listener {0} requires it: if the client is a node, give {0} {SAME_PROTOCOL}. \
@@ -85,9 +85,9 @@ pub(super) enum CloseReason {
     Failed(ErrorCode),
     #[error(transparent)]
     Proposal(#[from] ProposalError),
-    #[error("its version cannot have the answer: {0}")]
+    #[error("the response cannot be encoded in the version of the request: {0}")]
     Response(EncodeError),
-    #[error("{bytes} bytes of answers wait for clients that do not read them")]
+    #[error("{bytes} bytes of responses are queued for clients that do not read them")]
     UnreadResponses { bytes: usize },
 }
 
@@ -112,7 +112,8 @@ pub(super) enum WaitReason {
     #[error("{address}: {why}")]
     Peer { address: String, why: PeerObstacle },
     #[error(
-        "{address} belongs to cluster {cluster}, but {other_address} to cluster {other_cluster}: name only the controllers of one"
+        "{address} belongs to cluster {cluster}, but {other_address} belongs to cluster {other_cluster}: list only the controllers of \
+         one cluster"
     )]
     TwoClusters {
         address: String,
@@ -121,26 +122,27 @@ pub(super) enum WaitReason {
         other_cluster: String,
     },
     #[error(
-        "{caller} has called this node and belongs to an existing cluster, so no new cluster is founded. If the controllers have no \
-         leader, start them on their own volumes, or run `ringlog quorum recover` on a controller that has kept its disk. If \
-         you want a new cluster, stop all nodes of the old one and restart this node"
+        "{caller} has contacted this node and belongs to an existing cluster, so no new cluster is created. If the controllers have \
+         no leader, start them on their own volumes, or run `ringlog quorum recover` on a controller that has kept its disk. If you \
+         want a new cluster, stop all nodes of the old one and restart this node"
     )]
     Called { caller: String },
-    #[error("it is listening for calls of an existing cluster")]
+    #[error("it is waiting to see whether nodes of an existing cluster contact it")]
     Listening,
     #[error(
-        "{address} may stand for several controllers: name each of them in controller.quorum.bootstrap.servers. If this \
-         node is the only one, put {listener}://{address} into advertised.listeners"
+        "{address} may lead to several controllers: list each of them in controller.quorum.bootstrap.servers. If this node is the \
+         only one, put {listener}://{address} into advertised.listeners"
     )]
     AmbiguousAddress { address: String, listener: String },
-    #[error("two controllers have node.id={0}: give each its own")]
+    #[error("two controllers have node.id={0}: give each controller a unique node.id")]
     DuplicateNodeId(i32),
     #[error(
-        "node {lowest} must begin, and controller.quorum.bootstrap.servers must name all first voters, also each node itself"
+        "node {lowest} must create the cluster, and controller.quorum.bootstrap.servers must list all initial voters on every node, \
+         including the node itself"
     )]
     NotListed { lowest: i32 },
     #[error(
-        "node {lowest} has the lowest id, so it must begin, and no other node may have its node.id"
+        "node {lowest} has the lowest id, so it must create the cluster, and no other node may have its node.id"
     )]
     NotLowest { lowest: i32 },
 }
@@ -152,7 +154,7 @@ pub(super) enum PeerObstacle {
     Unreachable(Arc<io::Error>),
     #[error("it is still starting")]
     Starting,
-    #[error("it is still starting, or a node of an existing cluster calls it")]
+    #[error("it is still starting, or a node of an existing cluster is contacting it")]
     StartingOrCalled,
     #[error(
         "it is still starting, or it knows the cluster, whose other voters must elect a leader"
@@ -160,7 +162,7 @@ pub(super) enum PeerObstacle {
     StartingOrMember,
     #[error("it belongs to another cluster")]
     OtherCluster,
-    #[error("it was formatted as one of the first voters")]
+    #[error("it was formatted as one of the initial voters")]
     FirstVoter,
 }
 

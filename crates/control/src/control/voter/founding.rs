@@ -225,7 +225,7 @@ async fn ask_until<T>(
             Err(why) if clock::now().mono > since.plus_ms(FOUNDING_UNTOLD_MS) && why != told => {
                 tracing::warn!(
                     target: "ringlog::control::voter",
-                    why, "this controller is empty: it waits for the cluster's leader, or for all controllers of a new cluster"
+                    why, "this controller has no metadata yet: it waits for the cluster's leader, or for all controllers of a new cluster"
                 );
                 (told, since) = (why, clock::now().mono);
             }

@@ -226,7 +226,7 @@ impl Machine {
         } else if machine.replica.is_fresh() && machine.home.has_partitions {
             tracing::warn!(
                 target: "ringlog::control::voter",
-                "this node has partitions, but no metadata log: it waits for the cluster's leader, and founds no new cluster"
+                "this node has partitions, but no metadata log: it waits for the cluster's leader, and does not create a new cluster"
             );
         }
         Ok(machine)

@@ -168,7 +168,10 @@ impl Voter {
             }
             pause(Duration::from_millis(FIRST_VOTE_PAUSE_MS)).await;
         }
-        tracing::warn!(target: "ringlog::control::voter", "this controller has no vote yet: stop no other one before it logs that it has");
+        tracing::warn!(
+            target: "ringlog::control::voter",
+            "this controller has no vote yet: do not stop another controller until this one logs that it has become a voter"
+        );
     }
 
     /// For a node without a broker, which would otherwise do this.

@@ -36,13 +36,13 @@ use crate::quorum::log::Stored;
 pub enum SurvivorError {
     #[error(transparent)]
     Unreadable(#[from] VoterError),
-    #[error("{} has no metadata of a cluster: run the command on a controller that has kept its disk", .0.display())]
+    #[error("{} contains no cluster metadata: run the command on a controller that has kept its disk", .0.display())]
     Empty(PathBuf),
     #[error("node {0} is already the only voter: start it")]
     OnlyVoter(NodeId),
     #[error(
-        "before metadata.version 3.9, only the settings can name the voters: leave only node {0} in controller.quorum.voters, and \
-         run the command again"
+        "before metadata.version 3.9, the voters can be changed only in the settings: leave only node {0} in \
+         controller.quorum.voters, and run the command again"
     )]
     StaticVoters(NodeId),
 }

@@ -61,7 +61,8 @@ pub enum VoterError {
         offset: Offset,
     },
     #[error(
-        "a quorum can only grow from metadata.version 3.9 on: start as before, and run kafka-features.sh upgrade"
+        "adding controllers requires metadata.version 3.9 or later: start the node with its previous settings, and run \
+         kafka-features.sh upgrade"
     )]
     TooOldToGrow,
     #[error("cannot write the metadata log {}: {why}", path.display())]
@@ -78,7 +79,7 @@ fn voters_advice(stored: &str) -> &'static str {
         "To change the voters, raise kraft.version to 1 and use `ringlog cluster voter`, as docs/operate/dynamic-quorum.md describes. If most \
          voters are lost, use `ringlog quorum recover`"
     } else {
-        "To let a single node grow, remove the setting, and name all nodes in controller.quorum.bootstrap.servers"
+        "To expand a single node into a cluster, remove the setting, and list all nodes in controller.quorum.bootstrap.servers"
     }
 }
 

@@ -44,7 +44,10 @@ impl Machine {
             if self.files.discard_unsynced().is_err() {
                 return Err(failure);
             }
-            tracing::error!(target: "ringlog::control::voter", %failure, "the controller pauses: free some space");
+            tracing::error!(
+                target: "ringlog::control::voter", %failure,
+                "the controller is paused because it is out of disk space or file descriptors: free some so that it can continue"
+            );
             self.shared.is_voting.store(false, Ordering::Relaxed);
             let (shared, home, broker) =
                 (self.shared.clone(), self.home.clone(), self.broker.take());
@@ -505,7 +508,7 @@ impl Machine {
                 tracing::info!(target: "ringlog::control::voter", "this controller is a voter")
             }
             (true, false) => {
-                tracing::info!(target: "ringlog::control::voter", "this controller has lost its vote")
+                tracing::info!(target: "ringlog::control::voter", "this controller is no longer a voter")
             }
             _ => {}
         }

@@ -88,7 +88,7 @@ impl Machine {
     fn changeable(&self, office: &Office) -> Result<Vec<QuorumVoter>, ApiError> {
         let voters = self.replica.log().quorum().voters();
         if voters.is_empty() {
-            let why = "The voters are those of controller.quorum.voters (kraft.version 0), and cannot change.";
+            let why = "The voters are fixed by controller.quorum.voters (kraft.version 0), and cannot change.";
             return Err(ApiError::new(ErrorCode::UnsupportedVersion, why));
         }
         match self.replica.may_change_voters() && office.voters_end <= self.state.end() {
@@ -121,8 +121,8 @@ impl Machine {
             Some((node, address)) => Err(ApiError::new(
                 ErrorCode::InvalidUpdateVersion,
                 format!(
-                    "The log would name node {node} as {address}, which the others may not reach: give all voters the same \
-                     controller.quorum.voters first."
+                    "The metadata log would record {address} as the address of node {node}, which the other voters may be unable to \
+                     reach: set the same controller.quorum.voters on all voters first."
                 ),
             )),
         }
@@ -165,7 +165,7 @@ impl Machine {
         let (code, why) = if voters.iter().any(|it| it.voter_id == node.get()) {
             (
                 ErrorCode::DuplicateVoter,
-                format!("Node {node} is a voter already."),
+                format!("Node {node} is already a voter."),
             )
         } else if voters.len() >= VOTERS_MAX {
             (
@@ -179,7 +179,8 @@ impl Machine {
             )
         } else if !self.has_caught_up(Peer::voter(node, request.voter_directory_id)) {
             let why = format!(
-                "Node {node} with this directory has not caught up, or runs Kafka, whose votes Ringlog does not count."
+                "Node {node} with this directory id has not caught up with the metadata log, or runs Kafka, whose votes Ringlog does \
+                 not count."
             );
             (ErrorCode::RequestTimedOut, why)
         } else {
@@ -208,7 +209,7 @@ impl Machine {
             None => {
                 return Err(ApiError::new(
                     ErrorCode::VoterNotFound,
-                    "No such voter can be removed: check its id and its directory.",
+                    "Cannot remove the voter: check its node id and its directory id.",
                 ));
             }
         }

@@ -105,7 +105,7 @@ impl Balancer {
         let before = std::mem::replace(&mut self.brokers.0, brokers(image, &Sizes::default()));
         let Some(wishes) = wishes(image) else {
             if self.planning.take().is_some() {
-                tracing::info!(target: "ringlog::control::balance", "automatic moves are off: those that run go on to their end");
+                tracing::info!(target: "ringlog::control::balance", "automatic moves are off: moves that are in progress will still complete");
             }
             return;
         };
@@ -196,7 +196,10 @@ impl Planning {
         self.latest = self.measured.due(&plan, self.wishes);
         for (topic, value, records) in harden(&image, self.wishes.replicas_min) {
             office.change(records)?;
-            tracing::info!(target: "ringlog::control::balance", topic, value, "raised min.insync.replicas of an internal topic that has got its replicas");
+            tracing::info!(
+                target: "ringlog::control::balance", topic, value,
+                "raised min.insync.replicas of an internal topic now that it has enough replicas"
+            );
         }
         round.end_rates(office).map(|()| false)
     }

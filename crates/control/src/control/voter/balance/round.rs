@@ -57,7 +57,10 @@ impl Round {
         moves: &mut Vec<Move>,
     ) -> Result<(), ProposalError> {
         let records = begin(office.decider(), moves, |it, why| {
-            tracing::warn!(target: "ringlog::control::balance", partition = %it.place, ?why, "a planned move is rejected, and is left out of its round");
+            tracing::warn!(
+                target: "ringlog::control::balance", partition = %it.place, ?why,
+                "a planned partition move was rejected and is skipped in this round"
+            );
         });
         office.change(records)?;
         for it in moves.iter() {
@@ -127,7 +130,8 @@ impl Round {
                 self.slow = now.plus_ms(SLOW_ROUND_MS);
                 tracing::warn!(
                     target: "ringlog::control::balance", topic = %topic.name, %partition, bytes_per_second = rate,
-                    "a move still runs, and the next ones wait: if the partition grows faster than it is copied, raise ringlog.reassign.bytes.per.second"
+                    "a partition move is still in progress and delays further moves: if the partition grows faster than it is copied, \
+                     raise ringlog.reassign.bytes.per.second"
                 );
             }
         }

@@ -47,7 +47,9 @@ async fn ask(
 ) -> io::Result<()> {
     let is_wanted = || match clock::now().mono < end {
         true => Ok(()),
-        false => Err(io::Error::other("the brokers have taken too long")),
+        false => Err(io::Error::other(
+            "the brokers did not report their partition sizes in time",
+        )),
     };
     is_wanted()?;
     let (config, address) = (image.settings(), address(image, broker)?);

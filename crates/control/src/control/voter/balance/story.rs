@@ -26,10 +26,10 @@ impl Story {
             std::mem::replace(&mut self.lacks_sizes, failure.is_some()),
         ) {
             (Some((broker, why)), false) => {
-                tracing::warn!(target: "ringlog::control::balance", %broker, why, "cannot read the sizes of a broker: moves go by its last sizes, or by count")
+                tracing::warn!(target: "ringlog::control::balance", %broker, why, "cannot read the partition sizes of a broker: moves are planned with its last known sizes, or by partition count")
             }
             (None, true) => {
-                tracing::info!(target: "ringlog::control::balance", "all brokers tell their sizes again")
+                tracing::info!(target: "ringlog::control::balance", "all brokers report their partition sizes again")
             }
             _ => {}
         }
@@ -43,7 +43,7 @@ impl Story {
         self.drained.clone_from(&plan.drained);
         let before = std::mem::replace(&mut self.rest, plan.rest.as_ref().map(|it| it.0));
         if let Some((rest, partition)) = plan.rest.as_ref().filter(|it| Some(it.0) != before) {
-            tracing::info!(target: "ringlog::control::balance", %partition, "automatic moves rest {}", until(*rest));
+            tracing::info!(target: "ringlog::control::balance", %partition, "automatic moves are paused {}", until(*rest));
         }
         let was_done = std::mem::replace(&mut self.is_done, false);
         if !plan.moves.is_empty() {
@@ -69,7 +69,7 @@ impl Story {
         self.has_grown |= moves.iter().any(|it| it.goal == Goal::Replicas);
         if moves.iter().all(|it| it.goal == Goal::Leaders) {
             let (count, first) = (moves.len(), &moves[0].place);
-            return tracing::info!(target: "ringlog::control::balance", count, %first, "partitions get other preferred leaders");
+            return tracing::info!(target: "ringlog::control::balance", count, %first, "changing the preferred leaders of partitions");
         }
         let listed = |all: &[NodeId]| Vec::from_iter(all.iter().map(NodeId::to_string)).join(",");
         for it in moves {
@@ -85,7 +85,7 @@ impl Story {
 
     fn tell_end(&mut self, image: &ClusterImage) {
         let moves = std::mem::take(&mut self.moves);
-        tracing::info!(target: "ringlog::control::balance", moves, "all replicas are in their places");
+        tracing::info!(target: "ringlog::control::balance", moves, "all planned replica moves are complete");
         if std::mem::take(&mut self.has_grown) {
             warn_of_min_insync(image);
         }
@@ -116,7 +116,7 @@ fn cure(obstacle: Obstacle) -> &'static str {
     match obstacle {
         Obstacle::NoLeader => "they have no leader to copy from. Start a broker that has them",
         Obstacle::TooFewBrokers => {
-            "all brokers that run and are not cordoned have them already. Add a broker"
+            "all brokers that are running and not cordoned already have a replica of them. Add a broker"
         }
         Obstacle::NoRoom => {
             "the brokers in the right racks are down, or their disks would be too full. Free some space, or add a broker"
@@ -126,7 +126,7 @@ fn cure(obstacle: Obstacle) -> &'static str {
              they have moved"
         }
         Obstacle::Fixed => {
-            "their topics have tiered storage, but the controller's settings have none. Move them with `ringlog cluster move`"
+            "their topics have tiered storage, but the controller has no remote storage configured. Move them with `ringlog cluster move`"
         }
     }
 }
