@@ -25,7 +25,7 @@ impl Reason {
     fn text(self) -> &'static str {
         match self {
             Reason::Joined => "a member joined",
-            Reason::JoinedAgain => "a member asked for it",
+            Reason::JoinedAgain => "a member requested a rebalance",
             Reason::Replaced => "a static member came back",
             Reason::Changed => "a member changed its subscription or its settings",
             Reason::Left => "a member left",
@@ -115,8 +115,8 @@ impl Story {
                 group = short(group),
                 topics = topics.len(),
                 first = *first,
-                "a share group has no room for subscribed topics, and does not deliver them: raise max.message.bytes of \
-                 __consumer_offsets, or ringlog.group.members.max.bytes"
+                "a share group has reached a size limit, so it does not deliver records from some subscribed topics: raise \
+                 max.message.bytes of __consumer_offsets, or ringlog.group.members.max.bytes"
             );
         }
     }

@@ -65,8 +65,8 @@ impl ConsumerGroup {
         if let Some(pattern) = search.too_wide.first() {
             tracing::warn!(
                 target: "ringlog::group::consumer::patterns",
-                "group {:?} gets no new topics for its pattern {pattern:?}: the group or its core uses too much memory; use \
-                 fewer or narrower patterns",
+                "group {:?} is not subscribed to new topics that match its pattern {pattern:?}: the group or its core uses too much \
+                 memory; use fewer or narrower patterns",
                 self.id
             );
         }
