@@ -13,7 +13,7 @@ use crate::protocol::ErrorCode;
 pub enum Fault {
     #[error("cannot reach the source: {0}")]
     Unreachable(String),
-    #[error("the source answers with {0}")]
+    #[error("the source responded with {0}")]
     Refused(ErrorCode),
     #[error(
         "the link's user may not read the topic at the source: grant it Read and DescribeConfigs"

@@ -85,7 +85,7 @@ pub struct Contents<'a> {
 pub enum HeadError {
     #[error("its first page is damaged")]
     Damaged,
-    #[error("it has version {0}, which a later release has written")]
+    #[error("it has version {0}, which was written by a newer release")]
     Version(u32),
 }
 

@@ -25,7 +25,7 @@ pub enum SiftError {
 fn advice(fault: &RecordFault) -> &'static str {
     match fault {
         RecordFault::Inflate(InflateError::TooLarge { .. }) => {
-            ". That is no damage: raise ringlog.batch.decompressed.max.bytes, and restart the broker"
+            ". The records are not corrupt: raise ringlog.batch.decompressed.max.bytes, and restart the broker"
         }
         _ => "",
     }

@@ -384,5 +384,5 @@ fn a_batch_above_the_largest_new_one_is_no_damage() {
     assert!(Scan::new(&file, Extent { from, end }).next_whole().is_ok());
     file[1000] = 1;
     let reason = run(&file).cut.unwrap().reason.to_string();
-    assert!(reason.ends_with("does not fit the checksum"), "{reason}");
+    assert!(reason.ends_with("does not match the checksum"), "{reason}");
 }
