@@ -35,14 +35,14 @@ pub enum ObserveError {
     #[error("an incomplete snapshot arrived")]
     Incomplete,
     #[error(
-        "the data directory belongs to cluster {0}, and the controller to another one: check log.dirs, and the addresses \
+        "the data directory belongs to cluster {0}, but the controller belongs to another cluster: check log.dirs, and the addresses \
          of the controllers"
     )]
     OtherCluster(String),
     /// The controllers have lost a part of their log. Topics that are missing there must not be deleted here.
     #[error("the controller's metadata log lacks records that this broker has applied")]
     Older,
-    #[error("the controller answers {}", .0.name())]
+    #[error("the controller responded with {}", .0.name())]
     Refused(ErrorCode),
 }
 

@@ -30,7 +30,7 @@ pub enum QuorumError {
     Other(NodeId),
     /// Kafka identifies a voter by its directory, too, and would wait for it forever.
     #[error(
-        "meta.properties has another directory.id than the metadata log: restore the line directory.id={0}"
+        "meta.properties has a different directory.id than the metadata log: restore the line directory.id={0}"
     )]
     Directory(TopicId),
     #[error(

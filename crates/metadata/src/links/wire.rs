@@ -235,7 +235,10 @@ fn read_source_topic(topic: &SourceTopic<'_>) -> ProbedTopic {
             CREATE => Verdict::Create,
             LINKED => Verdict::Linked,
             ADOPT => Verdict::Adopt(changes.collect()),
-            _ => Verdict::Skip("this release does not know the broker's plan for it".to_owned()),
+            _ => Verdict::Skip(
+                "this release does not know the action that the broker plans for this topic"
+                    .to_owned(),
+            ),
         },
     }
 }

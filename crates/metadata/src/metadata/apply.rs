@@ -16,13 +16,15 @@ use crate::protocol::messages::metadata_records::{ConfigRecord, PartitionChangeR
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ApplyError {
     /// A record names an unknown topic.
-    #[error("the metadata log names topic {0}, which does not exist")]
+    #[error("the metadata log refers to topic {0}, which does not exist")]
     NoTopic(TopicId),
     /// A record creates a topic whose id or name already exists.
     #[error("the metadata log creates topic {name} ({id}) twice")]
     TopicExists { id: TopicId, name: String },
     /// A record changes an unknown partition, or a partition before it is missing.
-    #[error("the metadata log names partition {1} of topic {0}, but not all before it")]
+    #[error(
+        "the metadata log refers to partition {1} of topic {0}, but that partition or an earlier one is missing"
+    )]
     NoPartition(TopicId, PartitionIndex),
     /// A topic's setting has an invalid value.
     #[error("the metadata log has an invalid setting for topic {topic}: {why}")]

@@ -15,11 +15,13 @@ use crate::base::lock;
 /// The limit that a new connection would exceed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
 pub enum Excess {
-    #[error("the broker has {0} connections already: raise max.connections")]
+    #[error("the broker already has {0} connections: raise max.connections")]
     Broker(usize),
-    #[error("its listener has {0} connections already: raise max.connections of that listener")]
+    #[error("its listener already has {0} connections: raise max.connections of that listener")]
     Listener(usize),
-    #[error("its address may have {0} connections: raise max.connections.per.ip or its override")]
+    #[error(
+        "its IP address has reached the limit of {0} connections: raise max.connections.per.ip or its override"
+    )]
     Address(usize),
 }
 

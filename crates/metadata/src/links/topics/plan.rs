@@ -33,7 +33,7 @@ pub enum Relation<'a> {
 /// Why a topic is not copied, or why its copy does not follow the source.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum Obstacle {
-    #[error("the source answers with {0} for this topic")]
+    #[error("the source responded with {0} for this topic")]
     Refused(ErrorCode),
     #[error("the source does not list all partitions of this topic")]
     Incomplete,
@@ -57,7 +57,8 @@ pub enum Obstacle {
     )]
     NotAdopted,
     #[error(
-        "this cluster's copy is of another topic with this name: delete the copy, or keep it with `ringlog link failover NAME --topic TOPIC`"
+        "this cluster's copy was made from a different topic with the same name: delete the copy, or keep it with `ringlog link \
+         failover NAME --topic TOPIC`"
     )]
     Replaced,
     #[error(

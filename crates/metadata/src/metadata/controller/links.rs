@@ -38,7 +38,7 @@ pub fn check_access<'a>(
     if !names.any(is_link_setting) {
         return Ok(());
     }
-    let message = "Links and linked topics can be changed only with Alter on the cluster.";
+    let message = "Changing links and linked topics requires the Alter permission on the cluster.";
     (access.cluster(Operation::Alter)).map_err(|code| ApiError::new(code, message))
 }
 
@@ -299,7 +299,8 @@ fn check_same_source(old: &TopicLink, new: &TopicLink) -> Result<(), ApiError> {
     match is_same && may_have_epoch && (!is_same_promotion || new.gap == old.gap) {
         true => Ok(()),
         false => invalid(
-            "The link and the source of a topic cannot change, its epoch can rise only while it is copied, and a promotion keeps its gap.",
+            "The link and the source of a topic cannot change, its epoch can rise only while it is copied, and its gap cannot change \
+             during a promotion.",
         ),
     }
 }

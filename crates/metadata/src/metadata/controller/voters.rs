@@ -66,7 +66,7 @@ impl<'a> VoterChange<'a> {
         let (node, is_own) = (self.node, self.node == image.settings().node_id.get());
         let (code, why) = match (self.check(image), self.is_addition, is_own) {
             (Err(error), ..) => return error,
-            (_, true, true) => (ErrorCode::DuplicateVoter, format!("Node {node} is a voter already.")),
+            (_, true, true) => (ErrorCode::DuplicateVoter, format!("Node {node} is already a voter.")),
             (_, true, false) => (
                 ErrorCode::InvalidRequest,
                 "This is a single node: restart it with several controllers in controller.quorum.bootstrap.servers.".to_owned(),

@@ -284,7 +284,9 @@ fn check_registration(
     if image.names_directories() {
         let named = BTreeSet::from_iter(asked.log_dirs.iter().filter(|it| is_named(**it)));
         if named.is_empty() || named.len() < asked.log_dirs.len() {
-            return invalid("it needs data directories, each with an id of its own");
+            return invalid(
+                "it must report at least one data directory, and each directory must have a unique id",
+            );
         }
         let mut others = image
             .registrations()
@@ -297,7 +299,7 @@ fn check_registration(
         }
     }
     if asked.features.iter().all(|it| it.name != METADATA_VERSION) {
-        return invalid("it names no metadata.version");
+        return invalid("it reports no metadata.version");
     }
     let level = |name: &str| match name {
         KRAFT_VERSION => image.kraft_version(),
@@ -328,7 +330,7 @@ pub fn register_controller(
     asked: &ControllerRegistrationRequest<'_>,
 ) -> Result<Vec<Record>, ApiError> {
     if image.metadata_version() < CONTROLLERS_SINCE {
-        let why = "Controllers register from metadata.version 3.7 on.";
+        let why = "Controller registration requires metadata.version 3.7 or later.";
         return Err(ApiError::new(ErrorCode::UnsupportedVersion, why));
     }
     if asked
