@@ -62,8 +62,8 @@ impl LogDir {
             tracing::warn!(
                 target: "ringlog::control::log_dirs",
                 directory = %path.display(),
-                "the file {LOG_START_OFFSETS} is missing, so deleted records may be back: delete them again, or stop the broker \
-                 and restore the file"
+                "the file {LOG_START_OFFSETS} is missing, so deleted records may be readable again: delete them again, or stop the \
+                 broker and restore the file"
             );
         }
         LogDir {
@@ -227,7 +227,7 @@ impl LogDir {
             tracing::warn!(
                 target: "ringlog::control::log_dirs",
                 directory = %self.path.display(),
-                "not all partitions could be closed: the next start recovers all of this directory"
+                "not all partitions could be closed: the next start recovers all partitions in this directory"
             );
         }
         Ok(())
