@@ -32,7 +32,7 @@ pub enum BatchFault {
 fn length_fault(length: i32) -> &'static str {
     match length < super::HEADER_BYTES as i32 {
         true => "is smaller than a batch header",
-        false => "does not fit the checksum",
+        false => "does not match the checksum",
     }
 }
 
