@@ -37,7 +37,7 @@ pub(crate) fn of_client(error: ClientError) -> Fault {
         ClientError::Authentication { failure, .. } => match failure {
             LoginFailure::Credentials => fault::NO_LOGIN,
             LoginFailure::Token => {
-                let why = "The broker refuses the token. It may have expired: send a new one";
+                let why = "The broker rejected the token. It may have expired: send a new one";
                 return Fault::new(fault::NO_LOGIN, why);
             }
             LoginFailure::Negotiation => KAFKA,

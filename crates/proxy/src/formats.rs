@@ -227,7 +227,7 @@ impl<'a> Converter<'a> {
                 self.steps += budget.used() + encoded.as_ref().map_or(0, Vec::len);
                 encoded.map_err(|error| match error {
                     Error::Invalid(why) => {
-                        Fault::new(MISFIT, format_args!("it does not fit schema {id}: {why}"))
+                        Fault::new(MISFIT, format_args!("it does not match schema {id}: {why}"))
                     }
                     Error::TooLarge(why) => Fault::new(
                         fault::BODY_TOO_LARGE,
@@ -260,7 +260,7 @@ impl<'a> Converter<'a> {
                 // This ends a poll early. Its first record cannot fail here.
                 self.check_work()?;
                 let framed =
-                    Framed::of(data, header).ok_or_else(|| unreadable(&"it names no schema"))?;
+                    Framed::of(data, header).ok_or_else(|| unreadable(&"it has no schema ID"))?;
                 let schema = self.schema(subject, Wanted::Named(framed.schema))?.schema;
                 if schema.kind() != kind {
                     return Err(unreadable(&format_args!(
@@ -364,7 +364,7 @@ fn find(
         Wanted::OfSubject(own) if *own != id => Err(Fault::new(
             INVALID_SCHEMA,
             format_args!(
-                "Schema {own} is no version of the subject {}. Name one that has it in \"subject\"",
+                "Schema {own} is not registered under the subject {}. Set \"subject\" to a subject that has this schema",
                 short(subject)
             ),
         )),

@@ -86,7 +86,7 @@ impl Proxy {
         route.map_err(|unfit| {
             let why = match unfit {
                 Unfit::Certificate => "The proxy serves callers with client certificates only if ringlog.proxy.principals names the principals of the brokers' own certificates".to_owned(),
-                Unfit::Hosts(_) => unfit.explain("proxy", "ringlog.proxy.listener.name", "Use a client of Kafka."),
+                Unfit::Hosts(_) => unfit.explain("proxy", "ringlog.proxy.listener.name", "Use a Kafka client."),
             };
             Fault::new(fault::FORBIDDEN, why)
         })

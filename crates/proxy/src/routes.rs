@@ -154,7 +154,7 @@ impl Proxy {
             ("GET", ["clusters"]) => Ok(Answer::of(serde_json::json!({"kind": "KafkaClusterList", "metadata": {"self": "/v3/clusters", "next": null}, "data": [cluster()]}).to_string())),
             ("GET", ["clusters", _]) => Ok(Answer::of(cluster().to_string())),
             ("POST", ["clusters", _, "topics", topic, "records"]) => self.produce_stream(exchange, topic).await,
-            _ => Err(Fault::new(fault::NO_ROUTE, "HTTP 404 Not Found: of v3, this proxy has only the clusters and the produce of records")),
+            _ => Err(Fault::new(fault::NO_ROUTE, "HTTP 404 Not Found: of the v3 API, this proxy supports only listing and describing clusters and producing records")),
         }
     }
 }
@@ -209,7 +209,7 @@ fn accepted(header: &str) -> Result<Option<Format>> {
     formats.reduce(Option::or).ok_or_else(|| {
         Fault::new(
             NOT_ACCEPTABLE,
-            format_args!("Not Acceptable: the answers are {CONTENT_TYPE}"),
+            format_args!("Not Acceptable: responses have the content type {CONTENT_TYPE}"),
         )
     })
 }

@@ -261,7 +261,8 @@ fn commit(consumer: &mut Instance<'_>, body: Body) -> Result<Value> {
     Err(Fault::new(
         ILLEGAL_STATE,
         format_args!(
-            "Illegal state: nothing is committed for {}{more}: after the poll, a rebalance took the partition away, or its topic was deleted. The other offsets are committed",
+            "Illegal state: no offset was committed for {}{more}: after the poll, a rebalance revoked the partition, or its topic was \
+             deleted. The other offsets are committed",
             Vec::from_iter(names).join(", ")
         ),
     ))

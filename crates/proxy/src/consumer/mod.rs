@@ -197,7 +197,7 @@ impl Proxy {
         let unknown = || {
             Fault::new(
                 NO_CONSUMER,
-                "Consumer instance not found: it has expired, or it lives on the node in its base_uri.",
+                "Consumer instance not found: it has expired, or it is on another node (see its base_uri).",
             )
         };
         let found = lock(&self.consumers.all)
@@ -222,7 +222,7 @@ impl Proxy {
             .map_err(|why| match why {
                 TrySendError::Full(_) => Fault::new(
                     TOO_MANY,
-                    format_args!("{COMMANDS_MAX} requests wait for this consumer already"),
+                    format_args!("{COMMANDS_MAX} requests are already waiting for this consumer"),
                 ),
                 TrySendError::Disconnected(_) => unknown(),
             })?;
@@ -317,7 +317,7 @@ fn settings(body: &[u8], reads_committed: bool) -> Result<(Option<String>, Setti
                 it.parse::<i64>()
                     .ok()
                     .filter(|it| *it >= -1)
-                    .ok_or_else(|| wrong(name, "a number from -1 on"))
+                    .ok_or_else(|| wrong(name, "a number that is -1 or greater"))
             })
             .transpose()
     };

@@ -293,7 +293,7 @@ impl Instance<'_> {
         } else {
             Err(Fault::new(
                 KAFKA_PASSING,
-                "A partition has no leader, and keeps its position",
+                "A partition has no leader, so its position was not changed",
             ))
         }
     }

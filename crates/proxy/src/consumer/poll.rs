@@ -66,7 +66,7 @@ impl<'a> Instance<'a> {
             return Err(Fault::new(
                 WRONG_FORMAT,
                 format_args!(
-                    "The requested format is not the consumer's: send Accept: {}",
+                    "The requested format does not match the consumer's format: send Accept: {}",
                     format.content_type()
                 ),
             ));

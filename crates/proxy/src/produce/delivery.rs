@@ -105,7 +105,7 @@ impl Proxy {
             } else {
                 Err(Fault::new(
                     KAFKA_PASSING,
-                    "Too many records wait for a leader or a quota. Try again later",
+                    "Too many records are waiting for a leader or a quota. Try again later",
                 ))
             };
             let (proxy, who, way) = shared();

@@ -145,7 +145,7 @@ impl Lane {
         }
         (self.offer, self.failing_since) = (None, None);
         if !may_search {
-            let why = "The record is not written, because the broker has rejected too many that came with it. Send it again";
+            let why = "The record was not written, because the broker rejected too many of the records that were sent with it. Send it again";
             self.give_up(&Fault::new(KAFKA_PASSING, why));
         }
     }

@@ -334,13 +334,13 @@ fn encode(
         &data.schema,
     ) {
         (Some(None), None, None, None) => None,
-        (Some(None), ..) => return Err(malformed("its type has no schema")),
+        (Some(None), ..) => return Err(malformed("this type does not take a schema")),
         (_, Some(Number(id)), None, None) => Some(Wanted::OfSubject(id)),
         (_, None, version, None) => Some(Wanted::Version(version.map_or(-1, |it| it.0))),
         (Some(Some(kind)), None, None, Some(text)) => Some(Wanted::Text(kind, text.clone())),
         _ => {
             return Err(malformed(
-                "give only one of \"schema_id\", \"schema_version\" and \"schema\", the last together with \"type\"",
+                "give only one of \"schema_id\", \"schema_version\" and \"schema\", and give \"type\" together with \"schema\"",
             ));
         }
     };
