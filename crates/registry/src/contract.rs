@@ -229,7 +229,7 @@ pub(crate) fn check_metadata(metadata: &Value) -> Result<()> {
             && is_map(&metadata["tags"], is_texts)
             && is_map(&metadata["properties"], Value::is_string)
             && is_texts(&metadata["sensitive"]);
-    let form = "Invalid metadata: \"properties\" maps names to texts, \"tags\" maps them to lists of texts, and \"sensitive\" is such a list";
+    let form = "Invalid metadata: \"properties\" must map names to strings, \"tags\" must map names to lists of strings, and \"sensitive\" must be a list of strings";
     if fits {
         Ok(())
     } else {

@@ -60,14 +60,14 @@ pub(crate) fn check(subject: &str, is_scope: bool) -> Result<()> {
         .chars()
         .all(|it| it.is_alphanumeric() || "._-".contains(it))
     {
-        "a context has only letters, digits and ._-".to_owned()
+        "a context name may contain only letters, digits and ._-".to_owned()
     } else if ["__GLOBAL", "__EMPTY", ID_KEEPER].contains(&name)
         || name.starts_with(":.")
         || name.starts_with(ANY_CONTEXT)
     {
         "that name is reserved".to_owned()
     } else if subject.starts_with(ALL_CONTEXTS) && !(is_scope && name.is_empty()) {
-        "that context has only settings".to_owned()
+        "that context can hold only settings, not subjects".to_owned()
     } else if name.is_empty() && !is_scope {
         "it is empty".to_owned()
     } else {

@@ -44,7 +44,7 @@ impl Imports {
                 let (name, subject, version) =
                     (short(&reference.name), short(&subject), reference.version);
                 return Err(Error::Invalid(format!(
-                    "the reference {name} leads to version {version} of {subject}, which does not exist"
+                    "the reference {name} points to version {version} of {subject}, which does not exist"
                 )));
             };
             if !seen.insert((&reference.name, subject, reference.version)) {

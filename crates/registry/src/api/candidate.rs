@@ -60,10 +60,7 @@ impl Submission {
     pub(super) fn kind(&self) -> Result<SchemaType> {
         self.sent.kind().ok_or_else(|| {
             let name = short(&self.sent.type_name);
-            Error::Invalid(format!(
-                "the type {name} is none of AVRO, JSON and PROTOBUF"
-            ))
-            .into()
+            Error::Invalid(format!("the type {name} is not AVRO, JSON or PROTOBUF")).into()
         })
     }
 }
@@ -191,7 +188,7 @@ impl<'a> Call<'a> {
             self.demand(Operation::Describe, &target)?;
             if origin == Origin::New && self.state.unaliased(&target) != target {
                 let why = format!(
-                    "the reference {} names an alias: name the subject itself",
+                    "the reference {} points to an alias: use the subject itself",
                     short(&reference.name)
                 );
                 return Err(Error::Invalid(why).into());
@@ -208,7 +205,7 @@ impl<'a> Call<'a> {
                 let (name, target, version) =
                     (short(&reference.name), short(&target), reference.version);
                 return Err(Error::Invalid(format!(
-                    "the reference {name} leads to version {version} of {target}, which is deleted"
+                    "the reference {name} points to version {version} of {target}, which is deleted"
                 ))
                 .into());
             }

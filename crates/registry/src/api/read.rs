@@ -90,7 +90,7 @@ impl<'a> Call<'a> {
         let id = name.parse().map_err(|_| {
             Fault::new(
                 fault::NO_ROUTE,
-                format_args!("An id is a number, not {:?}", short(name)),
+                format_args!("An id must be a number, not {:?}", short(name)),
             )
         })?;
         let (hint, subject) = (

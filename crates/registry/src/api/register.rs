@@ -223,7 +223,7 @@ impl<'a> Call<'a> {
             .state
             .highest_id(context)
             .checked_add(1)
-            .ok_or_else(|| not_permitted("All ids of this context are used"))?;
+            .ok_or_else(|| not_permitted("All ids of this context are already in use"))?;
         Ok(new_version(number, id, Arc::new(content)))
     }
 
@@ -278,7 +278,7 @@ impl<'a> Call<'a> {
             .map_or(0, |it| it.number);
         last.max(0)
             .checked_add(1)
-            .ok_or_else(|| not_permitted("All versions of this subject are used"))
+            .ok_or_else(|| not_permitted("All version numbers of this subject are already in use"))
     }
 }
 

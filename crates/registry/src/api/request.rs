@@ -168,7 +168,7 @@ impl Request {
         match self.version.as_deref().unwrap_or("latest").trim() {
             text if text.eq_ignore_ascii_case("latest") || text == "-1" => Ok(Wanted::Latest),
             text => text.parse().ok().filter(|it| *it > 0).map(Wanted::Number).ok_or_else(|| {
-                let why = format_args!("The specified version '{}' is not a valid version id: use a number from 1 on, or \"latest\"", short(text));
+                let why = format_args!("The specified version '{}' is not a valid version id: use a number that is 1 or greater, or \"latest\"", short(text));
                 Fault::new(fault::INVALID_VERSION, why)
             }),
         }

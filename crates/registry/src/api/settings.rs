@@ -263,7 +263,7 @@ impl Call<'_> {
         }
         if let Some(name) = unknown.filter(|_| answer.is_empty()) {
             let why = format_args!(
-                "Invalid config: {:?} is no field of it. The level is in \"compatibility\"",
+                "Invalid config: {:?} is not a config field. Set the compatibility level in \"compatibility\"",
                 short(&name)
             );
             return Err(Fault::new(fault::INVALID_LEVEL, why));
@@ -282,7 +282,8 @@ impl Call<'_> {
             self.demand(Describe, &target)?;
             if names::split(&target).0 != context && !self.state.versions(&scope).is_empty() {
                 return Err(not_permitted(
-                    "A subject with versions cannot be an alias into another context, where its ids mean other schemas",
+                    "A subject with versions cannot be an alias of a subject in another context, because its ids identify different \
+                     schemas there",
                 ));
             }
             // Clients would follow the alias to other schemas than those that the references mean.
@@ -401,8 +402,10 @@ pub(crate) fn can_be_validated(topic: &str, own_topics: &[String]) -> bool {
 fn demand_topic_subject(scope: &str, own_topics: &[String], field: &str) -> Result<()> {
     let why = match names::topic_of(scope) {
         Some((topic, _)) if can_be_validated(topic, own_topics) => return Ok(()),
-        Some(_) => "internal topics, the registry's topic and the audit topic have none",
-        None => "only the subjects TOPIC-key and TOPIC-value of the default context have one",
+        Some(_) => "internal topics, the registry's topic and the audit topic cannot be validated",
+        None => {
+            "only the subjects TOPIC-key and TOPIC-value of the default context support this setting"
+        }
     };
     Err(Fault::new(
         fault::INVALID_LEVEL,
@@ -446,7 +449,7 @@ fn checked(
     let among = |names: [&'static str; 2]| names.into_iter().find(|it| *it == name);
     let text = value.as_str().unwrap_or_default().to_ascii_uppercase();
     Ok(Some(if name == "compatibility" || name == LEVEL {
-        let known = "Invalid compatibility level: use NONE, BACKWARD, FORWARD or FULL, the last three also with _TRANSITIVE";
+        let known = "Invalid compatibility level: use NONE, BACKWARD, FORWARD or FULL, or one of the last three with the suffix _TRANSITIVE";
         // Clients send null for the fields that they do not change.
         if value.is_null() {
             return Ok(None);
@@ -488,7 +491,7 @@ fn checked(
     } else if let Some((name, fits)) = OTHERS.into_iter().find(|it| it.0 == name) {
         if !value.is_null() && !fits(&value) {
             return Err(wrong(&format!(
-                "Invalid config: this registry does not take that value for {name}"
+                "Invalid config: this registry does not support that value for {name}"
             )));
         }
         (name, if value == "" { Value::Null } else { value })

@@ -106,7 +106,7 @@ impl Brokers {
         found
             .into_values()
             .next()
-            .ok_or_else(|| not_yet("its leader names no offset".to_owned()))
+            .ok_or_else(|| not_yet("its leader returned no offset".to_owned()))
     }
 
     pub(super) fn create(&mut self, name: &str, validate_only: bool) -> Result<(), ClientError> {

@@ -155,7 +155,7 @@ impl Follower {
         let Err(why) = stepped else {
             progress.send_if_modified(|it| it.trouble.take().is_some());
             if std::mem::take(&mut self.has_warned) {
-                tracing::info!(target: "ringlog::registry", topic, "the registry reads its topic again");
+                tracing::info!(target: "ringlog::registry", topic, "the registry can read its topic again");
             }
             return;
         };
@@ -171,7 +171,11 @@ impl Follower {
         progress.send_modify(|it| it.trouble = Some((since, why.clone())));
         let is_long = since.elapsed() > CATCH_UP_MAX;
         if is_long && !std::mem::replace(&mut self.has_warned, true) {
-            tracing::warn!(target: "ringlog::registry", topic, %why, "the registry cannot read its topic: it serves and validates only by what it knows, and takes no changes");
+            tracing::warn!(
+                target: "ringlog::registry", topic, %why,
+                "the registry cannot read its topic: it serves schemas and validates records using only the schemas that it has \
+                 already read, and rejects changes"
+            );
         }
         thread::sleep(RETRY_PAUSE * if is_long { 5 } else { 1 });
     }
@@ -198,7 +202,7 @@ impl Follower {
                 self.unfinished = Some(reading);
                 fetched?;
                 return Err(not_yet(format!(
-                    "its leader sends no records from offset {from} on, as under a quota"
+                    "its leader returns no records from offset {from} on, possibly because of a quota"
                 )));
             }
         }
@@ -238,7 +242,10 @@ impl Follower {
             .is_some_and(|it| Some(it) != topic.map(|it| it.id))
         {
             let versions = former.state.counts().1;
-            tracing::error!(target: "ringlog::registry", topic = self.log.name, versions, "the registry's topic was deleted, and its schemas and rules of validation with it: restore it from a backup");
+            tracing::error!(
+                target: "ringlog::registry", topic = self.log.name, versions,
+                "the registry's topic was deleted, together with its schemas and validation rules: restore it from a backup"
+            );
         }
         self.is_current = true;
         Ok(())
@@ -253,7 +260,7 @@ impl Follower {
                 return Err(ClientError::refused(
                     format!("using {}", topic.name),
                     format!(
-                        "its partition {partition} has records, but those of a registry are all in partition 0: check ringlog.registry.topic"
+                        "its partition {partition} has records, but a registry writes only to partition 0: check ringlog.registry.topic"
                     ),
                 ));
             }
@@ -269,7 +276,11 @@ impl Follower {
         }
         self.is_deleting = fault.is_some();
         if start > self.start && topic.config.cleanup_delete {
-            tracing::error!(target: "ringlog::registry", topic = %topic.name, start, "the first records of the registry's topic are deleted: their schemas are served only until the next start, so save `GET /schemas` now, and import them");
+            tracing::error!(
+                target: "ringlog::registry", topic = %topic.name, start,
+                "the oldest records of the registry's topic were deleted: their schemas are served only until the next start, so save \
+                 the output of `GET /schemas` now, and import the schemas again"
+            );
         }
         self.start = self.start.max(start);
     }

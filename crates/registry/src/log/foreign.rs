@@ -54,7 +54,7 @@ impl Log {
             Fault::new(
                 fault::NO_LEADER,
                 format_args!(
-                    "The registry cannot tell whether another one writes the topic: {why}"
+                    "The registry cannot tell whether another registry writes to the topic: {why}"
                 ),
             )
         };

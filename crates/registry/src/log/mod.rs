@@ -181,7 +181,7 @@ impl Log {
         Err(Fault::new(
             fault::STORE,
             format_args!(
-                "The registry cannot reach the end of the topic {}: {why}",
+                "The registry cannot read to the end of the topic {}: {why}",
                 self.name
             ),
         ))

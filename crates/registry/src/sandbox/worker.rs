@@ -79,7 +79,7 @@ impl Worker {
             }
             _ => {
                 return Err(unavailable(
-                    format!("it ended with {status} {stderr}").trim_end(),
+                    format!("it exited with {status} {stderr}").trim_end(),
                 ));
             }
         };

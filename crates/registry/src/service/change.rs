@@ -52,7 +52,7 @@ impl Registry {
         subject_turn: Option<Turn>,
         authorization: Option<String>,
     ) -> Result<Answer> {
-        let obstacle = Fault::new(fault::TIMEOUT, "other changes were ahead of it");
+        let obstacle = Fault::new(fault::TIMEOUT, "it was waiting for earlier changes");
         let mut change = Change {
             registry: self.clone(),
             caller,
@@ -80,7 +80,7 @@ impl Registry {
         receiver.await.unwrap_or_else(|_| {
             Err(Fault::new(
                 fault::STORE,
-                "The work on the request broke off",
+                "Processing of the request was interrupted",
             ))
         })
     }
@@ -329,7 +329,7 @@ impl Change {
     async fn forward(&mut self, url: String) -> Result<Ended> {
         if self.request.sets_validation() {
             let why = format_args!(
-                "The registry at {url} writes the topic, and has no validation: stop the other registries first"
+                "The registry at {url} writes to the topic and does not support schema validation: stop the other registries first"
             );
             return Err(fault::not_permitted(why));
         }

@@ -195,7 +195,9 @@ fn demand_memory(request: &Request, stored_bytes: usize) -> Result<()> {
         return Ok(());
     }
     let why = format!(
-        "The registry is full: its schemas use {} MiB, and the limit is {} MiB. Delete schemas, first softly and then with permanent=true, or restart the brokers with more memory. DELETE /mode ends a read-only mode",
+        "The registry is full: its schemas use {} MiB, and the limit is {} MiB. Soft-delete schemas and then delete them with \
+         permanent=true, or restart the brokers with more memory. If the registry is in read-only mode, end that mode with DELETE \
+         /mode",
         stored_bytes >> 20,
         max >> 20
     );

@@ -133,7 +133,7 @@ impl Registry {
                 u32::from(answer.status) * 100 + 1,
                 body["message"]
                     .as_str()
-                    .unwrap_or("The registry that writes the topic has rejected it"),
+                    .unwrap_or("The registry that writes the topic rejected the request"),
             )
         };
         if answer.status < 300 {
@@ -361,7 +361,7 @@ impl Handler for Registry {
             {
                 return Err(Fault::new(
                     fault::NO_LEADER,
-                    "This node is not the writer of the other registries",
+                    "Another registry writes to the topic, and this node is not the leader",
                 ));
             }
             // Whoever may join the group of registries chooses the writer's address, and must not get a password of the brokers.

@@ -25,7 +25,9 @@ impl fmt::Display for Ignored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Ignored::Unreadable(why) => write!(f, "it cannot be read: {why}"),
-            Ignored::Outrun => f.write_str("its writer has lost a race for its offset"),
+            Ignored::Outrun => {
+                f.write_str("its writer lost a race with another write for the same offset")
+            }
             Ignored::Rival {
                 place: (subject, version),
                 id,

@@ -184,7 +184,7 @@ impl Check<'_> {
         let checked = schema.validate(&framed, &mut budget);
         *steps += budget.used() + data.len() / 16;
         checked.map_err(|why| {
-            let place = format_args!("the {} does not fit schema {}", rule.part, known.name);
+            let place = format_args!("the {} does not match schema {}", rule.part, known.name);
             self.told(&known.version, why).within(place)
         })
     }
@@ -265,7 +265,7 @@ impl Check<'_> {
             strategy => format!("that uses {}", strategy.name()),
         };
         invalid(format_args!(
-            "the {} names no schema: write it with a serializer {serializer}",
+            "the {} has no schema ID: write it with a serializer {serializer}",
             rule.part
         ))
     }
@@ -284,7 +284,7 @@ impl Check<'_> {
             (_, None) => format!("that {strategy} derives from its record name"),
         };
         invalid(format_args!(
-            "the {} names schema {name}, which is not registered under the subject {subject}",
+            "the {} uses schema {name}, which is not registered under the subject {subject}",
             rule.part
         ))
     }

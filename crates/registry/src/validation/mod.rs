@@ -142,7 +142,7 @@ impl Validation {
                     }));
                 }
                 Some(false) if is_doubtful => {
-                    let why = "The broker cannot reach the end of the registry's topic, and so cannot validate the records.";
+                    let why = "The broker cannot read to the end of the registry's topic, and so cannot validate the records.";
                     case.verdicts
                         .push(Some(refusal(ErrorCode::RequestTimedOut, why.to_owned())));
                 }
