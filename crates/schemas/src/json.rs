@@ -396,12 +396,12 @@ impl Parser<'_> {
                 Some(b'"') => break,
                 Some(b'\\') => (end, has_escapes) = (end + 2, true),
                 Some(b' '..) => end += 1,
-                _ => return Err(self.expected("a text that ends on its line")),
+                _ => return Err(self.expected("a string that ends on the same line")),
             }
         }
         let text = if has_escapes {
             let unescaped = serde_json::from_str(&self.text[self.at..=end]);
-            unescaped.map_err(|_| self.expected("a text with valid escapes"))?
+            unescaped.map_err(|_| self.expected("a string with valid escapes"))?
         } else {
             self.text[self.at + 1..end].to_owned()
         };
@@ -552,7 +552,7 @@ mod tests {
             ),
             ("[1 2]", "has '2' instead of a comma or ]"),
             ("[01]", "instead of a value"),
-            ("\"a\\", "instead of a text that ends on its line"),
+            ("\"a\\", "instead of a string that ends on the same line"),
             ("1 // c", "instead of the end"),
             (&"[".repeat(100_000), "nested more than 200 levels"),
         ] {

@@ -92,7 +92,7 @@ impl<'a> Framed<'a> {
                 .map(|_| take_index(&mut rest))
                 .collect::<Option<Vec<_>>>()
         };
-        let indexes = read().ok_or_else(|| invalid("the indexes of its message are damaged"))?;
+        let indexes = read().ok_or_else(|| invalid("its message indexes are malformed"))?;
         let indexes = if indexes.is_empty() { vec![0] } else { indexes };
         Ok((
             indexes,

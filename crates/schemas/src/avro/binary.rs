@@ -20,16 +20,14 @@ impl<'a> Reader<'a> {
     pub(super) fn int(&mut self) -> Result<i32> {
         let number = self.long()?;
         i32::try_from(number)
-            .map_err(|_| invalid(format_args!("{number} does not fit the type int")))
+            .map_err(|_| invalid(format_args!("{number} is out of range for the type int")))
     }
 
     pub(super) fn boolean(&mut self) -> Result<bool> {
         match self.array()? {
             [0] => Ok(false),
             [1] => Ok(true),
-            [other] => Err(invalid(format_args!(
-                "{other} does not fit the type boolean"
-            ))),
+            [other] => Err(invalid(format_args!("{other} is not a valid boolean"))),
         }
     }
 
@@ -85,7 +83,7 @@ impl<'a> Reader<'a> {
 
 #[cold]
 fn truncated() -> Error {
-    invalid("the bytes end early")
+    invalid("the data ends unexpectedly")
 }
 
 pub(super) fn write_long(number: i64, out: &mut Vec<u8>) {

@@ -136,7 +136,7 @@ impl<'a> Comparison<'a, '_> {
                 self.findings.budget.spend(theirs.len())?;
                 let Roles { reader, writer } = self.findings.roles;
                 theirs.difference(ours).next().is_none_or(|symbol| {
-                    let why = format_args!("{writer} has the symbol {symbol}, but {reader} has neither that nor a default");
+                    let why = format_args!("{writer} has the symbol {symbol}, but {reader} has neither that symbol nor a default");
                     self.findings.add("MISSING_ENUM_SYMBOLS", why)
                 })
             }

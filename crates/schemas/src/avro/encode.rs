@@ -256,7 +256,7 @@ impl<'a> Encoder<'a, '_> {
         let it = &self.schema.types[id];
         let form = match (&it.kind, self.schema.logical[id]) {
             (_, Some(Logical::Decimal { .. })) if self.style == Style::Standard => {
-                ", a decimal within its precision and scale: write it as a number, because text stands for its bytes"
+                ", a decimal within its precision and scale: write it as a number, because a string is read as its raw bytes"
             }
             (_, Some(logical)) => logical.form(),
             (Kind::Bytes | Kind::Fixed(_), _) if self.style == Style::Readable => ", in hex digits",

@@ -79,7 +79,7 @@ impl Parser {
             Json::Object(object) => object,
             other => {
                 return Err(invalid(format_args!(
-                    "a type is a name, an array or an object, not {}",
+                    "a type must be a name, an array or an object, not {}",
                     other.brief()
                 )));
             }
@@ -243,7 +243,7 @@ impl Parser {
         for symbol in array(object, "symbols")? {
             let symbol = symbol
                 .as_str()
-                .ok_or_else(|| invalid("a symbol must be text"))?;
+                .ok_or_else(|| invalid("a symbol must be a string"))?;
             self.check_name(symbol)?;
             if !symbols.insert(symbol.to_owned()) {
                 return Err(invalid(format_args!("the symbol {symbol} appears twice")));
@@ -348,7 +348,7 @@ impl Parser {
         let is_valid = name.starts_with(|it: char| it.is_alphabetic() || it == '_')
             && name.chars().all(|it| it.is_alphanumeric() || it == '_');
         if self.is_strict && !is_valid {
-            let rule = "it has only letters, digits and _, and no digit first";
+            let rule = "it may contain only letters, digits and _, and must not start with a digit";
             return Err(invalid(format_args!(
                 "{:?} is not a valid name: {rule}",
                 short(name)
@@ -373,7 +373,7 @@ fn text<'a>(object: &'a Object, key: &str) -> Result<&'a str> {
     let value = required(object, key)?;
     value.as_str().ok_or_else(|| {
         invalid(format_args!(
-            "\"{key}\" must be text, not {}",
+            "\"{key}\" must be a string, not {}",
             value.brief()
         ))
     })
@@ -405,7 +405,7 @@ fn aliases(object: &Object) -> Result<IndexSet<String>> {
     let texts = all.iter().map(|it| it.as_str().map(str::to_owned));
     texts
         .collect::<Option<_>>()
-        .ok_or_else(|| invalid("an alias must be text"))
+        .ok_or_else(|| invalid("an alias must be a string"))
 }
 
 fn other_keys(object: &Object, known: &[&str]) -> Object {

@@ -220,20 +220,24 @@ fn collections_may_have_several_blocks_and_maps_are_sorted() {
 #[test]
 fn malformed_records_name_their_defect() {
     for (kind, bytes, reason) in [
-        ("'boolean'", &b"\x02"[..], "2 does not fit the type boolean"),
+        ("'boolean'", &b"\x02"[..], "2 is not a valid boolean"),
         (
             "'int'",
             b"\x80\x80\x80\x80\x10",
-            "2147483648 does not fit the type int",
+            "2147483648 is out of range for the type int",
         ),
         (
             "'long'",
             b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01",
             "more than 64 bits",
         ),
-        ("'double'", b"\0\0\0\0", "the bytes end early"),
+        ("'double'", b"\0\0\0\0", "the data ends unexpectedly"),
         ("'bytes'", b"\x01", "a length is negative"),
-        ("'bytes'", b"\xfe\xff\xff\xff\x7fa", "the bytes end early"),
+        (
+            "'bytes'",
+            b"\xfe\xff\xff\xff\x7fa",
+            "the data ends unexpectedly",
+        ),
         ("'string'", b"\x02\xff", "not UTF-8"),
         (
             "{'type':'map','values':'null'}",
@@ -243,7 +247,7 @@ fn malformed_records_name_their_defect() {
         (
             "{'type':'array','items':'null'}",
             b"\x02",
-            "the bytes end early",
+            "the data ends unexpectedly",
         ),
         (
             "['null','int']",

@@ -97,7 +97,7 @@ impl<'a> Comparison<'a, '_> {
             let Roles { reader, writer } = self.findings.roles;
             self.findings.add(
                 "TYPE_CHANGED",
-                format_args!("{reader} allows less than {writer}"),
+                format_args!("{reader} is more restrictive than {writer}"),
             );
         }
         Ok(())
@@ -384,7 +384,7 @@ impl<'a> Comparison<'a, '_> {
             (self.findings.roles, describe(resolved(self.reader, ours)));
         Ok(self.findings.add(
             "PRODUCT_TYPE_EXTENDED",
-            format_args!("{reader} demands {what}, but {writer} does not"),
+            format_args!("{reader} requires {what}, but {writer} does not"),
         ))
     }
 
@@ -496,7 +496,7 @@ impl<'a> Comparison<'a, '_> {
                 };
                 self.findings.add(
                     code,
-                    format_args!("\"multipleOf\" in {reader} refuses numbers that {writer} allows"),
+                    format_args!("\"multipleOf\" in {reader} rejects numbers that {writer} allows"),
                 )
             }
             _ => fits,
@@ -573,7 +573,7 @@ fn describe(shape: &Shape) -> &'static str {
         Shape::OneOfValues(_) => "an enum",
         Shape::Not(_) => "\"not\"",
         Shape::Conditional(_) => "\"if\"",
-        Shape::Combined(Combination::All, _) => "several demands (allOf)",
+        Shape::Combined(Combination::All, _) => "a combination of schemas (allOf)",
         Shape::Combined(Combination::Any, _) => "a choice (anyOf)",
         Shape::Combined(Combination::One, _) => "a choice (oneOf)",
     }

@@ -131,7 +131,7 @@ impl<'a> Compiler<'a> {
             Json::Object(object) => object,
             other => {
                 return Err(invalid(format_args!(
-                    "a schema is an object, true or false, not {}",
+                    "a schema must be an object, true or false, not {}",
                     other.brief()
                 )));
             }
@@ -247,7 +247,7 @@ impl<'a> Compiler<'a> {
             }
             Some(Target::MetaSchema) => Ok(self.add(Shape::Reference(UNCHECKED))),
             None if self.is_strict => Err(invalid(format_args!(
-                "$ref {} is neither in the schema nor among its references, and the registry opens no address",
+                "$ref {} is neither in the schema nor among its references, and the registry does not fetch URLs",
                 short(reference)
             ))),
             None => Ok(UNCHECKED),

@@ -100,28 +100,34 @@ impl Comparison<'_, '_> {
         let (code, why) = match named {
             (true, _) if matches!(theirs, ANYTHING | UNCHECKED) => {
                 let closed = if kind == "PROPERTY" {
-                    " Schemas with \"additionalProperties\": false can grow."
+                    " Properties can be added to schemas that have \"additionalProperties\": false."
                 } else {
                     ""
                 };
                 (
                     "ADDED_TO_OPEN",
                     format!(
-                        "{reader} restricts it, but {writer} does not name it, and so allows any value.{closed}"
+                        "{reader} restricts it, but {writer} does not define it, and so allows any value.{closed}"
                     ),
                 )
             }
             (true, _) => (
                 "ADDED_NOT_COVERED_BY_PARTIALLY_OPEN",
-                format!("{reader} allows less in it than {writer} does in unnamed ones"),
+                format!(
+                    "{reader} defines it more strictly than {writer}, which treats it as an additional property or item"
+                ),
             ),
             _ if ours == NOTHING => (
                 "REMOVED_FROM_CLOSED",
-                format!("{writer} has it, but {reader} neither names it nor allows others"),
+                format!(
+                    "{writer} has it, but {reader} neither defines it nor allows additional properties or items"
+                ),
             ),
             _ => (
                 "REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN",
-                format!("{writer} allows more in it than {reader} does in unnamed ones"),
+                format!(
+                    "{writer} allows more values for it than {reader}, which treats it as an additional property or item"
+                ),
             ),
         };
         Ok(self.findings.add(
@@ -201,7 +207,7 @@ impl Comparison<'_, '_> {
                 let (name, missing) = (short(name), short(missing));
                 fits = self.findings.add(
                     code,
-                    format_args!("{name} needs {missing} in {reader}, but not in {writer}"),
+                    format_args!("{name} requires {missing} in {reader}, but not in {writer}"),
                 );
             }
         }
@@ -211,7 +217,7 @@ impl Comparison<'_, '_> {
                 None => self.findings.add(
                     "DEPENDENCY_SCHEMA_ADDED",
                     format_args!(
-                        "{} brings a schema in {reader}, but not in {writer}",
+                        "{} has a dependent schema in {reader}, but not in {writer}",
                         short(name)
                     ),
                 ),
@@ -233,7 +239,7 @@ impl Comparison<'_, '_> {
         if ours.is_unique && !theirs.is_unique {
             fits = self.findings.add(
                 "UNIQUE_ITEMS_ADDED",
-                format_args!("{reader} demands unique items, but {writer} does not"),
+                format_args!("{reader} requires unique items, but {writer} does not"),
             );
         }
         for at in 0..ours.first.len().max(theirs.first.len()) {

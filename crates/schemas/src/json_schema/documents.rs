@@ -92,7 +92,7 @@ impl<'a> Documents<'a> {
             self.address_bytes += address.len() + outer.len();
             if self.address_bytes > ALL_NAMES_BYTES_MAX {
                 return Err(Error::TooLarge(format!(
-                    "the addresses in the schema have more than {ALL_NAMES_BYTES_MAX} bytes"
+                    "the URIs in the schema have more than {ALL_NAMES_BYTES_MAX} bytes"
                 )));
             }
             let addresses = match is_hidden {

@@ -23,7 +23,7 @@ fn the_text_is_compact_and_keeps_its_order() {
 #[test]
 fn invalid_schemas_are_refused_with_the_place() {
     Json.refuses(&[
-        ("[]", "a schema is an object, true or false"),
+        ("[]", "a schema must be an object, true or false"),
         (
             "{'properties':{'a':{'type':'text'}}}",
             "a: \"type\" is text",
@@ -39,7 +39,7 @@ fn invalid_schemas_are_refused_with_the_place() {
         ),
         (
             "{'$ref':'file:///etc/passwd'}",
-            "the registry opens no address",
+            "the registry does not fetch URLs",
         ),
     ]);
 }

@@ -140,7 +140,7 @@ impl Validator<'_> {
             }
             Shape::OneOfValues(_) => misfit(value, "is not one of the allowed values"),
             Shape::Not(shape) => match self.fits(*shape, value, depth)? {
-                Some(Pass::Valid) => misfit(value, "fits the schema in \"not\""),
+                Some(Pass::Valid) => misfit(value, "matches the schema in \"not\""),
                 Some(Pass::Unknown) => Ok(Pass::Unknown),
                 None => Ok(Pass::Valid),
             },
@@ -205,11 +205,11 @@ impl Validator<'_> {
             }
             matches.add(result);
             if matches.certain > 1 {
-                return misfit(value, "fits more than one schema of \"oneOf\"");
+                return misfit(value, "matches more than one schema of \"oneOf\"");
             }
         }
         match matches.possible {
-            0 => misfit(value, "fits none of the alternatives"),
+            0 => misfit(value, "matches none of the alternatives"),
             possible => Ok(Pass::valid_if(possible == 1 && matches.certain == 1)),
         }
     }
@@ -274,7 +274,7 @@ impl Validator<'_> {
         };
         let Matches { certain, possible } = contained;
         let most_favorable = allowed.min.clamp(certain, possible);
-        demand_count(most_favorable, allowed, "items that fit \"contains\"")?;
+        demand_count(most_favorable, allowed, "items that match \"contains\"")?;
         Ok(pass.and(Pass::valid_if(
             certain >= allowed.min && possible <= allowed.max,
         )))
@@ -379,7 +379,7 @@ fn magnitude(rules: &NumberRules, value: &Json) -> Result<Pass> {
         return Ok(pass);
     };
     match decimal(value).and_then(|it| is_multiple(&it, unit)) {
-        Some(false) => misfit(value, "does not fit \"multipleOf\""),
+        Some(false) => misfit(value, "does not satisfy \"multipleOf\""),
         divides => Ok(pass.and(Pass::valid_if(divides.is_some()))),
     }
 }

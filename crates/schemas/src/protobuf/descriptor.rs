@@ -25,7 +25,7 @@ pub(super) fn source(
     pool: &DescriptorPool,
     budget: &mut Budget,
 ) -> Result<(String, bool)> {
-    const NEITHER: &str = "it is neither source nor a descriptor in base64";
+    const NEITHER: &str = "it is neither .proto source nor a base64-encoded descriptor";
     let damaged = |why| invalid(why).within(NEITHER);
     let known = descriptor_type(pool);
     let mut weight = Weight::default();

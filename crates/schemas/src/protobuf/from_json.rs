@@ -157,7 +157,7 @@ impl Reader<'_> {
         let only = members.get("value").filter(|_| members.len() == 2);
         let value = match type_by_url(self.pool, url) {
             Some(kind) if has_own_form(&kind) => {
-                let missing = || invalid(format_args!("an Any with {} needs only \"@type\" and \"value\"", kind.full_name()));
+                let missing = || invalid(format_args!("an Any with {} must have exactly the fields \"@type\" and \"value\"", kind.full_name()));
                 self.message(&kind, only.ok_or_else(missing)?)?.encode_to_vec()
             }
             Some(kind) => self.members(&kind, members, Some("@type"))?.encode_to_vec(),
@@ -207,5 +207,10 @@ fn map_key(kind: &Kind, text: &str) -> Result<MapKey> {
         Kind::Uint64 | Kind::Fixed64 => text.parse().ok().map(MapKey::U64),
         _ => Some(MapKey::String(text.to_owned())),
     };
-    key.ok_or_else(|| invalid(format_args!("the key {} is no {kind:?}", short(text))))
+    key.ok_or_else(|| {
+        invalid(format_args!(
+            "the key {} is not a valid {kind:?}",
+            short(text)
+        ))
+    })
 }

@@ -414,7 +414,9 @@ impl<'a> Tokens<'a> {
 
     fn word(&mut self) -> Result<&'a str> {
         let word = Some(self.next()).filter(|it| !["", "}", ">", ":", ",", ";"].contains(it));
-        word.ok_or_else(|| invalid("the braces of an option do not hold names with values"))
+        word.ok_or_else(|| {
+            invalid("the braces of an option must contain pairs of names and values")
+        })
     }
 }
 

@@ -42,7 +42,7 @@ pub(super) fn check_own_forms(pool: &DescriptorPool) -> Result<()> {
             .is_some_and(|it| form(&it) != form(known))
         {
             return Err(invalid(format_args!(
-                "{} is built in, and has other fields",
+                "{} is a built-in type, but this definition has different fields",
                 known.full_name()
             )));
         }

@@ -136,7 +136,8 @@ pub(super) fn check_copy(pool: &DescriptorPool, file: &FileDescriptorProto) -> R
         };
         if let Some(field) = original.fields().find(is_changed) {
             return Err(invalid(format_args!(
-                "{} is built in, and its field {} has another type there: import {DESCRIPTORS}, which needs no reference",
+                "{} is a built-in type, and its field {} has a different type in the built-in definition: import {DESCRIPTORS}, which \
+                 needs no reference",
                 original.full_name(),
                 field.number()
             )));

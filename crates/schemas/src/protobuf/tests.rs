@@ -129,7 +129,10 @@ fn invalid_schemas_are_refused() {
         ("message M {\n  int32 }", "line 2, column 9"),
         ("edition = '2022';", "the edition 2022 is not supported"),
         ("; // nothing", "the schema is empty"),
-        ("AAAA", "neither source nor a descriptor"),
+        (
+            "AAAA",
+            "neither .proto source nor a base64-encoded descriptor",
+        ),
         ("import '/etc/passwd';", "an import needs a relative path"),
         (
             "import 'Cargo.toml';",
@@ -148,7 +151,7 @@ fn invalid_schemas_are_refused() {
         ),
         (
             "package google.protobuf; message FieldOptions { repeated bool packed = 2; }",
-            "is built in",
+            "is a built-in type",
         ),
     ]);
 }
@@ -260,7 +263,7 @@ fn values_have_two_styles() {
     assert_refused(schema.write("{'other':1}", Standard), "other");
     assert_refused(
         schema.read(b"\x02\x12", Standard),
-        "its indexes name no message",
+        "its message indexes do not refer to a message",
     );
     assert_refused(
         schema.read(b"\0\x1a\x05x", Standard),
@@ -507,5 +510,10 @@ fn a_file_may_repeat_a_built_in_message_but_not_change_it() {
         .map(drop)
     };
     assert_eq!(parse("bytes"), Ok(()));
-    assert!(parse("M").unwrap_err().to_string().contains("is built in"));
+    assert!(
+        parse("M")
+            .unwrap_err()
+            .to_string()
+            .contains("is a built-in type")
+    );
 }

@@ -54,7 +54,9 @@ impl Protobuf {
         let (indexes, bytes) = framed.message()?;
         let found = indexes::name_at(&self.written.file, &indexes)
             .and_then(|name| self.linked.parent_pool().get_message_by_name(&name))
-            .ok_or_else(|| invalid("its indexes name no message of the schema"))?;
+            .ok_or_else(|| {
+                invalid("its message indexes do not refer to a message in the schema")
+            })?;
         weight.decode(found, bytes, 0)
     }
 

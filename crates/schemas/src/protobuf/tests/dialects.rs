@@ -294,7 +294,7 @@ fn descriptor_proto_is_a_schema() {
     }
     let copy = |rest| format!("package google.protobuf; message FieldOptions {{ {rest} }}");
     let extension = copy("extensions 1 to 9; extend FieldOptions { optional string s = 2; }");
-    Protobuf.refuses(&[(&extension, "its field 2 has another type")]);
+    Protobuf.refuses(&[(&extension, "its field 2 has a different type")]);
 }
 
 #[test]
