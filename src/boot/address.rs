@@ -36,12 +36,12 @@ pub enum AddressError {
     },
     /// The port is in use or not allowed.
     #[error(
-        "{0}: stop the program that uses it, or choose another address with --listen (port 0 takes a free port)"
+        "{0}: stop the program that uses it, or choose another address with --listen (port 0 selects a free port)"
     )]
     Bind(io::Error),
     /// The address of the admin server is in use or not allowed.
     #[error(
-        "cannot listen on {address} for the admin server: {why}: choose another address with --admin (port 0 takes a free port)"
+        "cannot listen on {address} for the admin server: {why}: choose another address with --admin (port 0 selects a free port)"
     )]
     BindAdmin { address: SocketAddr, why: io::Error },
     #[doc(hidden)]
@@ -56,7 +56,8 @@ pub enum AddressError {
     UnnamedControllerListener(String),
     /// The ports of the cores do not exist. They follow the listener's port.
     #[error(
-        "--advertise per-core needs the ports from {first} to {last}, one for each core: choose a lower port with --listen (port 0 takes free ports)"
+        "--advertise per-core needs the ports from {first} to {last}, one for each core: choose a lower port with --listen (port 0 \
+         selects free ports)"
     )]
     NoPorts {
         /// The port of the first core.
@@ -376,7 +377,7 @@ fn by_whom(error: io::Error, address: SocketAddr) -> io::Error {
     let holder = port_holder::holder(address);
     let holder = holder
         .as_deref()
-        .unwrap_or("another user's process, or as the near end of a connection");
+        .unwrap_or("another user's process, or as the local port of an outgoing connection");
     io::Error::new(error.kind(), format!("{error} by {holder}"))
 }
 
@@ -391,7 +392,12 @@ fn look_up(address: &str, place: &'static str) -> Result<SocketAddr, AddressErro
 
 /// The address that Java takes for a name: the first one of IPv4, if it has any. Java's clients try only that family.
 pub(super) fn preferred(found: impl IntoIterator<Item = SocketAddr>) -> io::Result<SocketAddr> {
-    let none = || io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+    let none = || {
+        io::Error::new(
+            io::ErrorKind::NotFound,
+            "the host name does not resolve to an address",
+        )
+    };
     found
         .into_iter()
         .min_by_key(SocketAddr::is_ipv6)

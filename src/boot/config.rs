@@ -164,8 +164,8 @@ fn other_meanings(given: &[Given], config: &BrokerConfig) -> Vec<String> {
         find("delegation.token.secret.key").filter(|it| !it.value.is_ascii())
     {
         told.push(format!(
-            "{place}: {name} has letters outside ASCII. Kafka reads other letters from a file in UTF-8, so its tokens would not be \
-             valid here: use only ASCII, or escapes such as \\u00e9"
+            "{place}: {name} contains non-ASCII characters. Kafka decodes them differently from a UTF-8 file, so its tokens would not \
+             be valid here: use only ASCII, or escapes such as \\u00e9"
         ));
     }
     told
@@ -473,7 +473,7 @@ mod tests {
         let text =
             "process.roles=broker\ncontroller.quorum.voters=2@a:1\ndelegation.token.secret.key=é\n";
         let (_, warnings) = with_file(text, &Flags::default()).unwrap();
-        let parts = ["/tmp/kafka-logs", "set listeners", "outside ASCII"];
+        let parts = ["/tmp/kafka-logs", "set listeners", "non-ASCII"];
         assert!(
             warnings
                 .iter()

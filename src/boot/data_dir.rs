@@ -92,15 +92,16 @@ pub enum DataDirError {
     },
     /// It is empty, but the broker has served with other directories. Its disk may not be mounted.
     #[error(
-        "the data directory {} has no {META_PROPERTIES}, but {} has: mount the disk of the first one. If it is new, copy the \
-         file to it, without the line directory.id",
+        "the data directory {} has no {META_PROPERTIES}, but {} has one: mount the disk of the first directory. If that directory is \
+         new, copy the file into it, without the line directory.id",
         path.display(),
         other.display()
     )]
     Missing { path: PathBuf, other: PathBuf },
     /// The metadata log is not in the directory of the settings.
     #[error(
-        "the data directory {} holds the metadata log, but the broker would look for it in {}: name it first, or set metadata.log.dir={}",
+        "the data directory {} holds the metadata log, but the broker would look for it in {}: list it first in log.dirs, or set \
+         metadata.log.dir={}",
         path.display(),
         expected.display(),
         path.display()
@@ -114,7 +115,7 @@ pub enum DataDirError {
     )]
     Copied { first: PathBuf, second: PathBuf },
     /// Two paths lead to the same directory.
-    #[error("{} and {} are the same data directory: name it once in log.dirs", first.display(), second.display())]
+    #[error("{} and {} are the same data directory: list it only once in log.dirs", first.display(), second.display())]
     Same { first: PathBuf, second: PathBuf },
 }
 

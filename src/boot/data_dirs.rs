@@ -211,7 +211,8 @@ impl DataDirs {
             tracing::warn!(
                 given,
                 kept = opened.cluster_id,
-                "the data directory keeps the id of its cluster: correct CLUSTER_ID or ringlog.cluster.id, or check the directory"
+                "the data directory keeps its stored cluster id, which differs from the configured id: correct CLUSTER_ID or \
+                 ringlog.cluster.id, or check the directory"
             );
         }
         Ok(opened)

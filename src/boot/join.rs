@@ -211,18 +211,20 @@ pub(crate) fn preview(
     let known = read_meta(DataPaths::of(config).metadata())?;
     if let Some(known) = known.map(|it| it.cluster_id).filter(|it| *it != cluster) {
         return refused(format!(
-            "it is cluster {cluster}, but the data directory belongs to cluster {known}"
+            "its cluster id is {cluster}, but the data directory belongs to cluster {known}"
         ));
     }
     let image = read_once(config, &cluster, empty)?;
     let mut features = image.features().iter();
     if let Some((name, level)) = features.find(|(name, level)| !is_supported(name, **level)) {
-        return refused(format!("it has {name} {level}, which this release lacks"));
+        return refused(format!(
+            "it uses {name} {level}, which this release does not support"
+        ));
     }
     if image.has_namesake() {
         let id = config.node_id;
         return refused(format!(
-            "broker {id} runs with other data directories: stop it, or choose another node.id"
+            "broker {id} is already running with other data directories: stop it, or choose another node.id"
         ));
     }
     let listener = &config.inter_broker_listener;
@@ -231,7 +233,8 @@ pub(crate) fn preview(
     };
     if let Some(id) = image.brokers().find(is_out_of_reach).map(|it| it.id) {
         return refused(format!(
-            "broker {id} has no listener {listener}, so no replica here could follow it: set inter.broker.listener.name as there"
+            "broker {id} has no listener {listener}, so no replica here could follow it: set inter.broker.listener.name to the same \
+             value as on that broker"
         ));
     }
     Ok(image)

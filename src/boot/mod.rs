@@ -119,7 +119,7 @@ pub(crate) fn run_placed(
     if config.broker.forbids_core_dumps()
         && let Err(why) = memory::hide()
     {
-        tracing::warn!(%why, "cannot forbid core dumps, which would have keys and passwords: set ulimit -c 0");
+        tracing::warn!(%why, "cannot disable core dumps, which would contain keys and passwords: set ulimit -c 0");
     }
     agent::start(&config.broker, &config.admin)?;
     if config.broker.listeners.is_empty() {
@@ -138,7 +138,7 @@ pub(crate) fn run_placed(
         tracing::warn!(
             nofile,
             connections = descriptors.connections * shards,
-            "the limit of open files is low, so the broker serves few connections: raise it (ulimit -n)"
+            "the limit of open files is low, so the broker can accept only a few connections: raise it (ulimit -n)"
         );
     }
     let certificates = protect(&config.broker)?;
@@ -369,13 +369,15 @@ fn replay_journals(
         for (directory, why) in &replayed.left {
             tracing::error!(
                 directory = %directory.display(), why,
-                "cannot write the journal's records to a partition: unless it is copied from its leader, repair that and restart the broker"
+                "cannot write the journal's records to a partition: unless the partition is copied from its leader, fix the cause and \
+                 restart the broker"
             );
         }
         for file in &replayed.outdated {
             tracing::error!(
                 kept_as = %file.display(),
-                "the journal had records of a partition that has gone on without them: produce them again if you need them"
+                "the journal had records that were not replayed, because their partition has continued without them: they were saved \
+                 to a file, so produce them again if you need them"
             );
         }
     };
@@ -425,7 +427,7 @@ fn log_start(image: &ClusterImage, log_dirs: &LogDirs, shards: usize) {
     for log_dir in log_dirs.iter().filter(|it| !it.was_clean && topics > 0) {
         tracing::info!(
             directory = %log_dir.path.display(),
-            "found no mark of a clean shutdown: checking the newest records of each partition"
+            "found no clean shutdown marker: checking the newest records of each partition"
         );
     }
 }
@@ -486,8 +488,8 @@ fn warn_of_lost(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> bo
     if let Some(first) = emptied.first() {
         tracing::warn!(
             partitions = emptied.len(), %first,
-            "partitions begin empty: they had records, but their directories are missing. Unless other replicas have the \
-             records, or you removed them on purpose, stop the broker and restore them"
+            "partitions start empty: they had records, but their directories are missing. Unless other replicas have the records, or \
+             you removed them on purpose, stop the broker and restore them"
         );
     }
     let hasty = places::moved_after_crash(log_dirs, image, places);
@@ -495,14 +497,15 @@ fn warn_of_lost(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> bo
         tracing::error!(
             partitions = hasty.len(), %first,
             "partitions were moved after a crash, and their former data directory is not in log.dirs: unless `ringlog log replay` has \
-             run there, they may lack their newest records. Stop the broker before they get new ones, and add that directory again"
+             run there, they may lack their newest records. Stop the broker before they receive new records, and add that directory \
+             again"
         );
     }
     let lost = image.lost(places);
     let is_replaced = image.has_new_log_dir();
     if let Some(first) = lost.first() {
         let outcome = match is_replaced {
-            true => "they begin empty in the new directory",
+            true => "they start empty in the new directory",
             false => "they are offline until you add it again or replace it",
         };
         tracing::error!(

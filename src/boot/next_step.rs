@@ -46,7 +46,7 @@ enum ReadinessError {
     Provider(#[from] ProviderError),
     #[error(transparent)]
     DataDir(#[from] DataDirError),
-    #[error("its controller is no voter")]
+    #[error("its controller is not a voter")]
     NotVoter,
     #[error("cannot read {} at the moment", log.display())]
     UnreadableLog { log: PathBuf },

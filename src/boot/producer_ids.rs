@@ -45,7 +45,7 @@ pub(super) fn skip_used(loaded: &mut Loaded) -> Result<(), BootError> {
     };
     tracing::info!(
         highest = highest.get(),
-        "the data directories know producer ids that the metadata has not handed out: new producers get higher ones"
+        "the data directories contain producer ids that the metadata has no record of: new producers get higher ids"
     );
     let records = vec![skip_producer_ids(&loaded.image, highest)];
     loaded.image = Arc::new(loaded.image.apply(&records)?);

@@ -30,7 +30,7 @@ pub(crate) fn start(config: &BrokerConfig) -> Result<Option<Arc<Tiered>>, BootEr
     if matches!(&settings.location, Location::Directory(root) if !settings.is_default && !root.starts_with('/'))
     {
         tracing::warn!(
-            target: "ringlog::remote", "{settings} is below the working directory: an absolute path has three slashes, as in file:///mnt/archive"
+            target: "ringlog::remote", "{settings} is relative to the working directory: an absolute path has three slashes, as in file:///mnt/archive"
         );
     }
     let ownership = Ownership::load(config, settings).map_err(|why| {
@@ -61,8 +61,8 @@ fn check_default(config: &BrokerConfig, settings: &RemoteSettings) -> Result<(),
     let beside = beside.as_deref().and_then(Path::parent).and_then(device);
     match (device(Path::new(store)), device(data)) {
         (None, Some(own)) if Some(own) != beside => Err(BootError::Service(format!(
-            "the default of remote storage, {store}, would be on another file system than the data directory: name the store \
-             with ringlog.remote.url=file://DIRECTORY or s3://BUCKET/PREFIX"
+            "the default location of remote storage, {store}, would be on another file system than the data directory: set the \
+             location with ringlog.remote.url=file://DIRECTORY or s3://BUCKET/PREFIX"
         ))),
         _ => Ok(()),
     }

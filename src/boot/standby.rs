@@ -82,7 +82,7 @@ impl Standby {
         let voter = self.voter.as_ref();
         let caller = voter.and_then(|it| block_on(it.await_living_caller()));
         if let Some(caller) = &caller {
-            tracing::warn!(target: "ringlog::boot", caller, "the data directory is empty, but a node of an existing cluster calls");
+            tracing::warn!(target: "ringlog::boot", caller, "the data directory is empty, but a node of an existing cluster is contacting this node");
         }
         caller.is_some()
     }

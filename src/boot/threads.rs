@@ -34,7 +34,7 @@ pub(super) fn seats(
     if let Some(why) = choose_backend(config)?.refusal {
         tracing::info!(
             target: "ringlog::boot", why = why.to_string(),
-            "using epoll, because io_uring is not available: that is as durable, and needs more CPU time"
+            "using epoll, because io_uring is not available: durability is the same, but CPU usage is higher"
         );
     }
     let seat = |core: &usize| Seat {

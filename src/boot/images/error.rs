@@ -17,15 +17,15 @@ pub(super) enum ImageError {
     },
     /// The value is left out, because people put the password itself into the variable.
     #[error(
-        "{variable} names no file in {folder}: mount the file with the password there, and give its name"
+        "{variable} does not name a file in {folder}: mount the file with the password there, and give its name"
     )]
     NoPasswordFile {
         variable: String,
         folder: &'static str,
     },
     #[error(
-        "{variable} changes {setting} against {}, and the old image has used only one of them: remove the unused one, or decide \
-         with {}",
+        "{variable} sets {setting} to a value that conflicts with {}, and the old image used only one of them: remove the unused one, \
+         or choose the value with {}",
         sources.join(" with "),
         own_variable(setting)
     )]
@@ -34,11 +34,11 @@ pub(super) enum ImageError {
         setting: String,
         sources: Vec<&'static str>,
     },
-    #[error("both {} and {} have the data of a broker: name one in KAFKA_LOG_DIRS", first.display(), second.display())]
+    #[error("both {} and {} contain broker data: choose one with KAFKA_LOG_DIRS", first.display(), second.display())]
     TwoDataDirectories { first: PathBuf, second: PathBuf },
     #[error(
-        "the settings name {0}, which is empty, but the old image has used {1}, which has data: set RINGLOG_LOG_DIRS={1}, \
-         or RINGLOG_LOG_DIRS={0} for a new cluster",
+        "the settings specify {0}, which is empty, but the old image used {1}, which has data: set RINGLOG_LOG_DIRS={1}, or \
+         RINGLOG_LOG_DIRS={0} for a new cluster",
         empty.display(),
         old.display()
     )]
@@ -53,7 +53,7 @@ pub(super) enum ImageError {
         replacement: &'static str,
     },
     #[error(
-        "KAFKA_INITIAL_CONTROLLERS has {voter}, but a controller is written id@host:port:directory-id"
+        "KAFKA_INITIAL_CONTROLLERS has {voter}, but a controller must have the format id@host:port:directory-id"
     )]
     InvalidController { voter: String },
     #[error(

@@ -172,7 +172,8 @@ fn derive_listeners(draft: &mut Draft, has_sign: bool, is_stand_in: bool) {
         && port != "9092"
     {
         draft.warn(format!(
-            "{ADVERTISED} has the port {port}, but beside Bitnami's variables, the broker listens on 9092: to change that, set KAFKA_LISTENERS"
+            "{ADVERTISED} has the port {port}, but when Bitnami's variables are set, the broker listens on 9092: to change that, set \
+             KAFKA_LISTENERS"
         ));
     }
     if lacks_listeners && is_wanted {
@@ -182,7 +183,8 @@ fn derive_listeners(draft: &mut Draft, has_sign: bool, is_stand_in: bool) {
                 host = "0.0.0.0";
             } else if !is_of_this_host(host) {
                 draft.warn(format!(
-                    "{ADVERTISED} names no address of this host for {name}, so it listens only on 127.0.0.1: to change that, set KAFKA_LISTENERS"
+                    "{ADVERTISED} has no address of this host for {name}, so that listener listens only on 127.0.0.1: to change that, \
+                     set KAFKA_LISTENERS"
                 ));
                 host = "127.0.0.1";
             }
@@ -221,7 +223,7 @@ fn name_cluster(draft: &mut Draft) {
                 draft.fill(variable, CLUSTER_ID, id);
             }
             Some(_) => draft.warn(format!(
-                "{variable} is ignored. It is no id of a cluster, which has only letters, digits, dots, - and _"
+                "{variable} is ignored. It is not a valid cluster id, which may contain only letters, digits, dots, - and _"
             )),
         }
     }
@@ -263,10 +265,7 @@ impl Duties {
         users::add_initial(config)?;
         for user in &self.users {
             users::add(config.clone(), user)?;
-            tracing::info!(
-                user = user.name,
-                "added a user for SCRAM to the new cluster"
-            );
+            tracing::info!(user = user.name, "added a SCRAM user to the new cluster");
         }
         Ok(())
     }

@@ -167,7 +167,7 @@ fn the_data_goes_into_the_volume() {
         .start(&[KRAFT, "KAFKA_LOG_DIRS=@/tmp/logs"])
         .unwrap();
     assert_eq!(start.setting("log.dirs").unwrap(), "/tmp/logs");
-    assert!(start.warnings().contains("in no volume"));
+    assert!(start.warnings().contains("not on a volume"));
 }
 
 #[test]
@@ -183,7 +183,7 @@ fn no_cluster_begins_beside_old_data() {
     assert!(
         container
             .refusal(&[KRAFT])
-            .contains("name one in KAFKA_LOG_DIRS")
+            .contains("choose one with KAFKA_LOG_DIRS")
     );
 
     let container = container.with("var/lib/ringlog/data/meta.properties", "");

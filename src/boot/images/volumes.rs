@@ -65,7 +65,8 @@ fn warn_if_in_no_volume(draft: &mut Draft, given: &Path) {
     let unused = others.iter().find(|it| has_data(it) || is_mounted(it));
     if let Some(unused) = unused.filter(|_| !is_mounted(given)) {
         draft.warn(format!(
-            "log.dirs has {}, which is in no volume, so its data ends with the container: to keep it, set RINGLOG_LOG_DIRS={}",
+            "log.dirs has {}, which is not on a volume, so its data is lost when the container is removed: to keep it, set \
+             RINGLOG_LOG_DIRS={}",
             given.display(),
             unused.display()
         ));
@@ -182,7 +183,7 @@ fn check_beginning(
         .or_else(|| data_in_own_volume(draft))
     {
         draft.warn(format!(
-            "a new cluster begins in {empty}, although {0} has data: to use that, set RINGLOG_LOG_DIRS={0}",
+            "a new cluster is created in {empty}, although {0} has data: to use that data, set RINGLOG_LOG_DIRS={0}",
             unused.display()
         ));
     }

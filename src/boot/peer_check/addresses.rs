@@ -99,7 +99,7 @@ impl OwnAddress<'_> {
         }
         let (listener, setting) = (self.listener, self.advertising_setting());
         let mismatch =
-            format!("{setting} names {address} for this controller, but it listens on {listener}");
+            format!("{setting} lists {address} for this controller, but it listens on {listener}");
         let advice = format!("correct {setting} or listeners");
         let location = self.locate(&address);
         let mut for_clients = self.config.listeners.iter();
@@ -110,7 +110,7 @@ impl OwnAddress<'_> {
             problems.obstacles.push(problem);
         } else if location == Location::Unresolved {
             problems.warnings.push(format!(
-                "{setting} names {address} for this controller, but that name does not resolve on this host: the node waits until it does"
+                "{setting} lists {address} for this controller, but that name does not resolve on this host: the node waits until it does"
             ));
         } else if location == Location::ThisHost || port != bound.port() {
             // A proxy on this host, or a port mapping outside of it, may lead to the listener.
@@ -135,13 +135,13 @@ impl OwnAddress<'_> {
         };
         problems.obstacles.push(match bound.ip().is_loopback() {
             true => format!(
-                "the controller listener {} is on the loopback address {}, but the controller {remote} is on another host: name an \
+                "the controller listener {} is on the loopback address {}, but the controller {remote} is on another host: use an \
                  address of this host in listeners, and check /etc/hosts",
                 self.listener,
                 bound.ip()
             ),
             false => format!(
-                "this controller advertises {}, but the controller {remote} is on another host: name an address of this host in {}",
+                "this controller advertises {}, but the controller {remote} is on another host: use an address of this host in {}",
                 self.advertised.address(),
                 self.advertising_setting()
             ),
@@ -169,7 +169,7 @@ pub(super) fn check_inter_broker(
     {
         problems.warnings.push(format!(
             "the inter-broker listener advertises {own}, but the controller {remote} is on another host. Brokers on other hosts \
-             cannot copy partitions from this one: name an address of this host in advertised.listeners"
+             cannot copy partitions from this one: use an address of this host in advertised.listeners"
         ));
     }
 }

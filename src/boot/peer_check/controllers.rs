@@ -105,8 +105,8 @@ fn contradiction(
         && own != theirs
     {
         return Some(format!(
-            "the controller {address} belongs to cluster {theirs}, but this node to cluster {own}: check the address, the data \
-             directory and the cluster id in the settings"
+            "the controller {address} belongs to cluster {theirs}, but this node belongs to cluster {own}: check the address, the \
+             data directory and the cluster id in the settings"
         ));
     }
     let id = greeting.node?;
@@ -134,7 +134,7 @@ fn check_founders(addresses: &[String], own: &OwnAddress<'_>, problems: &mut Pro
                 && own.is_reached_at(sole) =>
         {
             problems.obstacles.push(format!(
-                "{sole} may stand for several controllers, so this node would not found a cluster: name each of them in \
+                "{sole} may lead to several controllers, so this node would not create a cluster: list each of them in \
                  {BOOTSTRAP_SERVERS}. If this node is the only one, put {name}://{sole} into advertised.listeners"
             ));
         }
@@ -145,8 +145,8 @@ fn check_founders(addresses: &[String], own: &OwnAddress<'_>, problems: &mut Pro
                 .iter()
                 .any(|it| own.locate(it) == Location::ThisHost);
             let problem = format!(
-                "no existing cluster answers, and {BOOTSTRAP_SERVERS} does not name this controller, {advertised}: for a new cluster, \
-                 name all controllers there. To join an existing cluster, start it first"
+                "no existing cluster answers, and {BOOTSTRAP_SERVERS} does not list this controller, {advertised}: for a new cluster, \
+                 list all controllers there. To join an existing cluster, start it first"
             );
             problems.add(is_certain, problem);
         }

@@ -57,7 +57,7 @@ pub(super) enum ConnectionError {
     )]
     UnknownPlainUser { user: String, setting: String },
     #[error(
-        "the node authenticates as {user} with {mechanism}, but that user has another password{}",
+        "the node authenticates as {user} with {mechanism}, but that user has a different password{}",
         scram_advice(user, *is_new_cluster)
     )]
     WrongScramPassword {

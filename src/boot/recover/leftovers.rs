@@ -90,8 +90,8 @@ impl Recovery<'_> {
         let aside = rename_to_stray(copy, topic, index, StrayReason::Unusable)?;
         tracing::warn!(
             target: LOGGER, directory = partition_directory(topic, index), kept_as = %aside.display(),
-            "the directory of a partition is missing, but a move has left a copy of it: to use the copy, stop the broker and give \
-             it the name of that directory. Otherwise delete it"
+            "the directory of a partition is missing, but a move has left a copy of it: to use the copy, stop the broker and rename \
+             the copy to the name of the missing directory. Otherwise delete it"
         );
         Ok(())
     }

@@ -149,14 +149,14 @@ fn vanished(job: &Job, from: Offset, to: Offset, now: Now) -> Option<Segment> {
     if !job.can_copy {
         tracing::warn!(
             %directory, from_offset = %from, to_offset = %to,
-            "no segment has these offsets, and no other broker leads: readers skip them. If files were lost, restore them with \
-             the broker stopped"
+            "no segment has these offsets, and no other broker is the leader to copy them from: consumers skip them. If files were \
+             lost, restore them with the broker stopped"
         );
         return None;
     }
     tracing::error!(
         %directory, from_offset = %from, to_offset = %to,
-        "no segment has these offsets: this replica does not lead before it has copied them from its leader"
+        "no segment has these offsets: this replica cannot become the leader until it has copied them from its leader"
     );
     Some(Segment::empty(from, now.wall))
 }

@@ -451,7 +451,7 @@ fn check_end(sound: &Sound, synced: Offset) -> Result<(), Refusal> {
     if sound.end >= synced {
         return Ok(());
     }
-    let nothing = || "nothing but zeros follows".to_owned();
+    let nothing = || "only zeros follow".to_owned();
     Err(Refusal::Missing {
         path: sound.opened.file.path().to_owned(),
         end: sound.end,
@@ -489,7 +489,7 @@ fn cut_off(opened: &Opened, cut: &Cut, end: Offset, now: Now) -> Result<(), Refu
     };
     tracing::warn!(
         file = %path.display(), position = cut.position, bytes = cut.bytes, reason = %cut.reason, next_offset = %end,
-        kept_as = kept, "cut off an incomplete batch at the end of a log, as a crash leaves it"
+        kept_as = kept, "cut off an incomplete batch at the end of a log, which is expected after a crash"
     );
     truncate(opened, cut.position)
 }

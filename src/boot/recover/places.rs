@@ -26,7 +26,7 @@ pub enum PlaceError {
     Unreadable { path: PathBuf, why: io::Error },
     /// A directory that a replay has created cannot get its partition's name.
     #[doc(hidden)]
-    #[error("cannot give {} the name of its partition: {why}: repair that, and try again", path.display())]
+    #[error("cannot rename {} to the name of its partition: {why}: fix the cause, and try again", path.display())]
     Nameless { path: PathBuf, why: io::Error },
     /// A later start could serve the directory.
     #[doc(hidden)]

@@ -76,8 +76,8 @@ impl ProducerRoom {
         if self.forgotten > 0 {
             tracing::warn!(
                 directory = %directory.display(), forgotten = self.forgotten, kept = self.own,
-                "recovery forgot the longest idle producers of a partition, whose retries can be stored twice or out of order: raise \
-                 ringlog.producers.max.bytes, or give the broker more memory"
+                "recovery dropped the state of the longest idle producers of a partition, so their retries can be stored twice or out \
+                 of order: raise ringlog.producers.max.bytes, or give the broker more memory"
             );
         }
     }

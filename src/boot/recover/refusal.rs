@@ -69,14 +69,14 @@ pub(super) enum Refusal {
     Unreadable { path: PathBuf, why: LocateError },
     /// Consumer groups of this partition are in a damaged one.
     #[error(
-        "offsets of its consumer groups are in another partition of this topic, which is damaged: repair that one, or remove \
+        "offsets of its consumer groups are in another partition of this topic, which is damaged: repair that partition, or remove \
          its directory to accept the loss"
     )]
     GroupsLeft,
     /// The replay could not write its newest records.
     #[error(
-        "its newest records are still in the journal of {0}: an earlier line says why. To accept their loss, stop the broker and \
-         run `ringlog log replay --skip-damage --data-dir <all of log.dirs>`"
+        "its newest records are still in the journal of {0}: an earlier log line gives the reason. To accept their loss, stop the \
+         broker and run `ringlog log replay --skip-damage --data-dir <all of log.dirs>`"
     )]
     Unreplayed(String),
     /// The segments do not form one log.

@@ -33,7 +33,7 @@ enum Rejection {
     NotRestorable,
     #[error("the metadata does not have the replica in this data directory")]
     AssignedElsewhere,
-    #[error("the partition had more records later")]
+    #[error("the partition received more records after this directory was set aside")]
     Outdated,
 }
 
@@ -152,8 +152,9 @@ impl Candidate<'_> {
         log_dirs.unknown_strays().insert(self.id);
         tracing::error!(
             stray = %self.path.display(), name = %self.usual_path(self.log_dir).display(),
-            "a partition is offline, because it has only a stray directory, and the metadata names another data directory: stop the \
-             broker, then give the directory this name to serve it, or move it away to let the partition begin empty"
+            "a partition is offline, because it has only a stray directory, and the metadata assigns it to another data directory: \
+             stop the broker, then rename the stray directory to the logged name to serve it, or move it away to let the partition \
+             start empty"
         );
     }
 

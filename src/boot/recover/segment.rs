@@ -189,7 +189,7 @@ impl Opened {
         {
             None => Ok(()),
             Some(indexed) => Err(io::Error::other(format!(
-                "the segment ends before offset {end}, but its indexes name offset {indexed}: restore the file, or remove the \
+                "the segment ends before offset {end}, but its indexes refer to offset {indexed}: restore the file, or remove the \
                  .index and .timeindex with that name to accept the loss"
             ))),
         }

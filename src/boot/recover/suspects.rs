@@ -39,8 +39,8 @@ pub(crate) fn note_rolled_back(log_dirs: &LogDirs, image: &ClusterImage, clean_e
             log_dir.note_rolled_back();
             tracing::error!(
                 directory = %log_dir.path.display(),
-                "the data directory is older than this broker's last start, as after a restore from a snapshot: its replicas do \
-                 not lead before they have copied the newer records"
+                "the data directory is older than this broker's last start, as after a restore from a snapshot: its replicas cannot \
+                 become leaders until they have copied the newer records"
             );
         }
     }
@@ -100,9 +100,9 @@ pub(super) fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: 
         let partitions = log_dirs.incomplete().len();
         tracing::warn!(
             partitions, %first,
-            "the files of some replicas are missing or old, so they copy from their leaders. A partition without another complete \
-             replica stays offline: if a disk is not mounted, stop the broker, mount the disk and start again. If the files are \
-             gone for good, accept the loss with `ringlog cluster elect --unclean`"
+            "the files of some replicas are missing or old, so they are copied from their leaders. A partition without another \
+             complete replica stays offline: if a disk is not mounted, stop the broker, mount the disk and start again. If the files \
+             are gone for good, accept the loss with `ringlog cluster elect --unclean`"
         );
     }
 }

@@ -40,16 +40,17 @@ impl Recovery<'_> {
                 if is_foreign {
                     tracing::error!(
                         directory = %job.directory.display(),
-                        "the journal has records of a partition whose directory is empty or belongs to another topic: unless it is copied \
-                         from its leader, stop the broker and put its files back"
+                        "the journal has records of a partition whose directory is empty or belongs to another topic: unless the \
+                         partition is copied from its leader, stop the broker and put its files back"
                     );
                 }
             } else if job.has_others {
                 self.note_incomplete(&job);
                 tracing::error!(
                     directory = %job.directory.display(),
-                    "the journal has records of a partition whose directory is missing: it is copied as soon as another replica \
-                     leads. If none has them, stop the broker before that, and put the directory back"
+                    "the journal has records of a partition whose directory is missing: the partition is copied as soon as another \
+                     replica becomes the leader. If no other replica has the records, stop the broker before that, and put the \
+                     directory back"
                 );
             } else {
                 tracing::error!(

@@ -74,7 +74,7 @@ impl Directories {
                 }
                 Ok(Some(_)) => return None, // The name belongs to a later topic.
                 Ok(None) if !has_records(path) => return None,
-                Ok(None) if !path.exists() => Err(io::Error::other("the link leads nowhere")),
+                Ok(None) if !path.exists() => Err(io::Error::other("the target of the symbolic link does not exist")),
                 Ok(None) => Err(io::Error::other(format!(
                     "{PARTITION_METADATA} is missing (if these are the partition's files, write the lines `version: 0` and `topic_id: {}` to it)",
                     target.partition.topic
@@ -91,7 +91,7 @@ impl Directories {
             Some(rival) if was_moved(first) => rival,
             Some((rival, _)) => {
                 let why = format!(
-                    "the same partition is in {}, and one of the two must go",
+                    "the same partition is in {}, so move one of the two directories away",
                     rival.display()
                 );
                 (first, Err(io::Error::new(HAS_RIVAL, why)))

@@ -36,22 +36,22 @@ use pass::Pass;
 /// The reasons why a journal cannot be replayed. It then stays as it is.
 #[derive(Debug, Error)]
 pub enum ReplayError {
-    #[error("cannot replay the journal: {}: {why}: repair that, and try again", path.display())]
+    #[error("cannot replay the journal: {}: {why}: fix the cause, and try again", path.display())]
     Io { path: PathBuf, why: io::Error },
     #[error(
-        "the journal {} is damaged at position {position}, so acknowledged records may be lost: restore the data directory, or go \
-         on without them with `ringlog log replay --skip-damage --data-dir <all of log.dirs>`",
+        "the journal {} is damaged at position {position}, so acknowledged records may be lost: restore the data directory, or \
+         continue without them with `ringlog log replay --skip-damage --data-dir <all of log.dirs>`",
         path.display()
     )]
     Damaged { path: PathBuf, position: usize },
     #[error(
-        "the folder {JOURNAL_FOLDER} is missing in {0}, so acknowledged records may be lost: restore it, or go on without them with \
-         `ringlog log replay --skip-damage --data-dir <all of log.dirs>`"
+        "the folder {JOURNAL_FOLDER} is missing in {0}, so acknowledged records may be lost: restore it, or continue without them \
+         with `ringlog log replay --skip-damage --data-dir <all of log.dirs>`"
     )]
     Missing(String),
     #[doc(hidden)]
     #[error(
-        "the journal {} is missing, so acknowledged records may be lost: restore it, or go on without them with `ringlog log \
+        "the journal {} is missing, so acknowledged records may be lost: restore it, or continue without them with `ringlog log \
          replay --skip-damage --data-dir <all of log.dirs>`",
         .0.display()
     )]

@@ -131,7 +131,7 @@ fn are_wanted(runs: &[Run], has_holes: bool) -> io::Result<bool> {
             if !has_holes {
                 let name = path.file_name().unwrap_or_default().display();
                 return Err(io::Error::other(format!(
-                    "they belong at position {}, but no batch of {name} ends there: the file is damaged, incomplete or another one",
+                    "they belong at position {}, but no batch of {name} ends there: the file is damaged or incomplete, or was replaced",
                     run.position
                 )));
             }

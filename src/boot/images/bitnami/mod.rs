@@ -75,7 +75,7 @@ pub(super) fn warn_of_unused(draft: &mut Draft) {
         if draft.variable(variable).is_some() {
             draft.understand(variable);
             draft.warn(format!(
-                "{variable} has no effect: outside of Ringlog's image, it counts only beside Bitnami's KAFKA_CFG_* variables"
+                "{variable} has no effect: outside of Ringlog's image, it is used only together with Bitnami's KAFKA_CFG_* variables"
             ));
         }
     }

@@ -220,17 +220,17 @@ pub(in crate::boot::images) fn stale_users(
         };
         (!first.is_empty()).then(|| {
             let first = first.join(", ");
-            format!("only a new cluster gets its users for SCRAM from variables such as {USERS}, so {first}{more} {what}")
+            format!("SCRAM users are created from variables such as {USERS} only in a new cluster, so {first}{more} {what}")
         })
     };
     let warnings = [
         warning(
             changed.collect(),
-            "cannot use the password of the variables with SCRAM: set it with `ringlog user add --password-file`",
+            "cannot use the password from the variables with SCRAM: set it with `ringlog user add --password-file`",
         ),
         warning(
             others.collect(),
-            "can authenticate although the variables do not say so: to end that, use `ringlog user remove`",
+            "can authenticate although not listed in the variables: to revoke access, use `ringlog user remove`",
         ),
     ];
     warnings.into_iter().flatten().collect()

@@ -82,8 +82,8 @@ pub(in crate::boot::images) enum StrimziError {
     )]
     TwoVoters(NodeId),
     #[error(
-        "this controller has no metadata log, and cannot get a vote beside controller {0}, which runs Kafka: {keep}. A move to \
-         Ringlog needs persistent storage",
+        "this controller has no metadata log, and cannot become a voter while controller {0} runs Kafka: {keep}. A move to Ringlog \
+         needs persistent storage",
         keep = KEEP_KAFKA
     )]
     EmptyBesideKafka(NodeId),

@@ -3,7 +3,7 @@ use super::{Container, KRAFT};
 /// A start may also fail for other reasons, such as a listener for SASL without users.
 fn has_conflict(container: &Container, variables: &[&str]) -> bool {
     let refusal = container.start(variables).err().unwrap_or_default();
-    refusal.contains("has used only one of them")
+    refusal.contains("used only one of them")
 }
 
 #[test]
@@ -241,7 +241,7 @@ fn the_variables_of_each_image_are_guarded_against_those_of_the_other() {
                 continue;
             }
             let told = container.refusal(&[&protection, &leftover]);
-            let (_, cure) = told.split_once("decide with ").unwrap();
+            let (_, cure) = told.split_once("choose the value with ").unwrap();
             let decided = format!("{}={}", cure.trim(), removal.split_once('=').unwrap().1);
             assert!(
                 !has_conflict(&container, &[&protection, &leftover, &decided]),

@@ -144,7 +144,7 @@ fn a_shortened_segment_is_not_taken_for_a_compacted_one() {
         bench.write(100, FileKind::Log, &batches(100, end));
         for _ in 0..2 {
             let refusal = bench.recover(None).unwrap_err().to_string();
-            assert!(refusal.contains("its indexes name offset"), "{refusal}");
+            assert!(refusal.contains("its indexes refer to offset"), "{refusal}");
         }
         for kind in [FileKind::Index, FileKind::TimeIndex] {
             fs::remove_file(bench.path(100, kind)).unwrap();
