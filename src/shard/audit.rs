@@ -46,7 +46,7 @@ async fn run_reports(shard: Rc<Shard>, audit: Arc<Audit>) {
         if dropped > 0 {
             tracing::warn!(
                 dropped,
-                "the audit log misses events: its file or topic is too slow, or a request named too many resources"
+                "the audit log is missing events: its file or topic is too slow, or a request named too many resources"
             );
         }
     }
@@ -68,7 +68,7 @@ async fn run_topic(shard: Rc<Shard>, audit: Arc<Audit>) {
         let pause_ms = match producer.write().await {
             Ok(has_written) => {
                 if std::mem::take(&mut in_a_row) > 1 {
-                    tracing::info!(topic = name, "the audit topic is written again");
+                    tracing::info!(topic = name, "writes to the audit topic succeed again");
                 }
                 if has_written { 0 } else { AUDIT_INTERVAL_MS }
             }

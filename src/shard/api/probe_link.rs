@@ -41,7 +41,12 @@ async fn probe(
     request: &Request,
     asked: &RinglogProbeLinkRequest<'_>,
 ) -> Result<Probe, ApiError> {
-    let denied = |code| ApiError::new(code, "Checking a link needs Alter on the cluster.");
+    let denied = |code| {
+        ApiError::new(
+            code,
+            "Checking a link requires the Alter permission on the cluster.",
+        )
+    };
     request.access.cluster(Operation::Alter).map_err(denied)?;
     let settings = asked.settings.iter();
     let settings = BTreeMap::from_iter(settings.map(|it| (it.key.to_owned(), it.value.to_owned())));

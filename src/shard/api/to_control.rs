@@ -80,7 +80,7 @@ pub async fn forward(
         Some(Ok(answer)) => Ok(answer),
         Some(Err(ForwardError::Malformed(error))) => Err(Response::malformed(error)),
         Some(Err(ForwardError::Failed(error))) => Err(Response::close(format!(
-            "no controller has decided the request: {error}"
+            "no controller has processed the request: {error}"
         ))),
         None => Err(Response::close("the broker is shutting down".to_owned())),
     }

@@ -44,11 +44,11 @@ pub(super) fn advice(error: ErrorCode) -> Option<&'static str> {
         ErrorCode::InvalidTimestamp => "a timestamp is too far from the broker's clock",
         ErrorCode::UnsupportedCompressionType => "the client is too old for the compression",
         ErrorCode::NotEnoughReplicas => {
-            "fewer replicas are in sync than min.insync.replicas, or the coordinator of a transaction is away"
+            "fewer replicas are in sync than min.insync.replicas, or the transaction coordinator is unavailable"
         }
         ErrorCode::OffsetOutOfRange => "the offset is not in the log, perhaps because of retention",
         ErrorCode::InconsistentGroupProtocol => {
-            "the members of a group share no protocol or assignor"
+            "the members of a group have no protocol or assignor in common"
         }
         ErrorCode::InvalidSessionTimeout => "session.timeout.ms is outside the broker's limits",
         ErrorCode::GroupMaxSizeReached => "the group is full",

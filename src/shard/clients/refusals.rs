@@ -100,7 +100,7 @@ fn explain(error: ErrorCode) -> (Cause, String) {
         InvalidTopicException => "the name of a topic is invalid, or the topic is internal",
         KafkaStorageError => "the partition's disk is full or has failed: see the broker's log",
         UnknownMemberId | IllegalGeneration | FencedMemberEpoch => {
-            "the group went on without this member, perhaps after max.poll.interval.ms or session.timeout.ms"
+            "the group has rebalanced without this member, perhaps after max.poll.interval.ms or session.timeout.ms"
         }
         OutOfOrderSequenceNumber => "an earlier batch of this producer is missing",
         RebootstrapRequired => "it expects another cluster or node at this address",

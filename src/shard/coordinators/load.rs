@@ -250,7 +250,7 @@ fn replay<M: Machine>(
     }
     match progress.next > from {
         true => Ok(()),
-        false => Err(io::Error::other("no whole batch")),
+        false => Err(io::Error::other("the read returned no complete batch")),
     }
 }
 

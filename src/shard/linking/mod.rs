@@ -111,8 +111,8 @@ impl Linking {
         if keeps_records && hosted.state.borrow().would_cut_too_much(cut) {
             tracing::error!(
                 link = link.link, partition = %hosted.name(), offset = %cut.offset,
-                "the copy is not truncated: the offset is only in remote storage, so the earlier records would be removed too, and the \
-                 source may no longer have them. Fail the topic over, or back it up and delete it"
+                "the copy was not truncated: the offset is only in remote storage, so the earlier records would be removed too, and \
+                 the source may no longer have them. Fail the topic over, or back it up and delete it"
             );
             return;
         }

@@ -99,8 +99,8 @@ impl Partitions {
         {
             tracing::error!(
                 topic = %topic.name, partition = %id.partition,
-                "the metadata has a partition again that had become stray: it is offline until a start of the \
-                 broker restores its directory, or logs why it does not"
+                "a partition whose directory was set aside as stray is in the metadata again: it is offline until the broker \
+                 restarts, which restores the directory or logs why it cannot"
             );
             state.poison(&mut Effects::new());
         } else if self.log_dirs.restorable_strays().remove(&id) {

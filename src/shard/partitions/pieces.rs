@@ -469,7 +469,7 @@ impl Hosted {
         let loading = || {
             io::Error::new(
                 io::ErrorKind::WouldBlock,
-                "the records are still on their way from remote storage",
+                "the records are still being loaded from remote storage",
             )
         };
         let found = read_pieces(partitions, self, offset, None, bound).await;

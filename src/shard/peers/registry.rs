@@ -193,7 +193,7 @@ impl Registered {
         let has_room = self.connections.streams.get() < max;
         if !has_room {
             (self.hub.refusals).count(Limit::Connections, payer.to_string());
-            let why = "too many streams, so this follower fetches: raise the limit of open files";
+            let why = "too many replication streams, so this follower uses Fetch requests instead: raise the limit of open files";
             self.connections.turn_away("", why, self.hub.now().mono);
         }
         self.is_stream = has_room && self.count_for(payer).is_ok();

@@ -151,7 +151,7 @@ impl Remote {
             Err(failure) => failure,
         };
         if matches!(failure, Failure::Missing(_)) && !self.has_known_store().await {
-            let advice = "it is not the store that has the copies: mount it, or correct its name";
+            let advice = "this is not the remote storage that the segments were copied to: mount it, or correct its location";
             failure = Failure::Unavailable(format!("{failure}, and {advice}"));
         }
         if matches!(failure, Failure::Missing(_)) && !self.is_still_listed(load).await {

@@ -281,7 +281,7 @@ impl Replication {
             INCOMPLETE => tracing::warn!(
                 partitions,
                 first,
-                "these replicas lack records, and do not lead before they have copied them: if a partition stays without a \
+                "these replicas lack records, and cannot become leaders until they have copied them: if a partition stays without a \
                  leader, restore its files or accept the loss with `ringlog cluster elect --unclean`"
             ),
             _ => {

@@ -132,7 +132,7 @@ impl Hosted {
     fn note_outdated(self: &Rc<Self>, partitions: &Partitions) {
         tracing::info!(
             partition = %self.name(),
-            "this replica is behind by more than delete.retention.ms, and may have missed deletions: the log is copied whole"
+            "this replica is behind by more than delete.retention.ms, and may have missed deletions: copying the entire log again"
         );
         let epoch = self.state.borrow().leader_epoch();
         self.health.outdated_in.set(Some(epoch));
@@ -222,7 +222,7 @@ impl Hosted {
     fn begin_anew(self: &Rc<Self>, partitions: &Rc<Partitions>, start: Offset) {
         tracing::info!(
             partition = %self.name(), offset = start.get(),
-            "the leader has deleted all records that it may share with this log: continuing with those that it has"
+            "the leader has deleted all records that it may share with this log: continuing with the records that the leader still has"
         );
         partitions
             .storage
@@ -241,7 +241,7 @@ impl Hosted {
     pub fn continue_at(self: &Rc<Self>, partitions: &Rc<Partitions>, offset: Offset) {
         tracing::info!(
             partition = %self.name(), offset = offset.get(),
-            "the leader no longer has the records after this log: continuing with those that it has"
+            "the leader no longer has the records after this log: continuing with the records that the leader still has"
         );
         partitions
             .storage

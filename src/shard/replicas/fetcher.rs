@@ -381,7 +381,9 @@ impl Leader {
             return Ok(());
         }
         if response.error_code != 0 {
-            return Err(io::Error::other(format!("the leader answers {error:?}")));
+            return Err(io::Error::other(format!(
+                "the leader responded with {error:?}"
+            )));
         }
         let mut results = Vec::new();
         for topic in &response.responses {

@@ -63,7 +63,7 @@ pub(super) fn join(
         {
             tracing::warn!(
                 target: "ringlog::remote", partition = %hosted.name(), %error,
-                "cannot begin after the records in remote storage: trying again"
+                "cannot start replicating after the records in remote storage: trying again"
             );
         }
         if joined.is_err_and(|it| it.kind() == io::ErrorKind::PermissionDenied) {

@@ -16,8 +16,8 @@ impl Replication {
     pub(crate) fn stop_tiered(self: &Rc<Self>, hosted: &Rc<Hosted>) {
         tracing::error!(
             partition = %hosted.name(),
-            "the topic has tiered storage (remote.storage.enable), but this broker has no store, so this replica is offline: \
-             restart the broker with ringlog.remote.url, or with Kafka's settings remote.log.storage.* and rsm.config.*"
+            "the topic has tiered storage (remote.storage.enable), but this broker has no remote storage configured, so this replica \
+             is offline: restart the broker with ringlog.remote.url, or with Kafka's settings remote.log.storage.* and rsm.config.*"
         );
         self.partitions.storage.stop(hosted);
     }
@@ -50,8 +50,8 @@ impl Replication {
         spawn(async move {
             if hub.ask_control(moved).await != Some(Ok(())) {
                 tracing::warn!(
-                    "cannot tell the controller that replicas of tiered topics are offline: the next change of their \
-                     partitions does it again"
+                    "cannot tell the controller that replicas of tiered topics are offline: trying again at the next change of their \
+                     partitions"
                 );
             }
         });

@@ -37,7 +37,7 @@ pub(crate) enum DeadLetterError {
     OverdueShareVersion,
     #[error("the brokers may not read the offsets of the group")]
     OffsetsDenied,
-    #[error("the offsets of the group {group:?} are unavailable with {}", .code.name())]
+    #[error("the offsets of the group {group:?} are unavailable: {}", .code.name())]
     Progress { group: String, code: ErrorCode },
     #[error("the commit that skips records has failed with {}", .0.name())]
     Skip(ErrorCode),

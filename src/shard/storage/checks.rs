@@ -155,7 +155,7 @@ impl Storage {
             target: "ringlog::shard::partitions::scrubs",
             partition = %hosted.name(), file = %file.display(), position = damage.from.position, end = damage.to.position,
             from_offset = %damage.from.offset, to_offset = %damage.to.offset,
-            "records on the disk are damaged: they are not sent any more. Check the disk. If no other broker has them, restore the \
+            "records on the disk are damaged: they are no longer served. Check the disk. If no other broker has them, restore the \
              file from a backup, with the broker stopped"
         );
         self.note_unfit(hosted);
@@ -220,7 +220,7 @@ impl Hosted {
         if let Err(error) = noted.await {
             tracing::warn!(
                 target: "ringlog::shard::partitions::scrubs", %error,
-                "cannot store which records are damaged: the next start has to find them again"
+                "cannot record which records are damaged: the next start has to find them again"
             );
         }
     }

@@ -41,7 +41,7 @@ pub(crate) fn snapshot_after(
         None => producers_at(directory, &names, segment, end),
         Some(it) if it.offset <= end => replay(directory, &names, segment, it.offset, it.producers),
         Some(_) => {
-            let why = format!("no snapshot has the producers at offset {end}");
+            let why = format!("no snapshot has the producer state at offset {end}");
             return Err(io::Error::other(why));
         }
     };

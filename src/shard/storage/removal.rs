@@ -354,7 +354,7 @@ pub(crate) async fn remove_copy(remove: impl FnOnce() -> io::Result<()> + Send +
     if let Err(error) = blocking::run(remove).await {
         tracing::warn!(
             target: "ringlog::shard::partitions::moves", %error,
-            "cannot remove an incomplete copy of a partition: the next start does it"
+            "cannot remove an incomplete copy of a partition: the next start removes it"
         );
     }
 }

@@ -101,7 +101,8 @@ impl Tiering {
             return Ok(());
         }
         Err(Trouble::Local(format!(
-            "the store lacks the segment at offset {start} and other copies: mount it, or correct its name. If they are lost, trim the topic"
+            "remote storage is missing the segment at offset {start} and other copied segments: mount it, or correct its location. If \
+             they are lost, trim the topic"
         )))
     }
 

@@ -149,7 +149,7 @@ impl Tiering {
             let page = page.map_err(failed)?.map_err(failed)?;
             if page.end == from {
                 return Err(failed(format!(
-                    "partition {partition} sends nothing at offset {from}"
+                    "partition {partition} returns no records at offset {from}"
                 )));
             }
             if let Some((offset, why)) = self.remote.catalog().apply(ledger, page) {

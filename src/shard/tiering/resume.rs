@@ -40,7 +40,8 @@ impl Tiering {
         }
         tracing::warn!(
             target: "ringlog::remote", partition = %hosted.name(), offset = %newest.end,
-            "the local log is empty, but remote storage has later records: continuing after them. Records that had no copy are lost"
+            "the local log is empty, but remote storage has later records: continuing after them. Records that were not copied to \
+             remote storage are lost"
         );
         self.hub
             .partitions

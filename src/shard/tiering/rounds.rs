@@ -184,7 +184,7 @@ impl Tiering {
         if let Some(suppressed) = self.remote.warnings.borrow_mut().admit(self.hub.now().mono) {
             tracing::warn!(
                 target: "ringlog::remote", %partition, %trouble, suppressed = (suppressed > 0).then_some(suppressed),
-                "cannot keep the remote segments up to date: local segments stay until they have a copy, and the next round tries again"
+                "cannot keep the remote segments up to date: local segments are kept until they are copied, and the next round tries again"
             );
         }
     }

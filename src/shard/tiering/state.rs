@@ -49,15 +49,16 @@ pub(super) enum Trouble {
     #[error(transparent)]
     NotOwner(NotOwner),
     #[error(
-        "{store} is not the store that this broker has used, or it has lost the earlier copies: mount it, or correct its name. \
-         If it is the right store and those copies are lost for good, confirm that with {confirmation}"
+        "{store} is not the remote storage that this broker used before, or it has lost the segments that were copied to it: mount \
+         it, or correct its location. If the location is correct and those segments are lost for good, confirm that with \
+         {confirmation}"
     )]
     WrongStore { store: String, confirmation: String },
     #[error(
-        "the remote segments before offset {0} do not fit the leader epochs of this replica, so they are kept but not served. If the \
-         partition's file leader-epoch-checkpoint is damaged, stop the broker and move it away: the next start rebuilds it. If the \
-         metadata log was restored from a copy, get the records back with `ringlog restore --as`. To give them up, run \
-         `ringlog topic trim --before {0}`"
+        "the remote segments before offset {0} do not match the leader epochs of this replica, so they are kept but not served. If \
+         the partition's file leader-epoch-checkpoint is damaged, stop the broker and move it away: the next start rebuilds it. If \
+         the metadata log was restored from a copy, get the records back with `ringlog restore --as`. To discard them, run `ringlog \
+         topic trim --before {0}`"
     )]
     OtherEpochs(Offset),
     #[error(
@@ -69,7 +70,7 @@ pub(super) enum Trouble {
 
 impl Trouble {
     pub(super) fn lost_record() -> Trouble {
-        Trouble::Ledger("a record that was written is not there".to_owned())
+        Trouble::Ledger("a record that was written cannot be read back".to_owned())
     }
 }
 

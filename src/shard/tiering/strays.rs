@@ -124,7 +124,8 @@ impl Tiering {
         if let Some(first_offset) = new.first() {
             tracing::warn!(
                 target: "ringlog::remote", partition = %hosted.name(), segments = new.len(), %first_offset, kept_ms,
-                "remote storage has incomplete uploads that no record names: they are deleted after ringlog.remote.orphan.retention.ms"
+                "remote storage has incomplete uploads that no metadata record refers to: they are deleted after \
+                 ringlog.remote.orphan.retention.ms"
             );
         }
         due
@@ -165,8 +166,8 @@ impl Tiering {
             return Ok(());
         }
         Err(Trouble::Local(format!(
-            "{REMOTE_LOG_METADATA} has lost the segments before offset {offset}, but the store has them. Put that topic's files back, or \
-             rebuild it with `ringlog cluster reindex`, or give them up with `ringlog topic trim --before {offset}`"
+            "{REMOTE_LOG_METADATA} has lost the segments before offset {offset}, but the store has them. Put that topic's files back, \
+             or rebuild it with `ringlog cluster reindex`, or discard them with `ringlog topic trim --before {offset}`"
         )))
     }
 }

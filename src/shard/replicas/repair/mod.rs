@@ -80,7 +80,7 @@ impl Replication {
             Err(error) => {
                 tracing::warn!(
                     partition = %hosted.name(), leader = leader.get(), %error,
-                    "cannot read intact records for a repair from the leader: this replica keeps its own, and tries again"
+                    "cannot read intact records for a repair from the leader: this replica keeps its own records, and tries again"
                 );
                 let now = clock::now().mono;
                 let took_ms = i64::try_from(now.0.saturating_sub(begun.0)).unwrap_or(0);

@@ -107,7 +107,7 @@ impl Source<'_> {
         }
         tracing::warn!(
             partition = %hosted.name(), from_offset = %from.offset, to_offset = %to.offset,
-            "replaced damaged records with those of the leader"
+            "replaced damaged records with the leader's records"
         );
         self.partitions
             .storage
@@ -149,7 +149,7 @@ impl Source<'_> {
                 let error = data.map_or(response.error_code, |data| data.error_code);
                 let error = ErrorCode::from_code(error).unwrap_or(ErrorCode::UnknownServerError);
                 return Err(io::Error::other(format!(
-                    "it answers {error} at offset {at}"
+                    "it responded with {error} at offset {at}"
                 )));
             };
             if data.diverging_epoch.epoch >= 0 {
@@ -200,7 +200,9 @@ impl Source<'_> {
         let me = partitions.config().node_id;
         loop {
             if hosted.is_closed() || hosted.state.borrow().leader_epoch() != self.epoch {
-                return Err(io::Error::other("it no longer leads this replica"));
+                return Err(io::Error::other(
+                    "the leader epoch has changed, or this replica was closed",
+                ));
             }
             if !partitions.is_held_up(hosted, Copies::FromLeaders, me) {
                 break;

@@ -59,7 +59,7 @@ use utilization::WriteClock;
 #[derive(Debug, Error)]
 #[error(
     "the journal in {} keeps the records of an offline partition after a disk error: repair that disk and restart the broker, or \
-     give up the records by deleting the topic that `ringlog status` shows as offline",
+     discard the records by deleting the topic that `ringlog status` shows as offline",
     .0.display()
 )]
 pub(in crate::shard) struct EntriesKept(PathBuf);
@@ -376,7 +376,7 @@ impl Storage {
             true => Ok(None),
             false if is_stalled() && !hosted.is_closed() => Ok(JournaledTail::of(hosted)),
             false if is_stuck() => Err(io::Error::other("its files cannot be created yet")),
-            false => Err(io::Error::other("the partition has ended")),
+            false => Err(io::Error::other("the partition was closed")),
         }
     }
 

@@ -94,7 +94,7 @@ impl Hosted {
             tracing::warn!(
                 target: "ringlog::shard::partitions::truncation",
                 directory = %self.directory().display(), files = left,
-                "some *{REMOVED_SUFFIX} files stay, because no replica may have their records: copy them if you need them"
+                "some *{REMOVED_SUFFIX} files are kept, because they may be the only copy of their records: copy them if you need them"
             );
         }
         let Some(_job) = self.begin_job().filter(|_| !needless.is_empty()) else {
