@@ -130,7 +130,7 @@ impl Shards {
         let mut text = format!("The broker uses {backend} (shards: {count}, {pinned}).");
         if let Some(why) = self.io.refusal {
             text += &format!(
-                " It is as durable as io_uring, which needs less CPU time, but is not available: {why}."
+                " It is as durable as io_uring. io_uring needs less CPU time, but is not available: {why}."
             );
         }
         if self.io.idles_as_iowait {
@@ -245,9 +245,9 @@ impl Report {
                 "This kernel has TLS, so listeners with TLS 1.3 can send records without a copy.\n"
             }
             Some(true) => {
-                "This kernel has TLS, but Ringlog needs Linux 6.14 and `modprobe tls` for it. It encrypts by itself.\n"
+                "This kernel has TLS, but Ringlog needs Linux 6.14 and `modprobe tls` to use it, so Ringlog encrypts in user space.\n"
             }
-            Some(false) => "This kernel has no TLS, so Ringlog encrypts by itself.\n",
+            Some(false) => "This kernel has no TLS, so Ringlog encrypts in user space.\n",
             None => "",
         });
         text.push_str(self.data.as_deref().unwrap_or_default());

@@ -77,10 +77,10 @@ pub enum LogFileError {
     #[error("{} has no segments: give the folder of a partition, or a data directory", .0.display())]
     Empty(PathBuf),
     #[doc(hidden)]
-    #[error("{} is not a data directory with a readable meta.properties: mount its disk, or name the right ones with --data-dir", .0.display())]
+    #[error("{} is not a data directory with a readable meta.properties: mount its disk, or specify the correct directories with --data-dir", .0.display())]
     NoDataDirectory(PathBuf),
     #[doc(hidden)]
-    #[error("the data directory {} is in use by another broker: stop that one, which leaves nothing to replay", .0.display())]
+    #[error("the data directory {} is in use by another broker: stop that broker. After a clean shutdown, there is nothing to replay", .0.display())]
     InUse(PathBuf),
     #[error(transparent)]
     Settings(#[from] BootError),

@@ -127,7 +127,7 @@ impl Plan {
         if let Some(position) = own.position.filter(|it| !survivor.has_batch(*it)) {
             objections.push(format!(
                 "this node's broker has applied newer metadata than its controller has, up to offset {}: use another controller, \
-                 or remove {} to give up those changes",
+                 or remove {} to discard those changes",
                 position.end,
                 own.path.display()
             ));
@@ -266,7 +266,7 @@ impl Peer {
             }
             (Ok(PeerMetadata::Newer(_)), None) => "run this command on that node",
             (Ok(PeerMetadata::Newer(_)), Some(_)) => {
-                "use a controller that has those changes, or stop that broker to give them up"
+                "use a controller that has those changes, or stop that broker to discard them"
             }
             (Err(why), _) if why.kind() == io::ErrorKind::PermissionDenied => {
                 "correct this node's credentials, so that the two logs can be compared"

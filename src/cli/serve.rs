@@ -120,7 +120,7 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<Settled, BootError> {
     if !variables.is_empty() {
         tracing::info!(
             variables = variables.join(" "),
-            "the environment has settings"
+            "using settings from environment variables"
         );
     }
     let resolved = config::read(&flags)?;

@@ -67,7 +67,9 @@ pub(super) fn tune(args: &TuneArgs) -> Result<ExitCode, CliError> {
         (None, _) => apply(args, &host)?,
         (Some(TuneCommand::Undo), true) => undo(args, &host)?,
         (Some(TuneCommand::Undo), false) => {
-            return Err(usage("undo restores all steps: name none".to_owned()));
+            return Err(usage(
+                "undo reverts all steps, so it does not accept step names".to_owned(),
+            ));
         }
     };
     let printed = match args.json {

@@ -93,12 +93,12 @@ pub enum UserError {
     Unreadable { path: PathBuf, why: io::Error },
     #[error("the first line of {} is empty: write the password there", .0.display())]
     NoPassword(PathBuf),
-    #[error("the name of a user must not be empty, or have a *")]
+    #[error("a user name must not be empty or contain a *")]
     NoName,
     #[error(transparent)]
     Pattern(commands::acl::AclError),
     #[error(
-        "the controllers of the cluster keep its users: give --server instead, while it runs. For a new cluster, see `ringlog user hash`"
+        "the users of a cluster are stored by its controllers: use --server instead, while the cluster is running. For a new cluster, see `ringlog user hash`"
     )]
     InCluster,
     #[doc(hidden)]

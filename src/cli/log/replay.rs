@@ -91,23 +91,23 @@ pub(super) fn run(args: &ReplayArgs) -> Result<bool, LogFileError> {
             );
             is_complete &= args.skip_damage;
             terminal::note(match args.skip_damage {
-                true => format!("ringlog: gave up the journal's records for {which}"),
+                true => format!("ringlog: discarded the journal's records for {which}"),
                 false => format!(
-                    "ringlog: the journal has records for {which}: name all data directories, or put it back. If it is deleted, go on \
-                     with --skip-damage"
+                    "ringlog: the journal has records for {which}: specify all data directories, or restore the missing directory. If the partition was deleted, \
+                     continue with --skip-damage"
                 ),
             });
         }
         for file in replayed.iter().flat_map(|it| &it.outdated) {
             terminal::note(format!(
-                "ringlog: a partition has gone on without the journal's records, which are now in {}: produce them again if you need them",
+                "ringlog: a partition continued without the journal's records, so they were saved to {}: produce them again if you need them",
                 file.display()
             ));
         }
         for (directory, why) in replayed.iter().flat_map(|it| &it.left) {
             is_complete = false;
             terminal::note(format!(
-                "ringlog: cannot write the journal's records to {}: {why}: repair that, or give them up with --skip-damage",
+                "ringlog: cannot write the journal's records to {}: {why}: fix the cause, or discard the records with --skip-damage",
                 directory.display()
             ));
         }
