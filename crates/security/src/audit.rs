@@ -142,7 +142,7 @@ impl Audit {
                 target: "ringlog::control::audit",
                 missing_in_file = waiting(&self.for_file),
                 missing_in_topic = waiting(&self.for_topic),
-                "the broker stops before the audit log has its last events"
+                "the broker is stopping before the last audit events were written"
             );
         }
     }
@@ -162,12 +162,12 @@ impl Audit {
                 let written = append(path, self.settings.file_bytes_max, &lines);
                 match (&written, is_failing) {
                     (Ok(()), true) => {
-                        tracing::info!(target: "ringlog::control::audit", path, "the audit file is written again")
+                        tracing::info!(target: "ringlog::control::audit", path, "writing to the audit file works again")
                     }
                     (Err(why), false) => tracing::error!(
                         target: "ringlog::control::audit",
                         path, %why,
-                        "cannot write the audit file: events wait in memory, and are dropped once it is full"
+                        "cannot write the audit file: events are buffered in memory, and are dropped when the buffer is full"
                     ),
                     _ => {}
                 }

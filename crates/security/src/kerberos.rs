@@ -75,8 +75,10 @@ pub fn begin_visit(account: &Account, host: &str) -> io::Result<Visit> {
     let server = format!("{}@{}", caller.service_name, host.trim_matches(['[', ']']));
     let context = gssapi::Initiator::for_server(principal, keytab, &server).map_err(|why| {
         io::Error::other(match keytab.starts_with(TICKETS) {
-            true => format!("no ticket of Kerberos: {why}: run kinit, or name a keytab"),
-            false => format!("no ticket for {principal}: {why}"),
+            true => {
+                format!("cannot get a Kerberos ticket: {why}: run kinit, or configure a keytab")
+            }
+            false => format!("cannot get a Kerberos ticket for {principal}: {why}"),
         })
     })?;
     Ok(Visit::with_kerberos(account, Box::new(context)))

@@ -112,7 +112,7 @@ pub fn server_name(host: &str) -> io::Result<ServerName<'static>> {
     let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
     name.map_err(|_| {
         io::Error::other(format!(
-            "TLS needs a host's name or an IP address, not {host}"
+            "TLS needs a host name or an IP address, not {host}"
         ))
     })
 }

@@ -14,7 +14,7 @@ pub(super) const KINDS_OF_KEYS: &str =
 /// The reasons why TLS settings cannot be used. `store` names the files of a store, or the settings that contain its PEM.
 #[derive(Debug, Error)]
 pub enum TlsConfigError {
-    #[error("cannot read {path}: {why}; check the path, and the rights of this user")]
+    #[error("cannot read {path}: {why}; check the path and the file permissions")]
     Unreadable { path: String, why: io::Error },
     #[error("{path}: {why}")]
     NotText { path: String, why: NotText },
@@ -24,13 +24,13 @@ pub enum TlsConfigError {
     NoIdentity { store: String, why: IdentityError },
     #[error("{store}: it has no certificate: add the certificate of your CA")]
     EmptyTruststore { store: String },
-    #[error("{store}: its certificate number {number} is malformed: remove it, or copy it again")]
+    #[error("{store}: certificate number {number} is malformed: remove it, or copy it again")]
     MalformedTrustEntry { store: String, number: usize },
     #[error("this host has no CA certificates: install them, or set ssl.truststore.location")]
     NoSystemAuthorities,
     #[error("ssl.enabled.protocols has {name}: choose from TLSv1.2 and TLSv1.3")]
     UnknownVersion { name: String },
-    #[error("ssl.cipher.suites has no name that Java knows: choose from {}", supported.join(", "))]
+    #[error("ssl.cipher.suites contains no valid Java cipher suite name: choose from {}", supported.join(", "))]
     UnknownSuites { supported: Vec<String> },
     /// rustls rejects the combination of versions and cipher suites.
     #[error(transparent)]
@@ -40,15 +40,17 @@ pub enum TlsConfigError {
 /// The reasons why a keystore has no usable pair of a private key and a certificate.
 #[derive(Debug, Error)]
 pub enum IdentityError {
-    #[error("it has no private key: add the key, or name the keystore instead of the truststore")]
+    #[error(
+        "it has no private key: add the key, or specify the keystore instead of the truststore"
+    )]
     NoKey,
     #[error("its private key has no certificate: add the certificate and its chain")]
     NoCertificate,
-    #[error("the certificate of its key is malformed: copy it again")]
+    #[error("the certificate for its private key is malformed: copy it again")]
     MalformedCertificate,
     #[error(
-        "the private key must belong to the first certificate, and be {KINDS_OF_KEYS}; that certificate is for {subject}, and its \
-         key is {key_kind}: name the right key, or make a new one"
+        "the private key must belong to the first certificate, and be {KINDS_OF_KEYS}; that certificate is for {subject}, \
+         and its key is {key_kind}: specify the matching key, or generate a new key"
     )]
     UnusableKey { subject: String, key_kind: String },
 }

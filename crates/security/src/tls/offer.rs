@@ -71,7 +71,8 @@ fn versions(
             ""
         };
         warnings.push(format!(
-            "ssl.enabled.protocols has {}, which Ringlog never speaks{instead}: update the clients that have nothing newer",
+            "ssl.enabled.protocols has {}, which Ringlog does not support{instead}: upgrade any clients that do not \
+             support a newer TLS version",
             weak.join(", ")
         ));
     }
@@ -104,7 +105,8 @@ fn suites(
     }
     if !lacked.is_empty() {
         warnings.push(format!(
-            "ssl.cipher.suites has {}, which Ringlog lacks: clients need a suite with ECDHE and GCM or CHACHA20, or one of TLSv1.3",
+            "ssl.cipher.suites has {}, which Ringlog does not support: clients need a cipher suite with ECDHE and either \
+             GCM or CHACHA20, or a TLSv1.3 cipher suite",
             lacked.join(", ")
         ));
     }
@@ -123,7 +125,7 @@ fn suites(
     others.retain(|it| named.is_empty() || lost.iter().any(|key| name_of(it).contains(key)));
     if !others.is_empty() {
         warnings.push(format!(
-            "ssl.cipher.suites leaves no suite that works, so Ringlog allows {}: add one of them to the setting",
+            "ssl.cipher.suites leaves no usable cipher suite, so Ringlog allows {}: add one of them to the setting",
             listed(&others)
         ));
     }

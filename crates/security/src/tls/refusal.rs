@@ -40,11 +40,11 @@ pub(super) fn refusal(der: &[u8], cause: Cause<'_>) -> Error {
         Some(certificate) => {
             let subject = short(&certificate.names()[0]);
             format!(
-                "the certificate of {subject} is refused: {}",
+                "the certificate of {subject} was rejected: {}",
                 reason(der, &certificate, cause)
             )
         }
-        None => "the peer's certificate is malformed: issue it again".to_owned(),
+        None => "the peer's certificate is malformed: reissue it".to_owned(),
     };
     CertificateError::Other(OtherError(Arc::new(io::Error::other(text)))).into()
 }
@@ -55,7 +55,8 @@ fn reason(der: &[u8], certificate: &Certificate<'_>, cause: Cause<'_>) -> String
             format!("it is self-signed, and not in the truststore: add it to {truststore}")
         }
         Cause::Unknown { truststore } => format!(
-            "its issuer is unknown: add the authority {} to {truststore}, or the missing part of its chain to the peer's keystore",
+            "its issuer is unknown: add the CA {} to {truststore}, or add the missing part of the certificate chain to the \
+             peer's keystore",
             short(&certificate.names()[1])
         ),
         Cause::NoTruststore => format!(
@@ -63,10 +64,13 @@ fn reason(der: &[u8], certificate: &Certificate<'_>, cause: Cause<'_>) -> String
             short(&certificate.names()[1])
         ),
         Cause::NoAuthority { signer } => format!(
-            "{} has signed it, but is no authority: issue that one again with basicConstraints=CA:TRUE and keyUsage=keyCertSign",
+            "it is signed by {}, which is not a CA: reissue the signing certificate with basicConstraints=CA:TRUE and \
+             keyUsage=keyCertSign",
             short(&signer)
         ),
-        Cause::Usage(flag) => format!("its key is for another use: issue it with {flag}"),
+        Cause::Usage(flag) => {
+            format!("its key usage does not allow this use: reissue it with {flag}")
+        }
         Cause::Host(host) => {
             let addresses = addresses(der).into_iter().filter_map(address);
             let names: Vec<String> = hosts(der).into_iter().chain(addresses).collect();
@@ -76,11 +80,12 @@ fn reason(der: &[u8], certificate: &Certificate<'_>, cause: Cause<'_>) -> String
                 short(&names.join(", "))
             };
             format!(
-                "it names {names}, but has no subjectAltName {host}: issue it again with that name, or connect to a host that it names"
+                "it names {names}, but has no subjectAltName {host}: reissue it with that name, or connect to a host that \
+                 the certificate lists"
             )
         }
         Cause::Proof => format!(
-            "the peer has not proven that it has the key, which is {}: it needs {KINDS_OF_KEYS}",
+            "the peer did not prove that it holds the private key, which is {}: the key must be {KINDS_OF_KEYS}",
             certificate.key_kind()
         ),
         Cause::Chain(why) => of_chain(certificate, why),
@@ -93,33 +98,34 @@ fn of_chain(certificate: &Certificate<'_>, why: webpki::Error) -> String {
         CertExpired { .. } | CertNotValidYet { .. } | InvalidCertValidity => {
             let [first, last] = certificate.dates().unwrap_or_default();
             format!(
-                "it or one of its signers has expired, or is not valid yet; its own dates are {first} to {last}: renew it, or set \
-                 the clock"
+                "it or a CA certificate in its chain has expired, or is not valid yet; the certificate itself is valid \
+                 from {first} to {last}: renew the expired certificate, or correct the system clock"
             )
         }
         RequiredEkuNotFoundContext(_) | EmptyEkuExtension => {
-            "it is for another purpose: issue it with extendedKeyUsage=serverAuth,clientAuth".to_owned()
+            "its extended key usage does not allow this purpose: reissue it with extendedKeyUsage=serverAuth,clientAuth".to_owned()
         }
         InvalidSignatureForPublicKey => {
-            "a signature in its chain is wrong: check that the truststore has the authority's current certificate, and that \
-             keys of RSA have at least 2048 bits"
+            "a signature in its certificate chain is invalid: check that the truststore has the CA's current certificate, \
+             and that RSA keys have at least 2048 bits"
                 .to_owned()
         }
         UnsupportedSignatureAlgorithmContext(it) if it.signature_algorithm_id.starts_with(PSS) => {
-            "a signature in its chain has parameters of PSS that Ringlog lacks: sign with SHA-256 and -sigopt \
-             rsa_pss_saltlen:32, or without PSS"
+            "a signature in its certificate chain uses RSA-PSS parameters that Ringlog does not support: sign with SHA-256 \
+             and -sigopt rsa_pss_saltlen:32, or without PSS"
                 .to_owned()
         }
         UnsupportedSignatureAlgorithmContext(_) | UnsupportedSignatureAlgorithmForPublicKeyContext(_) => format!(
-            "a signature in its chain has an algorithm that Ringlog lacks, such as SHA-1: sign with SHA-256 or SHA-384, and \
-             a key of {KINDS_OF_KEYS}"
+            "a signature in its certificate chain uses an algorithm that Ringlog does not support, such as SHA-1: sign \
+             with SHA-256 or SHA-384, and use a key that is {KINDS_OF_KEYS}"
         ),
         NameConstraintViolation => {
-            "an authority may not sign its names or those of a signer below, or has constraints on a kind that Ringlog cannot \
-             compare, such as URIs: issue that certificate with another subject or other alternative names"
+            "a CA's name constraints do not permit a name in this certificate or in an intermediate certificate, or they \
+             apply to a name type that Ringlog cannot check, such as URIs: reissue the affected certificate with a \
+             different subject or different subject alternative names"
                 .to_owned()
         }
-        other => format!("its chain has the flaw \"{}\": issue it again", words(&other)),
+        other => format!("its certificate chain failed validation with the error \"{}\": reissue it", words(&other)),
     }
 }
 

@@ -80,10 +80,10 @@ pub(super) fn trusted(store: &Keystore) -> Result<Trusted, TlsConfigError> {
 pub(super) fn default_warning(store: &Keystore) -> Option<String> {
     let who = || match default() {
         Some(store) => format!(
-            "every client with a certificate from an authority in {} gets in",
+            "every client with a certificate from a CA in {} is accepted",
             name(&store, TRUST)
         ),
-        None => "every certificate is refused".to_owned(),
+        None => "every client certificate is rejected".to_owned(),
     };
     is_default(store).then(|| {
         format!(
