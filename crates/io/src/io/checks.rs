@@ -35,7 +35,7 @@ pub enum HostError {
     },
     /// The limit of the file size is too low. A write beyond this limit ends the process.
     #[error(
-        "the limit of a file's size is {have} bytes, a segment may need {FILE_BYTES_MIN}: raise it (ulimit -f unlimited, \
+        "the file size limit is {have} bytes, but a segment may need {FILE_BYTES_MIN}: raise it (ulimit -f unlimited, \
          LimitFSIZE= in systemd)"
     )]
     FileSize {
@@ -104,8 +104,8 @@ pub(super) fn explain(error: &io::Error) -> String {
     let hint = match error.raw_os_error() {
         // Podman's default profile answers as if the kernel lacked the call.
         Some(libc::ENOSYS) => {
-            "a seccomp profile hides it, or this kernel lacks it: in a container, use --security-opt \
-             seccomp=FILE with the profile that `ringlog generate seccomp` prints, otherwise a newer kernel"
+            "a seccomp profile hides it, or this kernel does not support it: in a container, use --security-opt \
+             seccomp=FILE with the profile that `ringlog generate seccomp` prints; otherwise, use a newer kernel"
         }
         Some(libc::EINVAL) => {
             "this kernel's io_uring is older than in Linux 6.1: use a newer kernel"

@@ -267,7 +267,7 @@ where
     let pool = pool(|pools| &pools.handshakes)?;
     // Jobs of closed connections stay in the queue until their turn.
     if pool.open.get() >= 4 * STRANGERS_MAX {
-        return Err(io::Error::other("too many handshakes wait"));
+        return Err(io::Error::other("too many handshakes are queued"));
     }
     pool.begin_job();
     submit(pool, erase(job)).await.map(restore)
@@ -275,7 +275,7 @@ where
 
 fn pool(choose: fn(&Pools) -> &Rc<Pool>) -> io::Result<Rc<Pool>> {
     let pool = POOLS.with_borrow(|pools| pools.as_deref().map(choose).cloned());
-    pool.ok_or_else(|| io::Error::other("the shard has ended"))
+    pool.ok_or_else(|| io::Error::other("the shard has stopped"))
 }
 
 async fn run_on<F, R>(choose: fn(&Pools) -> &Rc<Pool>, job: F) -> io::Result<R>

@@ -132,7 +132,7 @@ fn install(
     }
     Reactor::Epoll(Poller::new(employer.clone())?).install();
     if let (true, Some(why)) = (Backend::Epoll.note_use(), refusal) {
-        tracing::warn!(target: "ringlog::io::executor", why, "cannot create a ring for each core, so some use epoll");
+        tracing::warn!(target: "ringlog::io::executor", why, "cannot create an io_uring instance for every core, so some cores use epoll");
     }
     Ok(None)
 }

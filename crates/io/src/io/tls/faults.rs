@@ -25,8 +25,8 @@ pub fn explained(error: io::Error) -> io::Error {
 }
 
 const NO_VERSION: &str =
-    "both sides have no version of TLS in common: allow TLSv1.2 or TLSv1.3 on both";
-const NO_SUITE: &str = "both sides have no cipher suite in common that suits the server's key: allow one with ECDHE and GCM, or one of TLSv1.3";
+    "the client and the server have no TLS version in common: allow TLSv1.2 or TLSv1.3 on both";
+const NO_SUITE: &str = "the client and the server have no cipher suite in common that works with the server's key: allow a cipher suite with ECDHE and GCM, or a TLSv1.3 cipher suite";
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -34,12 +34,12 @@ impl fmt::Display for Fault {
         match &self.0 {
             // The verifier has said it.
             Error::InvalidCertificate(CertificateError::Other(why)) => write!(f, "{}", why.0),
-            Error::InvalidCertificate(why) => write!(f, "the peer's certificate is refused: {}", words(why)),
+            Error::InvalidCertificate(why) => write!(f, "the peer's certificate was rejected: {}", words(why)),
             Error::NoCertificatesPresented => f.write_str(
-                "the peer sent no certificates: give it a keystore with one that the truststore accepts",
+                "the peer sent no certificates: configure the peer with a keystore whose certificate the truststore accepts",
             ),
             Error::AlertReceived(alert) => {
-                write!(f, "the peer has ended TLS with the alert \"{}\"", words(alert))?;
+                write!(f, "the peer closed the TLS connection with the alert \"{}\"", words(alert))?;
                 advice(*alert).map_or(Ok(()), |advice| write!(f, ": {advice}"))
             }
             Error::PeerIncompatible(
@@ -52,12 +52,12 @@ impl fmt::Display for Fault {
                 | SignatureAlgorithmsExtensionRequired,
             ) => f.write_str(NO_VERSION),
             Error::PeerIncompatible(NoCipherSuitesInCommon) => f.write_str(NO_SUITE),
-            Error::PeerIncompatible(why) => write!(f, "the peer's TLS does not fit: {}", words(why)),
-            Error::PeerMisbehaved(why) => write!(f, "the peer breaks the rules of TLS: {}", words(why)),
+            Error::PeerIncompatible(why) => write!(f, "the peer's TLS configuration is incompatible: {}", words(why)),
+            Error::PeerMisbehaved(why) => write!(f, "the peer violated the TLS protocol: {}", words(why)),
             Error::InvalidMessage(InvalidMessage::InvalidContentType) => f.write_str("the peer does not speak TLS"),
-            Error::InvalidMessage(why) => write!(f, "the peer has sent a malformed message: {}", words(why)),
+            Error::InvalidMessage(why) => write!(f, "the peer sent a malformed TLS message: {}", words(why)),
             Error::General(why) => f.write_str(why),
-            other => write!(f, "the session has failed: {}", words(other)),
+            other => write!(f, "the TLS session failed: {}", words(other)),
         }
     }
 }
@@ -65,15 +65,17 @@ impl fmt::Display for Fault {
 fn advice(alert: AlertDescription) -> Option<&'static str> {
     use AlertDescription::*;
     Some(match alert {
-        CertificateRequired => "it demands a certificate, so name a keystore with one",
-        CertificateExpired => "renew the certificate of this side, or set the clocks",
+        CertificateRequired => {
+            "the peer requires a client certificate: configure a keystore that contains one"
+        }
+        CertificateExpired => "renew the local certificate, or correct the clocks of both hosts",
         BadCertificate | CertificateUnknown | UnknownCA | UnsupportedCertificate => {
-            "it refuses the certificate of this side, or misses one: check that its truststore has the authority, and that a \
-             server's certificate names its host"
+            "the peer rejected the local certificate, or did not receive one: check that the peer's truststore contains \
+             the issuing CA, and that the server's certificate matches its host name"
         }
         ProtocolVersion => NO_VERSION,
         HandshakeFailure | InsufficientSecurity => {
-            "compare the versions and cipher suites of both sides, and see the peer's log"
+            "compare the TLS versions and cipher suites of both sides, and see the peer's log"
         }
         _ => return None,
     })
@@ -98,7 +100,7 @@ fn errors_have_no_names_of_variants() {
     for (error, expected) in [
         (
             Error::AlertReceived(AlertDescription::UnknownCA),
-            "\"unknown ca\": it refuses",
+            "\"unknown ca\": the peer rejected",
         ),
         (
             Error::AlertReceived(AlertDescription::Unknown(200)),
