@@ -6,14 +6,14 @@ use thiserror::Error;
 use crate::base::text::NotText;
 use crate::limits::{KEYSTORE_BYTES_MAX, KEYSTORE_ITERATIONS_MAX, KEYSTORE_KEYS_MAX};
 
-const USE_DEFAULTS: &str = "write it again with the defaults of keytool or openssl";
+const USE_DEFAULTS: &str = "export it again with the default settings of keytool or openssl";
 
 /// The reasons why a keystore or a truststore cannot be read. Each message follows the name of the file.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum KeystoreError {
     #[error("it is empty: check the step that writes or mounts it")]
     Empty,
-    #[error("it has more than {} MiB: name a file with only keys and certificates", KEYSTORE_BYTES_MAX >> 20)]
+    #[error("it is larger than {} MiB: specify a file that contains only keys and certificates", KEYSTORE_BYTES_MAX >> 20)]
     TooLarge,
     #[error("it has more than {KEYSTORE_KEYS_MAX} private keys: remove those that are not in use")]
     TooManyKeys,
@@ -24,15 +24,17 @@ pub enum KeystoreError {
     #[error(transparent)]
     NotText(NotText),
 
-    #[error("it is no complete JKS or JCEKS store: copy it again, as a binary file")]
+    #[error("it is not a complete JKS or JCEKS store: copy it again, as a binary file")]
     MalformedJks,
-    #[error("it is no complete PKCS12 store: copy it again, as a binary file")]
+    #[error("it is not a complete PKCS12 store: copy it again, as a binary file")]
     MalformedPkcs12,
-    #[error("a section of PEM lacks its line -----END: copy it again, with all its lines")]
+    #[error("a PEM block has no -----END line: copy it again, with all its lines")]
     UnterminatedSection,
-    #[error("the section {label} is not base 64: copy it again, with all its lines")]
+    #[error("the PEM block {label} is not valid Base64: copy it again, with all its lines")]
     NotBase64 { label: String },
-    #[error("Ringlog cannot use its {label}: make a key of RSA or EC with openssl")]
+    #[error(
+        "Ringlog does not support the key type {label}: generate an RSA or EC key with openssl"
+    )]
     UnsupportedKey { label: String },
 
     #[error("it needs a password: set {setting}")]
@@ -43,25 +45,32 @@ pub enum KeystoreError {
     MissingKeyPassword,
     #[error("the password of the private key is wrong: check ssl.key.password")]
     WrongKeyPassword,
-    #[error("a certificate protects it: write it again with a password")]
+    #[error(
+        "it is protected with a certificate instead of a password: export it again with a password"
+    )]
     ProtectedByCertificate,
 
-    #[error("its encryption is malformed: write it again")]
+    #[error("its encryption data is malformed: export it again")]
     MalformedEncryption,
-    #[error("its line DEK-Info is malformed: copy it again")]
+    #[error("its DEK-Info header is malformed: copy it again")]
     MalformedDekInfo,
-    #[error("its number of iterations is below 1: write it again")]
+    #[error("its iteration count is less than 1: export it again")]
     NoIterations,
     #[error(
-        "its passwords need more than {KEYSTORE_ITERATIONS_MAX} iterations in all: write it again with fewer"
+        "its password-based key derivation needs more than {KEYSTORE_ITERATIONS_MAX} iterations in total: export it again \
+         with a lower iteration count"
     )]
     TooManyIterations,
-    #[error("it is encrypted with a cipher that Ringlog lacks: {USE_DEFAULTS}")]
+    #[error("it is encrypted with a cipher that Ringlog does not support: {USE_DEFAULTS}")]
     UnsupportedCipher,
-    #[error("it is encrypted with the algorithm {id} that Ringlog lacks: {USE_DEFAULTS}")]
+    #[error(
+        "it is encrypted with the algorithm {id}, which Ringlog does not support: {USE_DEFAULTS}"
+    )]
     UnsupportedAlgorithm { id: ObjectIdentifier },
-    #[error("it is encrypted with the hash {id} that Ringlog lacks: {USE_DEFAULTS}")]
+    #[error("its encryption uses the hash {id}, which Ringlog does not support: {USE_DEFAULTS}")]
     UnsupportedHash { id: ObjectIdentifier },
-    #[error("its checksum has the algorithm {id}, which Ringlog lacks: {USE_DEFAULTS}")]
+    #[error(
+        "its checksum (MAC) uses the algorithm {id}, which Ringlog does not support: {USE_DEFAULTS}"
+    )]
     UnsupportedChecksum { id: ObjectIdentifier },
 }

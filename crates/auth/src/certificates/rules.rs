@@ -31,7 +31,7 @@ enum Case {
 /// The reasons why mapping rules are invalid. `rest` is the setting's value from the position of the mistake on.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum MappingRuleError {
-    #[error("a rule is DEFAULT or RULE:pattern/replacement/, not {rest}")]
+    #[error("a rule must be DEFAULT or RULE:pattern/replacement/, not {rest}")]
     Malformed { rest: String },
     #[error("Ringlog cannot use the pattern {rest}")]
     UnsupportedPattern { rest: String },
@@ -41,7 +41,7 @@ pub enum MappingRuleError {
 
 /// A client's certificate is trusted, but stands for no user.
 #[derive(Debug, Error)]
-#[error("no rule of ssl.principal.mapping.rules fits its certificate, {subject}")]
+#[error("no rule in ssl.principal.mapping.rules matches its certificate, {subject}")]
 pub struct UnmappedCertificate {
     pub subject: String,
 }

@@ -106,7 +106,7 @@ impl<'a> Certificate<'a> {
             (rfc5912::ID_EC_PUBLIC_KEY, Ok(rfc5912::SECP_384_R_1)) => "EC with P-384".to_owned(),
             (rfc5912::ID_EC_PUBLIC_KEY, Ok(rfc5912::SECP_521_R_1)) => "EC with P-521".to_owned(),
             (rfc5912::ID_EC_PUBLIC_KEY, Ok(curve)) => format!("EC with the curve {curve}"),
-            (rfc5912::ID_EC_PUBLIC_KEY, Err(_)) => "EC without the name of its curve".to_owned(),
+            (rfc5912::ID_EC_PUBLIC_KEY, Err(_)) => "EC without a named curve".to_owned(),
             (rfc5912::ID_RSASSA_PSS, _) => "RSA-PSS".to_owned(),
             (rfc5912::ID_DSA, _) => "DSA".to_owned(),
             (rfc8410::ID_ED_25519, _) => "Ed25519".to_owned(),

@@ -31,11 +31,13 @@ pub fn renewal_ms(lifetime_ms: i64) -> Option<i64> {
 #[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum VisitError {
-    #[error("it refuses the broker's token: its log has the reason")]
+    #[error("the server rejected the OAUTHBEARER token: see the server's log for the reason")]
     TokenRejected,
     #[error("the server's SCRAM message is malformed")]
     MalformedChallenge,
-    #[error("the server does not know the password")]
+    #[error(
+        "the server's SCRAM signature is invalid, so the server did not prove that it knows the password"
+    )]
     WrongServerProof,
     #[error(transparent)]
     Kerberos(#[from] NegotiationError),

@@ -215,7 +215,7 @@ impl Exchange {
         let nonce = fields.next().and_then(|field| field.strip_prefix("r="));
         if nonce.ok_or_else(wrong)? != challenge.nonce {
             return Err(Refusal::untold(
-                "the nonce of the last SCRAM message is wrong: librdkafka needs release 2.6.1 or later",
+                "the nonce of the last SCRAM message is wrong: librdkafka clients need version 2.6.1 or later",
             ));
         }
         let proof = BASE64_STANDARD.decode(proof).map_err(|_| wrong())?;

@@ -27,7 +27,7 @@ impl JaasError {
             JaasError::SeveralModules => "it must have only one login module",
             JaasError::NoFlag => "the word 'required' must follow the login module",
             JaasError::NoSemicolon => "the options of a login module must end with a semicolon",
-            JaasError::MalformedOption => "options are written name=\"value\"",
+            JaasError::MalformedOption => "options must have the form name=\"value\"",
             JaasError::UnclosedQuote => "a quote is missing",
             JaasError::MalformedSection => {
                 "a section must begin with its name and a brace, as in KafkaServer {"

@@ -67,9 +67,11 @@ pub enum NegotiationError {
     Library(String),
     #[error("the client's second message is not empty")]
     UnexpectedMessage,
-    #[error("the client wants a security layer: use SASL_SSL instead")]
+    #[error(
+        "the client requests a Kerberos security layer, which is not supported: use SASL_SSL instead"
+    )]
     ClientWantsLayer,
-    #[error("the server wants a security layer of Kerberos")]
+    #[error("the server requires a Kerberos security layer, which is not supported")]
     ServerWantsLayer,
 }
 

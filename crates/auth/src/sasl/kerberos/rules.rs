@@ -58,10 +58,10 @@ struct Rewrite {
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum RuleError {
     #[error(
-        "a rule is DEFAULT or RULE:[parts:format](condition)s/pattern/replacement/, not {rule}"
+        "a rule must be DEFAULT or RULE:[parts:format](condition)s/pattern/replacement/, not {rule}"
     )]
     Syntax { rule: String },
-    #[error("Ringlog cannot use a pattern of {rule}")]
+    #[error("Ringlog cannot use a pattern in {rule}")]
     Pattern { rule: String },
     #[error("the format of {rule} may have only $0 to ${parts}")]
     Format { rule: String, parts: usize },
@@ -73,10 +73,10 @@ pub enum RuleError {
 pub enum PrincipalError {
     #[error("{principal:?} is not name@REALM or name/host@REALM")]
     Malformed { principal: String },
-    #[error("no rule of {} fits {principal:?}", SETTING)]
+    #[error("no rule in {} matches {principal:?}", SETTING)]
     NoRule { principal: String },
     #[error(
-        "{} turns {principal:?} into {user:?}, but a user's name may have no / or @",
+        "{} turns {principal:?} into {user:?}, but a user name must not contain / or @",
         SETTING
     )]
     InvalidUser { principal: String, user: String },

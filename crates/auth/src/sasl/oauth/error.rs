@@ -8,13 +8,13 @@ use crate::sasl::quoted;
 /// The reasons why a token is not valid. They are for the log: the client is not told.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum TokenError {
-    #[error("the provider's keys have not arrived yet")]
+    #[error("the provider's keys (JWKS) have not been fetched yet")]
     KeysPending,
     #[error("it is not a JSON Web Token")]
     Malformed,
-    #[error("its header asks for extensions (crit)")]
+    #[error("its header requires unsupported extensions (crit)")]
     CriticalExtensions,
-    #[error("its header names no algorithm")]
+    #[error("its header does not specify an algorithm")]
     NoAlgorithm,
     #[error("it has no signature, and unsecured tokens are not accepted")]
     Unsecured,
@@ -35,20 +35,20 @@ pub enum TokenError {
         found: Vec<String>,
         expected: Vec<String>,
     },
-    #[error("it has expired {} s ago", late_ms / 1000)]
+    #[error("it expired {} s ago", late_ms / 1000)]
     Expired { late_ms: i64 },
-    #[error("it is valid only in {} s", early_ms / 1000)]
+    #[error("it is not valid for another {} s", early_ms / 1000)]
     NotYetValid { early_ms: i64 },
     #[error("its claim {claim} has an empty or repeated scope")]
     InvalidScope { claim: String },
-    #[error("the provider has left out its claim {claim}")]
+    #[error("the provider omitted its claim {claim}")]
     OmittedGroups { claim: String },
     /// A claim or a header field is not a string.
-    #[error("its {name} is not text")]
+    #[error("its {name} is not a string")]
     NotText { name: String },
-    #[error("its claim {claim} is neither text nor a list of texts")]
+    #[error("its claim {claim} is neither a string nor a list of strings")]
     NotTexts { claim: String },
-    #[error("its claim {claim} is not a time")]
+    #[error("its claim {claim} is not a timestamp")]
     NotTime { claim: &'static str },
 }
 
