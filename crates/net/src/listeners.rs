@@ -73,9 +73,13 @@ pub enum RenewalError {
     Unusable(#[from] ListenerTlsError),
     #[error("the new certificate is for {new_name}, not for {old_name}: see ssl.allow.dn.changes")]
     SubjectChanged { old_name: String, new_name: String },
-    #[error("the new certificate lacks hosts of the old one: see ssl.allow.san.changes")]
+    #[error(
+        "the new certificate does not include all host names of the old certificate: see ssl.allow.san.changes"
+    )]
     HostsRemoved,
-    #[error("brokers with the old and the new stores cannot connect: {0}")]
+    #[error(
+        "a broker with the new keystore and truststore cannot connect to a broker with the old ones, or vice versa: {0}"
+    )]
     Handshake(io::Error),
 }
 

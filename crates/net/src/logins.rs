@@ -91,7 +91,9 @@ pub enum SessionError {
     /// The client has ignored the error of its login. `reason` is from [`Login::pending_refusal`].
     #[error("authentication failed: {reason}")]
     LoginFailed { reason: String },
-    #[error("its authentication has expired (connections.max.reauth.ms, or the end of its token)")]
+    #[error(
+        "its authentication has expired (connections.max.reauth.ms, or the expiry of its token)"
+    )]
     Expired,
     #[error("{api:?} without authentication: the client needs security.protocol={protocol} here")]
     Unauthenticated { api: ApiKey, protocol: &'static str },
@@ -419,7 +421,7 @@ impl Users for Listed {
 
     fn bearer(&self, token: &str) -> LoginResult<Identity> {
         let tokens = self.logins().tokens.as_ref();
-        let tokens = tokens.ok_or("the listener accepts none")?;
+        let tokens = tokens.ok_or("the listener does not accept tokens")?;
         provider::validate(tokens, token).map_err(|why| why.to_string())
     }
 

@@ -20,7 +20,7 @@ use crate::sasl::jaas::JaasError;
 pub enum SettingsFileError {
     #[error("{}:{}: {why}", file.display(), why.line)]
     Syntax { file: PathBuf, why: BadEscape },
-    #[error("{} has no setting of a broker: give --config the path of a server.properties file", file.display())]
+    #[error("{} contains no broker settings: give --config the path of a server.properties file", file.display())]
     NotForBroker { file: PathBuf },
 }
 
@@ -55,7 +55,7 @@ pub enum ClientSettingsError {
     #[error("cannot read the certificates in {directory}: {why}")]
     UnreadableAuthorities { directory: String, why: io::Error },
     #[error(
-        "{directory} has no certificates under their hashes: run openssl rehash {directory}, or name a file"
+        "{directory} has no certificates with hashed file names: run openssl rehash {directory}, or specify a file"
     )]
     NoAuthorities { directory: String },
     #[error(transparent)]
@@ -114,14 +114,16 @@ pub enum LoginModuleError {
 #[derive(Debug, Error)]
 pub enum ReferenceError {
     #[error(
-        "{place}: {name} has ${{{provider}:…}}, but no such provider: add {provider} to config.providers"
+        "{place}: {name} has ${{{provider}:…}}, but that provider is not configured: add {provider} to config.providers"
     )]
     UnlistedProvider {
         place: String,
         name: String,
         provider: String,
     },
-    #[error("{place}: {name} has ${{…}} without a provider, as an unfilled template has")]
+    #[error(
+        "{place}: {name} has ${{…}} without a provider, which looks like an unfilled template placeholder"
+    )]
     NoProvider { place: String, name: String },
     /// The provider's name is left out, because it may be a part of a password.
     #[error(
@@ -129,7 +131,7 @@ pub enum ReferenceError {
          correct the name, or add the provider"
     )]
     UnknownProvider { place: String, name: String },
-    #[error("{place}: {name} needs {provider} of config.providers, but {why}")]
+    #[error("{place}: {name} needs the provider {provider} from config.providers, but {why}")]
     NoValue {
         place: String,
         name: String,
@@ -137,7 +139,7 @@ pub enum ReferenceError {
         why: ConfigProviderError,
     },
     #[error(
-        "config.providers may give {PROVIDED_REFERENCES_MAX} values with {} MiB in all: use fewer references",
+        "config.providers can supply at most {PROVIDED_REFERENCES_MAX} values and {} MiB in total: use fewer references",
         PROVIDED_BYTES_MAX >> 20
     )]
     TooMany,
@@ -155,7 +157,7 @@ pub enum ConfigProviderError {
          DirectoryConfigProvider, or io.strimzi.kafka.KubernetesSecretConfigProvider or KubernetesConfigMapConfigProvider"
     )]
     UnknownClass { class: String },
-    #[error("{setting} is no valid pattern: {why}")]
+    #[error("{setting} is not a valid pattern: {why}")]
     InvalidPattern { setting: String, why: BadPattern },
     #[error("{setting} has {path}: write an absolute path")]
     RelativeAllowedPath { setting: String, path: String },
@@ -165,7 +167,9 @@ pub enum ConfigProviderError {
         path: String,
         why: Arc<io::Error>,
     },
-    #[error("a variable has neither a path nor a default: write ${{{provider}:NAME}}")]
+    #[error(
+        "a reference to an environment variable cannot have a path or a default value: write ${{{provider}:NAME}}"
+    )]
     VariableWithPath { provider: String },
     #[error("its allowlist.pattern does not match {key}")]
     VariableNotAllowed { key: String },

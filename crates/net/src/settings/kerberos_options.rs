@@ -24,13 +24,13 @@ pub(super) fn notes(java: &SystemProperties) -> Vec<String> {
         .filter(|it| !Path::new(it).is_file());
     let missing = missing.map(|path| {
         let place = java.place(KERBEROS_FILE);
-        format!("{place} is ignored, because {path} is no file: correct the path")
+        format!("{place} is ignored, because {path} is not a file: correct the path")
     });
     let idle = ["java.security.krb5.realm", "java.security.krb5.kdc"].into_iter();
     let idle = idle.filter(|name| java.get(name).is_some());
     let idle = idle.map(|name| {
         format!(
-            "{} has no effect: write it into krb5.conf",
+            "{} has no effect: set it in krb5.conf instead",
             java.place(name)
         )
     });

@@ -52,8 +52,9 @@ fn foreign_modules(given: &[Given]) -> Vec<String> {
         let module = value.parse::<Entry>().ok()?.module;
         (!MODULES.contains(&module.as_str())).then(|| {
             format!(
-                "{place}: {name} has the Java class {}, which Ringlog cannot load. Its own checks do not apply, and the \
-                 options count as for Kafka's login module: name that one",
+                "{place}: {name} has the Java class {}, which Ringlog cannot load. The checks in that class do not run, \
+                 and its options are treated as options of Kafka's standard login module: specify Kafka's login module \
+                 instead",
                 module.escape_debug()
             )
         })
@@ -70,7 +71,7 @@ fn overruled(given: &[Given], listener: &str, right: &str, section: &str) -> Vec
     };
     let told = |Given { place, name, .. }: &Given| {
         format!(
-            "{place}: {name} is ignored, and {section} counts instead: name it {right}, or remove it"
+            "{place}: {name} is ignored, and {section} is used instead: rename the setting to {right}, or remove it"
         )
     };
     given.iter().filter(is_overruled).map(told).collect()

@@ -106,7 +106,7 @@ pub(super) fn resolve(
                 {
                     errors.push(told);
                 } else if need == Need::Value || is_provider {
-                    warnings.push(format!("{told}. It counts as a literal text"));
+                    warnings.push(format!("{told}. It is treated as literal text"));
                 }
                 return None;
             };

@@ -277,7 +277,7 @@ fn a_reference_without_a_value_is_never_a_password_or_a_directory() {
         ("broker.rack=${vault:a:b}", "cannot load com.example.Vault"),
         (
             "broker.rack=${e:OUR_A:default}",
-            "neither a path nor a default",
+            "cannot have a path or a default",
         ),
         (
             &format!("broker.rack={}", "${e:OUR_A}".repeat(10_001)),

@@ -10,8 +10,8 @@ const IDLE: [&str; 3] = ["java.security.properties", "jdk.certpath.", "jdk.tls."
 
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{place} asks to reject revoked certificates, which Ringlog cannot do: deny their users with ACLs or replace their \
-     authority, and remove the option"
+    "{place} asks to reject revoked certificates, which Ringlog cannot do: deny their users with ACLs or replace the CA \
+     that issued them, and remove the option"
 )]
 pub(super) struct RevocationUnsupported {
     place: String,
@@ -72,7 +72,7 @@ fn idle(java: &SystemProperties) -> Vec<String> {
         .filter(|name| IDLE.iter().any(|it| name.starts_with(it)));
     let warning = |name| {
         format!(
-            "{} has no effect on TLS: limit it with ssl.enabled.protocols and ssl.cipher.suites",
+            "{} has no effect on TLS: restrict TLS with ssl.enabled.protocols and ssl.cipher.suites",
             java.place(name)
         )
     };
