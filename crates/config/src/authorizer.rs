@@ -46,15 +46,15 @@ pub(super) fn read(pairs: &[(&str, &str)]) -> Result<Option<Arc<Authorizer>>, Co
                 _ => return Ok(None),
             };
             let message = format!(
-                "{name} asks for access control, but {AUTHORIZER} is not set, so everyone could do everything: set \
+                "{name} configures authorization, but {AUTHORIZER} is not set, so every client would have full access: set \
                  {AUTHORIZER}={STANDARD}, or remove {name}"
             );
             return Err(ConfigProblem::at(pair, message));
         }
         Some((pair, class)) if class != STANDARD => {
             let message = format!(
-                "{AUTHORIZER} is {class}, but Ringlog has only {STANDARD}: name that class, and create the ACLs again with `ringlog user` or \
-                 kafka-acls.sh"
+                "{AUTHORIZER} is {class}, but Ringlog supports only {STANDARD}: use that class, and create the ACLs again \
+                 with `ringlog user` or kafka-acls.sh"
             );
             return Err(ConfigProblem::at(pair, message));
         }
@@ -123,15 +123,15 @@ mod tests {
         for (pairs, expected) in [
             (
                 &[(SUPER_USERS, "User:admin")][..],
-                "super.users asks for access control",
+                "super.users configures authorization",
             ),
             (
                 &[(OPENS_UNPROTECTED, "false")],
-                "allow.everyone.if.no.acl.found asks for",
+                "allow.everyone.if.no.acl.found configures authorization",
             ),
             (
                 &[(AUTHORIZER, "com.example.Authorizer")],
-                "but Ringlog has only org.apache.",
+                "but Ringlog supports only org.apache.",
             ),
             (
                 &[(AUTHORIZER, STANDARD), (SUPER_USERS, "admin")],

@@ -388,7 +388,8 @@ impl Given {
     /// node.
     fn warn_of_replicas(&mut self, pair: usize, name: &str, value: &Value) {
         if let (Some(instead), Value::Number(2..)) = (on_single_node(name), value) {
-            let instead = format!("{name} is {value}, but there is one node: {instead}");
+            let instead =
+                format!("{name} is {value}, but the cluster has only one node: {instead}");
             self.warn(pair, Some(instead));
         }
     }

@@ -180,8 +180,11 @@ impl BrokerConfig {
         let idle =
             stored.filter_map(|name| broker_config_def(name).filter(|def| def.ignores_changes()));
         let names = idle.map(|def| def.name).collect::<Vec<_>>().join(", ");
-        (!names.is_empty())
-            .then(|| format!("changed at run time, but without effect in Ringlog: {names}"))
+        (!names.is_empty()).then(|| {
+            format!(
+                "these settings were changed at run time, but have no effect in Ringlog: {names}"
+            )
+        })
     }
 }
 

@@ -26,8 +26,8 @@ pub enum ClientSecurityError {
     #[error("set {MECHANISM} to one of {}", Mechanism::ALL.map(Mechanism::name).join(", "))]
     NoMechanism,
     #[error(
-        "{JAAS}: it is empty: set it, or sasl.username and sasl.password, or name a JAAS file with a section \
-         KafkaClient in KAFKA_OPTS"
+        "{JAAS}: it is empty: set it, set sasl.username and sasl.password, or specify a JAAS file with a KafkaClient \
+         section in KAFKA_OPTS"
     )]
     NoLoginModule,
     #[error(

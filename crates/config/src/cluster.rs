@@ -124,15 +124,16 @@ impl BrokerConfig {
         let pair = pairs.iter().rposition(|(name, _)| *name == NAME)?;
         if self.is_alone() && self.bootstrap_controllers.len() > 1 {
             let why = format!(
-                "{NAME} names several controllers, but controller.quorum.voters keeps this node a cluster of its own: remove \
-                 that setting to let it grow"
+                "{NAME} lists several controllers, but controller.quorum.voters makes this node a single-node cluster: \
+                 remove controller.quorum.voters so that other controllers can join"
             );
             return Some((pair, why));
         }
         let address = self.uncertain_controller()?;
         let why = format!(
-            "{NAME} is {address}, which seems to be another node. This node joins it only if it answers at the first start, and \
-             otherwise is a cluster of its own: to wait for that node, use process.roles=broker, or ringlog.quorum.enable=true"
+            "{NAME} is {address}, which seems to be another node. This node joins that node only if it responds during \
+             this node's first start, and otherwise forms its own cluster: to wait for that node, use process.roles=broker, \
+             or ringlog.quorum.enable=true"
         );
         Some((pair, why))
     }

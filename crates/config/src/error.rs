@@ -21,7 +21,7 @@ pub(super) enum NodeSettingsError {
     },
     #[error(transparent)]
     ControllerAddress(#[from] ListenerError),
-    #[error("listeners: all listeners are for controllers: add one for clients")]
+    #[error("listeners: all listeners are controller listeners: add a listener for clients")]
     NoClientListener,
     #[error(
         "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address."
@@ -36,30 +36,30 @@ pub(super) enum NodeSettingsError {
     )]
     UnknownInterBrokerListener { known: Vec<String> },
     #[error(
-        "controller.quorum.auto.join.enable is true, but the node would be a cluster of its own: name all controllers in \
+        "controller.quorum.auto.join.enable is true, but the node would form its own cluster: list all controllers in \
          controller.quorum.bootstrap.servers, or remove the setting"
     )]
     NothingToJoin,
     #[error(
-        "controller.quorum.voters lacks node {0}, which has the role controller: add it, correct node.id, or use \
-         process.roles=broker"
+        "controller.quorum.voters does not include node {0}, which has the controller role: add it, correct node.id, or \
+         use process.roles=broker"
     )]
     NotAmongVoters(NodeId),
     #[error(
-        "controller.quorum.bootstrap.servers has {address}, which is this node's address for clients: name the ports of the \
-         controllers, usually {USUAL_CONTROLLER_PORT}"
+        "controller.quorum.bootstrap.servers has {address}, which is this node's address for clients: use the controllers' \
+         ports, usually {USUAL_CONTROLLER_PORT}"
     )]
     BootstrapsAtClientListener { address: String },
     #[error(
-        "listeners has {0}, but process.roles=controller serves no clients: remove it, or add the role broker"
+        "listeners has {0}, but process.roles=controller serves no clients: remove it, or add the broker role"
     )]
     ClientListenerOnController(Listener),
-    #[error("controller.quorum.voters has {voter}, but a controller is written id@host:port")]
+    #[error("controller.quorum.voters has {voter}, but each entry must have the form id@host:port")]
     InvalidVoter { voter: String },
     #[error("controller.quorum.voters has the id or the address of {voter} twice")]
     DuplicateVoter { voter: String },
     #[error(
-        "controller.quorum.voters has more than {VOTERS_MAX} controllers: three or five are usual"
+        "controller.quorum.voters has more than {VOTERS_MAX} controllers: most clusters use three or five"
     )]
     TooManyVoters,
 }
@@ -80,7 +80,7 @@ pub struct UnknownMetadataVersion {
 pub(super) enum BrokerSettingsError {
     #[error(
         "node {controller} is the cluster's controller in controller.quorum.voters, but this is node {node}: use \
-         process.roles=broker, or name this node"
+         process.roles=broker, or list this node in controller.quorum.voters"
     )]
     OtherController { controller: NodeId, node: NodeId },
     #[error(
@@ -88,8 +88,8 @@ pub(super) enum BrokerSettingsError {
     )]
     IdInBootstrapServer { server: String },
     #[error(
-        "process.roles=broker needs the addresses of the cluster's controllers: set \
-         controller.quorum.bootstrap.servers, or add the role controller for a cluster of one node"
+        "process.roles=broker needs the addresses of the cluster's controllers: set controller.quorum.bootstrap.servers, \
+         or add the controller role for a single-node cluster"
     )]
     NoControllers,
     #[error(
@@ -100,7 +100,7 @@ pub(super) enum BrokerSettingsError {
         "other brokers need the listener {name}, which is missing: set inter.broker.listener.name to one of listeners"
     )]
     NoInterBrokerListener { name: String },
-    #[error("ringlog.advertise=per-core works only without a cluster")]
+    #[error("ringlog.advertise=per-core works only on a single node, not in a multi-node cluster")]
     PerCoreInCluster,
     #[error(
         "node.id must be below {CORE_NODE_ID_STEP} where ringlog.advertise is per-core: a core's id is \
@@ -108,7 +108,7 @@ pub(super) enum BrokerSettingsError {
     )]
     IdTooHighForCores,
     #[error(
-        "cordoned.log.dirs: {directory} is not in log.dirs: name some of these directories, or only * for all"
+        "cordoned.log.dirs: {directory} is not in log.dirs: list directories from log.dirs, or use * alone for all of them"
     )]
     UnknownCordonedDirectory { directory: String },
     #[error("ringlog.admin.listener.name: {name} is not one of listeners")]
@@ -121,7 +121,7 @@ pub(super) enum BrokerSettingsError {
     },
     #[error(transparent)]
     Service(#[from] ServiceSettingsError),
-    #[error("ringlog.cluster.id: give up to 255 letters, digits, dots, - and _")]
+    #[error("ringlog.cluster.id: use at most 255 letters, digits, dots, - and _")]
     InvalidClusterId,
     #[error("ringlog.cluster.metadata.version: {0}")]
     NewMetadataVersion(#[from] UnknownMetadataVersion),
@@ -148,7 +148,7 @@ pub(super) enum BrokerSettingsError {
     #[error("ringlog.group.overrides has {entry:?}: write GROUP:NAME:VALUE")]
     MalformedOverride { entry: String },
     #[error(
-        "ringlog.group.overrides has {entry:?}: {name} is not one of Ringlog's own settings of groups"
+        "ringlog.group.overrides has {entry:?}: {name} is not one of Ringlog's own group settings"
     )]
     UnknownOverride { entry: String, name: String },
     #[error("ringlog.group.overrides has {entry:?}: {why}")]
@@ -182,17 +182,17 @@ pub enum ServiceSettingsError {
     UnknownListener { service: String, listener: String },
     #[error(
         "ringlog.{service}.listeners has https, but the listener {listener} has no certificate: set \
-         ringlog.{service}.listener.name to one with TLS"
+         ringlog.{service}.listener.name to a listener with TLS"
     )]
     NoCertificate { service: String, listener: String },
     #[error(
-        "ringlog.{service}.listeners has http, but the listener {listener} needs the certificates of its clients: use https, \
+        "ringlog.{service}.listeners has http, but the listener {listener} requires client certificates (mTLS): use https, \
          or set ringlog.{service}.listener.name"
     )]
     NeedsHttps { service: String, listener: String },
     #[error(
         "ringlog.{service}.listeners needs passwords or tokens, but the listener {listener} has only GSSAPI: set \
-         ringlog.{service}.listener.name to another one"
+         ringlog.{service}.listener.name to a different listener"
     )]
     OnlyKerberos { service: String, listener: String },
     #[error(
@@ -210,6 +210,6 @@ pub enum ServiceSettingsError {
     InvalidTopic(TopicNameError),
     #[error("ringlog.registry.topic: {topic} is an internal topic")]
     InternalTopic { topic: String },
-    #[error("ringlog.audit.topic: {topic} is the topic of the registry")]
+    #[error("ringlog.audit.topic: {topic} is the schema registry's topic")]
     SharesAuditTopic { topic: String },
 }

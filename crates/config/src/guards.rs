@@ -21,20 +21,20 @@ const fn guard(name: &'static str, accepted: &'static [&'static str], harm: &'st
 
 const TIERED: &str =
     "it cannot read Confluent's tiered storage, so the records there would be lost";
-const OTHER_TLS: &str = "TLS would use other keys, algorithms or checks of certificates";
-const OTHER_LOGIN: &str = "the broker would authenticate with other credentials";
+const OTHER_TLS: &str = "TLS would use different keys, algorithms or certificate checks";
+const OTHER_LOGIN: &str = "the broker would authenticate with different credentials";
 
 #[rustfmt::skip]
 const GUARDS: &[Guard] = &[
-    guard("alter.config.policy.class.name", &[], "changes of settings would not be checked"),
-    guard("client.quota.callback.class", &[], "clients would not get its quotas"),
+    guard("alter.config.policy.class.name", &[], "the policy would not validate configuration changes"),
+    guard("client.quota.callback.class", &[], "the callback's quotas would not apply to clients"),
     guard("confluent.tier.enable", &["false"], TIERED),
     guard("confluent.tier.feature", &["false"], TIERED),
-    guard("create.topic.policy.class.name", &[], "new topics would not be checked"),
+    guard("create.topic.policy.class.name", &[], "the policy would not validate new topics"),
     guard(
         "group.share.dlq.manager.class.name",
         &["org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager"],
-        "dead-letter records would go to another place",
+        "dead-letter records would go to a different destination",
     ),
     guard(
         "group.share.persister.class.name",
@@ -44,7 +44,7 @@ const GUARDS: &[Guard] = &[
     guard(
         "principal.builder.class",
         &["org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"],
-        "users would have other names, so ACLs that deny them would not match",
+        "users would have different principal names, so ACLs that deny them would not match",
     ),
     guard(
         "sasl.client.callback.handler.class",

@@ -168,7 +168,7 @@ mod tests {
             ("principal=p", &[], "the option keyTab is missing"),
             (both, &[], "set sasl.kerberos.service.name"),
             (&named, &[(SERVICE_NAME, "other")], "but serviceName"),
-            (&named, &[(RULES, "RULE:")], "a rule is DEFAULT or"),
+            (&named, &[(RULES, "RULE:")], "a rule must be DEFAULT or"),
             (
                 &named,
                 &[(JAAS, "a.B required;")],

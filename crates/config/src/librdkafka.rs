@@ -62,7 +62,7 @@ pub type Named = BTreeMap<String, String>;
 #[derive(Debug, thiserror::Error)]
 pub enum TranslationError {
     #[error(
-        "ssl.crl.location is set, but Ringlog cannot check lists of revoked certificates: remove the setting"
+        "ssl.crl.location is set, but Ringlog cannot check for revoked certificates (CRLs): remove the setting"
     )]
     RevocationList,
     #[error("set both sasl.username and sasl.password")]

@@ -38,15 +38,15 @@ macro_rules! limits {
 
 limits! {
     Memory "memory", None,
-        "the kernel ends the process";
+        "the kernel kills the process";
     State "state", Some("ringlog.state.max.bytes"),
         "new transactional ids, members and offsets are rejected";
     TransactionalIds "transactional_ids", Some("ringlog.transactional.ids.max.bytes"),
         "new transactional ids are rejected";
     GroupMembers "group_members", Some("ringlog.group.members.max.bytes"),
-        "new members of groups are rejected";
+        "new group members are rejected";
     GroupSize "group_size", Some("ringlog.group.members.max.bytes"),
-        "a large group takes no more members";
+        "a large group rejects new members";
     GroupRecord "group_record", Some("max.message.bytes of __consumer_offsets"),
         "large subscriptions, assignments or commits are rejected";
     GroupOffsets "group_offsets", Some("ringlog.group.offsets.max.bytes"),
@@ -56,13 +56,13 @@ limits! {
     ShareSessions "share_sessions", Some("group.share.max.share.sessions"),
         "new share consumers get no records";
     FetchSessions "fetch_sessions", Some("max.incremental.fetch.session.cache.slots"),
-        "new consumers must name all their partitions in each fetch";
+        "new consumers must list all their partitions in each fetch";
     FetchSessionMemory "fetch_session_memory", Some("ringlog.fetch.sessions.max.bytes"),
-        "new consumers must name all their partitions in each fetch";
+        "new consumers must list all their partitions in each fetch";
     Producers "producers", Some("ringlog.partition.producers.max"),
-        "the partition forgets idle producers of the principal with the most, and stores their retries twice";
+        "the partition evicts idle producers of the principal that has the most producers, and stores their retries as duplicates";
     ProducerMemory "producer_memory", Some("ringlog.producers.max.bytes"),
-        "the fullest partitions forget their longest idle producers, whose retries can be stored twice or out of order";
+        "the partitions with the most producer state evict their longest-idle producers, whose retries can then be duplicated or stored out of order";
     RemoteSegments "remote_segments", Some("ringlog.remote.segments.max"),
         "segments stay on the local disk instead of moving to remote storage";
     Connections "connections", None,
@@ -78,11 +78,11 @@ limits! {
     DelegationTokens "delegation_tokens", Some("ringlog.delegation.tokens.max"),
         "new delegation tokens are rejected";
     Subscriptions "client_metrics_subscriptions", Some("ringlog.client.metrics.subscriptions.max"),
-        "new subscriptions to the metrics of clients are rejected";
+        "new client metrics subscriptions are rejected";
     Request "request", Some("ringlog.request.decoded.max.bytes"),
-        "requests that name very many things are rejected";
+        "requests with a very large number of entries are rejected";
     DecompressedBatch "decompressed_batch", Some("ringlog.batch.decompressed.max.bytes"),
-        "batches that decompress to very many bytes are rejected";
+        "batches that are very large after decompression are rejected";
     Response "response", Some("ringlog.response.max.bytes"),
         "large groups, offsets or transactions cannot be described";
 }

@@ -12,13 +12,13 @@ pub(super) const USUAL_CONTROLLER_PORT: u16 = 9093;
 /// An address, or a list of addresses, is invalid.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ListenerError {
-    #[error("Unable to parse '{text}': a listener is written NAME://host:port")]
+    #[error("Unable to parse '{text}': a listener must have the form NAME://host:port")]
     Malformed { text: String },
     #[error("Each listener must have a different name: {name}")]
     DuplicateName { name: String },
     #[error("Each listener must have a different port: {port}")]
     DuplicatePort { port: u16 },
-    #[error("controller.quorum.voters: a controller is written id@host:port")]
+    #[error("controller.quorum.voters: each entry must have the form id@host:port")]
     MalformedVoter,
 }
 

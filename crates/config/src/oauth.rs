@@ -95,7 +95,8 @@ impl Settings<'_> {
         self.check_classes(&RETRIEVERS)?;
         for name in ["file", "claim.iss"].map(|it| format!("sasl.oauthbearer.assertion.{it}")) {
             if self.oauth_text(&name).is_some() {
-                let why = format!("{name}: Ringlog has no assertions: use a client secret");
+                let why =
+                    format!("{name}: Ringlog does not support JWT assertions: use a client secret");
                 return Err(self.oauth_problem(&name, why));
             }
         }
@@ -129,7 +130,7 @@ impl Settings<'_> {
             let waiver = format!("sasl.oauthbearer.allow.unverified.{claim}");
             if is_missing && self.value(MECHANISM, &waiver)? != Value::Boolean(true) {
                 let why = format!(
-                    "the listener {} would accept tokens that were made for other services: set \
+                    "the listener {} would accept tokens that were issued for other services: set \
                      sasl.oauthbearer.expected.{claim}, or else {waiver}=true",
                     self.listener
                 );
@@ -163,8 +164,9 @@ impl Settings<'_> {
                 "" => String::new(),
                 listener => format!(" at the listener {listener}"),
             };
-            let why =
-                format!("OAUTHBEARER{place} needs {name}, because Ringlog has no unsecured tokens");
+            let why = format!(
+                "OAUTHBEARER{place} needs {name}, because Ringlog does not support unsecured tokens"
+            );
             self.problem("sasl.enabled.mechanisms", why)
         })?;
         let location = Location::parse(&url).ok_or_else(|| {
@@ -261,7 +263,7 @@ impl Settings<'_> {
             };
             if let Some(class) = self.oauth_text(name).filter(|class| !is_known(class)) {
                 let why = format!(
-                    "{name} is {class}, but Ringlog has only {KAFKAS}{}",
+                    "{name} is {class}, but Ringlog supports only {KAFKAS}{}",
                     known[0]
                 );
                 return Err(self.oauth_problem(name, why));

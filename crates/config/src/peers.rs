@@ -67,7 +67,7 @@ impl Settings<'_> {
         SecurityProtocol::by_name(name).or(unmapped).ok_or_else(|| {
             let why = if name == listener {
                 let advice = self.protocol_advice(map);
-                format!("{MAP} has no entry for {listener}, the listener of other nodes. Use the protocol that they have. In a new cluster, {advice}")
+                format!("{MAP} has no entry for {listener}, the listener that is used to connect to other nodes. Use the same security protocol as those nodes. In a new cluster, {advice}")
             } else {
                 format!("{MAP} has {listener}:{name}: choose from SASL_SSL, SSL, SASL_PLAINTEXT and PLAINTEXT")
             };

@@ -18,7 +18,7 @@ pub struct Property {
 
 /// An escape `\u` without four hexadecimal digits.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("\\u needs four hexadecimal digits behind it")]
+#[error("\\u needs four hexadecimal digits after it")]
 pub struct BadEscape {
     /// The line on which the property begins, counted from 1.
     pub line: usize,

@@ -146,15 +146,19 @@ mod tests {
         let unsecured = "org.apache.kafka.common.security.oauthbearer.internals.unsecured.\
                          OAuthBearerUnsecuredValidatorCallbackHandler";
         for (name, text, part) in [
-            (URL, "", "no unsecured tokens"),
+            (URL, "", "does not support unsecured tokens"),
             (URL, "ftp://id.example/keys", "must be https://"),
             (URL, "https://me:secret@id.example/keys", "without a user"),
             ("sasl.oauthbearer.expected.audience", "", "other services"),
             ("sasl.oauthbearer.expected.issuer", "", "other services"),
             (&handler, "io.strimzi.Handler", "cannot load Java classes"),
             (&of_scram, "com.example.Handler", "cannot load Java classes"),
-            (&handler, unsecured, "Ringlog has only"),
-            ("sasl.oauthbearer.jwt.validator.class", "a.B", "has only"),
+            (&handler, unsecured, "Ringlog supports only"),
+            (
+                "sasl.oauthbearer.jwt.validator.class",
+                "a.B",
+                "supports only",
+            ),
         ] {
             let error = parse(&[(name, text)]).map(drop).unwrap_err();
             assert!(error.contains(part) && !error.contains("secret"), "{error}");

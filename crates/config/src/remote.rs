@@ -95,13 +95,21 @@ pub(super) fn read(
     lines.check_managers()?;
     let url = lines.url()?;
     lines.turn_to("storage", values);
-    lines.only("encryption.enabled", "false", "it cannot read such objects")?;
-    lines.only("segment.format", "kafka", "it has no other format")?;
+    lines.only(
+        "encryption.enabled",
+        "false",
+        "it cannot read encrypted objects",
+    )?;
+    lines.only(
+        "segment.format",
+        "kafka",
+        "it supports only the kafka segment format",
+    )?;
     let backend = lines.backend()?;
     let is_default = url.is_none() && backend.is_none();
     let (location, prefix) = match (url, backend) {
         (Some(_), Some(_)) => {
-            let why = format!("and {URL} both name a store: remove one of them");
+            let why = format!("and {URL} both specify a remote store: remove one of them");
             return Err(lines.problem("storage.backend.class", &why));
         }
         (Some(url), None) => url,
@@ -264,9 +272,9 @@ impl<'a> Lines<'a> {
     }
 
     fn check_managers(&mut self) -> Result<(), ConfigProblem> {
-        let harm = format!("it knows only the objects of {MANAGER}");
+        let harm = format!("it can read only objects in the format of {MANAGER}");
         self.only("remote.log.storage.manager.class.name", MANAGER, &harm)?;
-        let harm = "it finds remote segments only by the topic __remote_log_metadata";
+        let harm = "it finds remote segments only through the topic __remote_log_metadata";
         let name = "remote.log.metadata.manager.class.name";
         self.only(name, METADATA_MANAGER, harm)
     }
@@ -291,7 +299,7 @@ impl<'a> Lines<'a> {
             None => None,
         };
         // The message does not repeat the value, into which people write their keys.
-        let why = "must be s3://BUCKET/PREFIX, the same with gs:// or az://, or file://DIRECTORY. The endpoint and the keys have settings of their own";
+        let why = "must be s3://BUCKET/PREFIX, the same with gs:// or az://, or file://DIRECTORY. The endpoint and the credentials have separate settings";
         found.map(Some).ok_or_else(|| self.problem(URL, why))
     }
 
@@ -309,7 +317,7 @@ impl<'a> Lines<'a> {
             Some("azure.AzureBlobStorage") => ("az", "storage.azure.container.name"),
             _ => {
                 let why = format!(
-                    "is {class}, but Ringlog has only S3Storage, GcsStorage, AzureBlobStorage and FileSystemStorage: \
+                    "is {class}, but Ringlog supports only S3Storage, GcsStorage, AzureBlobStorage and FileSystemStorage: \
                      keep Kafka on this node"
                 );
                 return Err(self.problem(NAME, &why));
@@ -325,7 +333,7 @@ impl<'a> Lines<'a> {
     fn key_prefix(&mut self) -> Result<String, ConfigProblem> {
         let prefix = self.owned("key.prefix").unwrap_or_default();
         if !is_key_prefix(&prefix) {
-            let why = "has a folder that is empty, `.` or `..`, which Ringlog cannot name";
+            let why = "has a path segment that is empty, `.` or `..`, which Ringlog does not support in object keys";
             return Err(self.problem("key.prefix", why));
         }
         Ok(prefix)

@@ -92,7 +92,7 @@ impl BrokerConfig {
         let classes = self.values.items(setting).iter().map(String::as_str);
         let others = Vec::from_iter(classes.filter(|it| !is_built_in(it))).join(", ");
         (!others.is_empty())
-            .then(|| format!("{setting} has classes without effect in Ringlog: {others}"))
+            .then(|| format!("{setting} has classes that have no effect in Ringlog: {others}"))
     }
 }
 
@@ -196,8 +196,8 @@ mod tests {
             "metric.reporters=a.B,{strimzi}\nkafka.metrics.reporters={yammer},c.D"
         ));
         let expected = [
-            "metric.reporters has classes without effect in Ringlog: a.B",
-            "kafka.metrics.reporters has classes without effect in Ringlog: c.D",
+            "metric.reporters has classes that have no effect in Ringlog: a.B",
+            "kafka.metrics.reporters has classes that have no effect in Ringlog: c.D",
         ];
         assert_eq!(warnings, expected);
         let (_, alone) = parse(&format!("kafka.metrics.reporters={yammer}"));

@@ -248,7 +248,7 @@ impl Settings<'_> {
         };
         let condition = match protocol {
             SecurityProtocol::Plaintext => {
-                " if everyone who reaches the listener may do everything, and otherwise use SASL_SSL".to_owned()
+                " if every client that can reach the listener should have full access; otherwise, use SASL_SSL".to_owned()
             }
             SecurityProtocol::Ssl => {
                 format!(", and set {}=required", self.own_name("ssl.client.auth"))
@@ -326,7 +326,7 @@ impl Settings<'_> {
         let Some((pair, text)) = self.given(&name) else {
             let why = format!(
                 "the listener {} offers PLAIN, but nobody could authenticate: set {name} to \
-                 org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"PASSWORD\"; or name a JAAS \
+                 org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME=\"PASSWORD\"; or specify a JAAS \
                  file in KAFKA_OPTS with -Djava.security.auth.login.config=FILE",
                 self.listener
             );
@@ -376,7 +376,8 @@ pub(super) fn misleading(
                 let (listener, _) = listeners.iter().find(|it| ignores_certificates(it.1))?;
                 let listener = listener.to_ascii_lowercase();
                 format!(
-                    "{name} does not apply to SASL_SSL, so {listener} asks for no certificate: set {OF_LISTENER}{listener}.{name}"
+                    "{name} does not apply to SASL_SSL, so {listener} does not request a client certificate: set \
+                     {OF_LISTENER}{listener}.{name}"
                 )
             }
             "super.users" if text.replace(' ', "").contains(",User:") => {

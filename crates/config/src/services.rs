@@ -267,7 +267,7 @@ fn a_service_has_the_strictest_listener_unless_one_is_named() {
         (&[http, (named, "OTHER")], "not one of listeners"),
         (
             &[http, ("ssl.client.auth", "required")],
-            "needs the certificates of its clients",
+            "requires client certificates",
         ),
         (
             &[("ringlog.registry.topic", "__consumer_offsets")],
@@ -278,7 +278,7 @@ fn a_service_has_the_strictest_listener_unless_one_is_named() {
                 ("ringlog.registry.listeners", "http://:1"),
                 ("ringlog.audit.topic", "_schemas"),
             ],
-            "the topic of the registry",
+            "the schema registry's topic",
         ),
         (
             &[

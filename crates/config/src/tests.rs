@@ -280,7 +280,7 @@ fn broker_problems_of_several_settings_name_no_pair() {
     );
     check(
         &[("listeners", "PLAINTEXT:9093")],
-        "listeners: Unable to parse 'PLAINTEXT:9093': a listener is written NAME://host:port",
+        "listeners: Unable to parse 'PLAINTEXT:9093': a listener must have the form NAME://host:port",
     );
     check(
         &[("advertised.listeners", "PLAINTEXT://0.0.0.0:9092")],
@@ -341,7 +341,7 @@ fn replicas_that_one_node_cannot_have_are_warned_of() {
         for (value, expected) in [("1", 0), ("2", 1), ("3", 1)] {
             let (_, warnings) = BrokerConfig::parse(&[(name, value)]).expect("it starts");
             assert_eq!(warnings.len(), expected, "{name}={value}: {warnings:?}");
-            let begin = format!("{name} is {value}, but there is one node: ");
+            let begin = format!("{name} is {value}, but the cluster has only one node: ");
             let is_told = |text: &String| text.starts_with(&begin);
             assert!(
                 warnings

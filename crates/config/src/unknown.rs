@@ -93,14 +93,14 @@ impl fmt::Display for UnknownName<'_> {
             UnknownName::Misspelled { name, meant } => {
                 write!(f, "Unknown setting {name}: did you mean {meant}?")
             }
-            UnknownName::Comment => write!(f, "This line is no setting: begin a comment with #"),
+            UnknownName::Comment => write!(f, "This line is not a setting: begin a comment with #"),
             UnknownName::Fragment { meant: Some(meant) } => {
-                write!(f, "This line is no setting: did you mean {meant}?")
+                write!(f, "This line is not a setting: did you mean {meant}?")
             }
             UnknownName::Fragment { meant: None } => {
                 write!(
                     f,
-                    "This line is no setting: if it continues a value, end the line before it with a backslash"
+                    "This line is not a setting: if it continues a value, end the previous line with a backslash"
                 )
             }
             UnknownName::Unrelated(name) => write!(f, "Unknown setting {name}"),
@@ -250,8 +250,11 @@ mod tests {
             ("ssl.cipher.suites=\nssl.cipher.suite=A", "ignored"),
             (";ssl.client.auth=required", "begin a comment with #"),
             ("//authorizer.class.name=a.B", "begin a comment with #"),
-            ("=x", "no setting"),
-            ("num.partition", "no setting: did you mean num.partitions?"),
+            ("=x", "not a setting"),
+            (
+                "num.partition",
+                "not a setting: did you mean num.partitions?",
+            ),
             (
                 "listener.name.plaintext.plain.sasl.jass.config=x",
                 "mean listener.name.plaintext.plain.sasl.jaas.config?",

@@ -88,9 +88,11 @@ impl Location {
 enum EndpointError {
     #[error("must begin with http:// or https://")]
     NoScheme,
-    #[error("must have no user, no password and no query: the keys have settings of their own")]
+    #[error(
+        "must not contain a user, a password or a query string: the credentials have separate settings"
+    )]
     MayHaveSecret,
-    #[error("must end before the container's name")]
+    #[error("must not include the container name")]
     HasPath,
 }
 
@@ -159,7 +161,7 @@ impl Lines<'_> {
 
     fn bucket(&mut self, name: String) -> Result<Bucket, ConfigProblem> {
         const KEYS: [&str; 2] = ["storage.aws.access.key.id", "storage.aws.secret.access.key"];
-        let harm = "it takes keys from the settings, from the variables AWS_*, or from the role of its host";
+        let harm = "it takes credentials from the settings, from the AWS_* environment variables, or from the host's IAM role";
         self.only("storage.aws.credentials.file", "", harm)?;
         let bucket = Bucket {
             name,

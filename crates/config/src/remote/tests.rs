@@ -61,14 +61,20 @@ fn a_store_that_ringlog_cannot_serve_stops_the_start() {
     for (lines, expected) in [
         (
             "remote.log.storage.manager.class.name=X",
-            "only the objects",
+            "only objects in the format",
         ),
         (
             "remote.log.metadata.manager.class.name=X",
-            "only by the topic",
+            "only through the topic",
         ),
-        ("rsm.config.encryption.enabled=TRUE", "cannot read such"),
-        ("rsm.config.segment.format=iceberg", "no other format"),
+        (
+            "rsm.config.encryption.enabled=TRUE",
+            "cannot read encrypted",
+        ),
+        (
+            "rsm.config.segment.format=iceberg",
+            "only the kafka segment format",
+        ),
         ("rsm.config.storage.backend.class=Gcs", "only S3Storage"),
         ("rsm.config.chunk.size=0", "must be positive"),
         (
@@ -78,7 +84,7 @@ fn a_store_that_ringlog_cannot_serve_stops_the_start() {
         ("log.dirs=.", "set ringlog.remote.url"),
         (
             &format!("{S3} rsm.config.storage.s3.endpoint.url=http://id:secret@h"),
-            "no password",
+            "not contain a user, a password",
         ),
         ("rsm.config.compression.enabled=yes", "true or false"),
         ("ringlog.remote.url=s3://id:secret@b", "must be s3://"),
@@ -87,11 +93,11 @@ fn a_store_that_ringlog_cannot_serve_stops_the_start() {
         ("ringlog.remote.url=az://b/c?sig=hush", "must be s3://"),
         (
             &format!("{AZURE} rsm.config.storage.azure.endpoint.url=https://h/old"),
-            "before the container",
+            "not include the container",
         ),
         ("ringlog.remote.url=file://", "must be s3://"),
         ("ringlog.remote.url=/mnt/old", "must be s3://"),
-        (&format!("{S3} ringlog.remote.url=s3://b"), "both name"),
+        (&format!("{S3} ringlog.remote.url=s3://b"), "both specify"),
         (&format!("{S3} rsm.config.key.prefix=/a"), "is empty"),
         (
             &format!("{S3} rsm.config.storage.aws.secret.access.key=hush"),
@@ -109,7 +115,7 @@ fn a_store_that_ringlog_cannot_serve_stops_the_start() {
         ),
         (
             &format!("{AZURE} rsm.config.storage.azure.endpoint.url=https://h/?sig=hush"),
-            "no query",
+            "or a query string",
         ),
         (
             &format!("{AZURE} {JOINED}=AccountKey=hush rsm.config.storage.azure.account.name=a"),
