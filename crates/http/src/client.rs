@@ -40,9 +40,9 @@ pub enum HttpError {
     /// The connection broke, or the response is not HTTP.
     #[error("{}", cause_of(.0))]
     Exchange(#[from] hyper::Error),
-    #[error("no answer within {}", seconds_or_ms(*.0))]
+    #[error("no response within {}", seconds_or_ms(*.0))]
     Timeout(Duration),
-    #[error("the answer has more than {0} bytes")]
+    #[error("the response has more than {0} bytes")]
     TooLarge(usize),
 }
 
@@ -286,7 +286,7 @@ mod tests {
             "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\na",
             Duration::from_millis(50),
         );
-        assert_eq!(stalled.unwrap_err().to_string(), "no answer within 50 ms");
+        assert_eq!(stalled.unwrap_err().to_string(), "no response within 50 ms");
     }
 
     #[test]

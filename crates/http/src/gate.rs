@@ -131,7 +131,9 @@ fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
     let danger = match (tls.is_some(), has_login) {
         _ if address.ip().to_canonical().is_loopback() => return None,
         (true, true) => return None,
-        (false, true) => "has no TLS, so others in the network can read its passwords and tokens",
+        (false, true) => {
+            "has no TLS, so anyone on the network can read the passwords and tokens that are sent to it"
+        }
         (_, false) => {
             "has no authentication, so everyone who reaches it can read the metrics, and the console's topics, groups and settings"
         }
@@ -368,7 +370,7 @@ impl Origin {
             .ok()
             .and_then(|it| it.user(&subject));
         let Some(user) = user else {
-            let why = format!("no rule of ssl.principal.mapping.rules fits {subject}");
+            let why = format!("no rule in ssl.principal.mapping.rules matches {subject}");
             self.record_login("TLS", Err(&why));
             return Err(Denied::Forbidden(why));
         };

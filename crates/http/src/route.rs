@@ -44,7 +44,8 @@ impl Unfit {
             ),
             Unfit::Hosts(principal) => {
                 format!(
-                    "ACLs for {principal} name hosts, and the brokers would see the {service}'s host instead of yours. {instead}"
+                    "ACLs for {principal} are restricted to specific hosts, and the brokers would see the {service}'s host \
+                     instead of yours. {instead}"
                 )
             }
         }

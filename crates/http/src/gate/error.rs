@@ -8,7 +8,7 @@ use crate::sasl::quoted;
 /// The reasons why the header `Authorization` is rejected. They are for the log: the client is not told.
 #[derive(Debug, Error)]
 pub(super) enum CredentialError {
-    #[error("the header Authorization is malformed")]
+    #[error("the Authorization header is malformed")]
     MalformedHeader,
     #[error("the user {} or its password is wrong", quoted(user))]
     WrongPassword { user: String },

@@ -21,7 +21,7 @@ pub enum ProviderError {
         why: Box<FetchError>,
     },
     #[error(
-        "{location} has no key that verifies tokens: Ringlog needs one of RSA, P-256, P-384, P-521 or Ed25519"
+        "{location} has no key that can verify tokens: Ringlog needs an RSA, P-256, P-384, P-521 or Ed25519 key"
     )]
     NoUsableKey { location: Location },
 }
@@ -34,33 +34,35 @@ pub enum FetchError {
     /// The URL or a header is invalid.
     #[error(transparent)]
     InvalidRequest(#[from] http::Error),
-    #[error("it has no settings for TLS")]
+    #[error("no TLS settings are configured for it")]
     NoTlsSettings,
     #[error(transparent)]
     Tls(#[from] TlsConfigError),
     #[error(transparent)]
     Http(#[from] HttpError),
     /// `code` is the provider's OAuth error code, in quotes.
-    #[error("it answers {status}{}", with_code(code.as_deref()))]
+    #[error("it responded with {status}{}", with_code(code.as_deref()))]
     Status {
         status: StatusCode,
         code: Option<String>,
     },
     #[error(transparent)]
     Document(#[from] DocumentError),
-    #[error("it redirects to {target}, and there {why}")]
+    #[error("it redirects to {target}, where the request failed: {why}")]
     AfterRedirect {
         target: String,
         why: Box<FetchError>,
     },
-    #[error("it redirects, but to no URL with https or http: set the final URL")]
+    #[error("it redirects, but not to a valid https or http URL: set the final URL")]
     InvalidRedirect,
     #[error(
-        "it redirects from https to {target}, where anyone on the way could replace the keys: set a URL that stays with https"
+        "it redirects from https to {target}, where anyone on the network path could replace the keys: set a URL that does \
+         not redirect away from https"
     )]
     UnencryptedRedirect { target: String },
     #[error(
-        "it redirects to {target}, but the broker sends its secret only to the URL in its settings: set that one"
+        "it redirects to {target}, but the broker sends its secret only to the configured URL: configure the redirect \
+         target as the URL"
     )]
     RedirectWithSecret { target: String },
     #[error(

@@ -80,7 +80,7 @@ impl<S: Source> Store<S> {
         if is_exposed(endpoint) {
             tracing::warn!(
                 target: "ringlog::control::provider::kept",
-                "others in the network can read and replace {name}: use https for {location}"
+                "anyone on the network can read and replace {name}: use https for {location}"
             );
         }
         let value = Arc::new(fetched.value);
@@ -177,7 +177,7 @@ fn keep_fresh<S: Source>(kept: &Weak<Kept<S>>, wishes: &Receiver<()>, mut next: 
         match kept.renew() {
             Ok(fresh_ms) => {
                 if failing.take().is_some() {
-                    tracing::info!(target: "ringlog::control::provider::kept", "{location} delivers {name} again");
+                    tracing::info!(target: "ringlog::control::provider::kept", "fetching {name} from {location} works again");
                 }
                 next = pause(fresh_ms);
             }

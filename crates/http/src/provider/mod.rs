@@ -59,7 +59,7 @@ pub fn fetch_all(config: &BrokerConfig) -> Result<(), ProviderError> {
             tracing::warn!(
                 target: "ringlog::control::provider",
                 listener = %listener.name,
-                "tokens for other services are accepted: set sasl.oauthbearer.expected.audience and .issuer"
+                "tokens that were issued for other services are accepted: set sasl.oauthbearer.expected.audience and .issuer"
             );
         }
     }

@@ -56,7 +56,7 @@ impl Arriving {
             Fault::new(
                 408,
                 format_args!(
-                    "The body has not arrived within {} s",
+                    "The request body did not arrive within {} s",
                     ARRIVAL_MAX.as_secs()
                 ),
             )
@@ -81,7 +81,7 @@ impl Arriving {
             biased;
             frame = self.body.frame() => frame,
             () = self.budget.shortage_after(grace), if cost > 0 => {
-                return Err(Fault::new(408, "The body stalled while other requests needed its memory"));
+                return Err(Fault::new(408, "The request body stalled while other requests needed its memory"));
             }
         };
         if cost > 0 {
@@ -91,7 +91,10 @@ impl Arriving {
             return Ok(false);
         };
         let frame = frame.map_err(|why| {
-            Fault::new(fault::MALFORMED, format_args!("The body broke off: {why}"))
+            Fault::new(
+                fault::MALFORMED,
+                format_args!("The request body was not received completely: {why}"),
+            )
         })?;
         self.bytes
             .extend_from_slice(&frame.into_data().unwrap_or_default());
@@ -99,7 +102,7 @@ impl Arriving {
             self.discard().await;
             return Err(Fault::new(
                 fault::BODY_TOO_LARGE,
-                format_args!("The body has more than {bytes_max} bytes"),
+                format_args!("The request body has more than {bytes_max} bytes"),
             ));
         }
         self.last_len = self.bytes.len();
@@ -131,7 +134,7 @@ impl Arriving {
 fn busy() -> Fault {
     Fault::new(
         fault::BUSY,
-        "Too many large requests and answers are under way: try again",
+        "Too many large requests and responses are in progress: try again",
     )
 }
 

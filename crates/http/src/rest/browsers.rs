@@ -26,7 +26,7 @@ pub(super) fn objection(
         }
         // Only after a preflight request does a browser withhold the credentials that it keeps for its user.
         return (caller.has_login() && changes_without_preflight(head)).then(|| {
-            format!("With * in ringlog.{service}.cors.origins, a page must send each POST and each poll with a Content-Type of JSON")
+            format!("With * in ringlog.{service}.cors.origins, a page must send each POST and each poll with a JSON Content-Type")
         });
     }
     let advertised = caller.image.settings().proxy_advertised_url();
@@ -38,11 +38,13 @@ pub(super) fn objection(
     };
     if is_from_other_site(head) {
         Some(format!(
-            "Pages of other sites may not use this port, unless they are in ringlog.{service}.cors.origins. Others must send each POST and each poll with a Content-Type of JSON"
+            "Cross-origin pages may use this port only if their origin is in ringlog.{service}.cors.origins. Other pages \
+             must send each POST and each poll with a JSON Content-Type"
         ))
     } else if !caller.has_login() && !caller.names_own_host(&head.headers, &is_own) {
         Some(
-            "Without authentication, a browser must name this port by an IP address, by a host without dots, or by one of advertised.listeners".to_owned(),
+            "Without authentication, a browser must address this port by an IP address, a host name without dots, or a \
+             host in advertised.listeners".to_owned(),
         )
     } else {
         None

@@ -35,7 +35,7 @@ impl Pool {
         receiver.await.unwrap_or_else(|_| {
             Err(Fault::new(
                 fault::STORE,
-                "The work on the request broke off",
+                "Processing of the request was aborted",
             ))
         })
     }
