@@ -161,7 +161,8 @@ pub(crate) fn azure(container: &Container, retries: usize) -> Result<MicrosoftAz
                 .map_err(|_| unusable("the account's key is not Base64"))?,
         ),
         (None, Some(token)) => AzureCredential::SASToken(
-            split_sas(token).map_err(|_| unusable("the SAS token is not a URL's query"))?,
+            split_sas(token)
+                .map_err(|_| unusable("the SAS token is not a valid URL query string"))?,
         ),
         (None, None) => return builder.build(),
     };
@@ -218,7 +219,7 @@ fn keys_in(json: &str) -> Result<Keys> {
     let parsed =
         serde_json::from_str(json).or_else(|_| serde_json::from_str(&json.replace('\n', "\\n")));
     let Ok(Value::Object(mut fields)) = parsed else {
-        return Err(unusable("the credentials are no JSON object"));
+        return Err(unusable("the credentials are not a JSON object"));
     };
     if let Some(Value::String(key)) = fields.get_mut("private_key") {
         *key = key.replace("\\n", "\n");
@@ -229,7 +230,7 @@ fn keys_in(json: &str) -> Result<Keys> {
             .is_some_and(|it| it.ends_with("KEY-----") && it.len() < 40)
         {
             return Err(unusable(
-                "the private_key of the credentials lacks the lines of PEM",
+                "the private_key in the credentials is not in PEM format",
             ));
         }
     }
@@ -247,7 +248,7 @@ fn keys_in(json: &str) -> Result<Keys> {
 fn read_keys(path: &str) -> Result<Keys> {
     // An error names the path.
     if path.contains('{') || path.len() > PATH_BYTES_MAX {
-        let why = "the path of the credentials looks like their content: put their JSON into rsm.config.storage.gcs.credentials.json";
+        let why = "the credentials path looks like the content of a credentials file: put the JSON into rsm.config.storage.gcs.credentials.json";
         return Err(unusable("GCS", why.to_owned()));
     }
     let json = File::open(path).and_then(text::read);
@@ -266,7 +267,7 @@ impl CredentialProvider for TokenFile {
     async fn get_credential(&self) -> Result<Arc<GcpCredential>> {
         let path = self.0.clone();
         let Keys::Token(bearer) = spawn_blocking(move || read_keys(&path)).await?? else {
-            let why = format!("{} has no access_token any more", self.0);
+            let why = format!("{} no longer contains an access_token", self.0);
             return Err(unusable("GCS", why));
         };
         Ok(Arc::new(GcpCredential { bearer }))

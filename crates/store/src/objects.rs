@@ -163,7 +163,7 @@ impl Objects {
         match self.is_listed(key).await {
             Ok(false) => Failure::Missing(key.to_owned()),
             Ok(true) => Failure::Unavailable(format!(
-                "the store lists {key}, but answers 404 for it: check the proxy in front of the store"
+                "the store lists {key}, but returns 404 for it: check the proxy in front of the store"
             )),
             Err(failure) => failure,
         }

@@ -23,7 +23,7 @@ const ADVICE: &[(&[&str], &str)] = &[
     (&["NoSuchBucket"], "create the bucket, or correct its name"),
     (&["InvalidAccessKeyId"], "the store does not know the key: correct rsm.config.storage.aws.access.key.id or AWS_ACCESS_KEY_ID"),
     (&["SignatureDoesNotMatch"], "correct rsm.config.storage.aws.secret.access.key or AWS_SECRET_ACCESS_KEY"),
-    (&["RequestTimeTooSkewed"], "set the clock of this host"),
+    (&["RequestTimeTooSkewed"], "correct the clock of this host"),
     (&["AuthorizationHeaderMalformed"], "correct rsm.config.storage.s3.region or AWS_REGION"),
     (&["NotImplemented"], "if the store supports no checksum headers, set AWS_REQUEST_CHECKSUM_CALCULATION=when_required"),
     (&["redirect"], "set rsm.config.storage.s3.region or AWS_REGION to the region of the bucket"),
@@ -31,21 +31,21 @@ const ADVICE: &[(&[&str], &str)] = &[
     (&["AccessDenied", "storage.multipartUploads."], GOOGLE_ROLE),
     (&["AccessDenied", "storage.objects."], GOOGLE_ROLE),
     (&["AccessDenied"], "allow s3:PutObject, s3:GetObject, s3:DeleteObject, s3:AbortMultipartUpload and s3:ListBucket"),
-    (&["/latest/api/token"], "it has no keys: set rsm.config.storage.aws.access.key.id and .secret.access.key, or the variables AWS_*"),
+    (&["/latest/api/token"], "no credentials were found: set rsm.config.storage.aws.access.key.id and .secret.access.key, or the AWS_* environment variables"),
     (&["AuthenticationRequired"], "correct rsm.config.storage.gcs.credentials.path, .json or GOOGLE_APPLICATION_CREDENTIALS"),
-    (&["/computeMetadata/"], "it has no keys: set rsm.config.storage.gcs.credentials.path or GOOGLE_APPLICATION_CREDENTIALS"),
+    (&["/computeMetadata/"], "no credentials were found: set rsm.config.storage.gcs.credentials.path or GOOGLE_APPLICATION_CREDENTIALS"),
     (&["ContainerNotFound"], "create the container, or correct its name"),
     (&["AuthorizationPermissionMismatch"], "allow reading, writing, deleting and listing, as the role Storage Blob Data Contributor does"),
     (&["AuthenticationFailed"], AZURE_KEYS),
     (&["AuthorizationFailure"], AZURE_KEYS),
-    (&["/identity/oauth2/token"], "it has no keys: set rsm.config.storage.azure.account.key, .sas.token or AZURE_STORAGE_ACCOUNT_KEY"),
-    (&["certificate"], "add the store's authority to the CA certificates of this host"),
-    (&["ermission denied"], "let the broker's user write the directory"),
+    (&["/identity/oauth2/token"], "no credentials were found: set rsm.config.storage.azure.account.key, .sas.token or AZURE_STORAGE_ACCOUNT_KEY"),
+    (&["certificate"], "add the store's CA to the CA certificates of this host"),
+    (&["ermission denied"], "give the broker's user write permission on the directory"),
     (&["cannot find the region"], "set rsm.config.storage.s3.region or AWS_REGION"),
-    (&["HTTP error", "GCS error"], "check rsm.config.storage.gcs.endpoint.url, and that the store runs"),
-    (&["HTTP error", "MicrosoftAzure error"], "check the account's name and rsm.config.storage.azure.endpoint.url, and that the store runs"),
-    (&["error sending request"], "check rsm.config.storage.s3.endpoint.url or AWS_ENDPOINT_URL, and that the store runs"),
-    (&["HTTP error"], "check rsm.config.storage.s3.endpoint.url or AWS_ENDPOINT_URL, and that the store runs"),
+    (&["HTTP error", "GCS error"], "check rsm.config.storage.gcs.endpoint.url, and that the store is running"),
+    (&["HTTP error", "MicrosoftAzure error"], "check the account's name and rsm.config.storage.azure.endpoint.url, and that the store is running"),
+    (&["error sending request"], "check rsm.config.storage.s3.endpoint.url or AWS_ENDPOINT_URL, and that the store is running"),
+    (&["HTTP error"], "check rsm.config.storage.s3.endpoint.url or AWS_ENDPOINT_URL, and that the store is running"),
 ];
 
 /// The cause of a failure, after what to do about it.
@@ -115,7 +115,11 @@ fn probe_existing(settings: &RemoteSettings) -> Result<(), ProbeError> {
         let size = objects.size(&key).await?;
         // The read of a manifest also asks for more than there is.
         let is_same = objects.get(&key, 1..size + 1).await? == content[1..];
-        let other = || Failure::Unavailable("it answers with other bytes".to_owned());
+        let other = || {
+            Failure::Unavailable(
+                "the data that was read back differs from the data that was written".to_owned(),
+            )
+        };
         is_same.then_some(()).ok_or_else(other)
     };
     // These need rights of their own.
@@ -140,7 +144,7 @@ fn probe_existing(settings: &RemoteSettings) -> Result<(), ProbeError> {
         read.map_err(|why| refused("read from", why))?;
         uploaded.map_err(|why| refused("upload parts to", why))?;
         listed.map_err(|why| refused("list", why))?;
-        deleted.map_err(|why| refused("delete in", why))
+        deleted.map_err(|why| refused("delete from", why))
     });
     // A directory that hangs must not keep the answer back.
     runtime.shutdown_background();
@@ -148,7 +152,7 @@ fn probe_existing(settings: &RemoteSettings) -> Result<(), ProbeError> {
 }
 
 async fn in_time(step: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
-    let silent = |_| Failure::Unavailable(format!("no answer within {PROBE_STEP_MAX:?}"));
+    let silent = |_| Failure::Unavailable(format!("no response within {PROBE_STEP_MAX:?}"));
     let done = tokio::time::timeout(PROBE_STEP_MAX, step).await;
     done.map_err(silent)?
 }
