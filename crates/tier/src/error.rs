@@ -16,7 +16,7 @@ pub(crate) type Result<T, E = SegmentError> = std::result::Result<T, E>;
 /// Why a segment cannot be packed into objects, or read from them. The caller names the segment or the object.
 #[derive(Debug, Error)]
 pub enum SegmentError {
-    #[error("its record has unreadable fields: {0}")]
+    #[error("its metadata record has unreadable fields: {0}")]
     CustomFields(DecodeError),
     #[error("it has {size} bytes instead of {expected}")]
     Size { size: u64, expected: u64 },
@@ -28,32 +28,32 @@ pub enum SegmentError {
     ManifestVersion,
     #[error("the segment is encrypted, which Ringlog cannot read")]
     Encrypted,
-    #[error("compression is missing")]
+    #[error("the field compression is missing")]
     MissingCompression,
-    #[error("{field} is missing, or is no size")]
+    #[error("{field} is missing, or is not a valid size")]
     MissingSize { field: &'static str },
-    #[error("the sizes of its chunks do not fit the segment")]
+    #[error("the sizes of its chunks do not match the segment")]
     ChunkSizes,
-    #[error("its manifest does not describe it")]
+    #[error("its manifest has no valid metadata for this segment")]
     Undescribed,
-    #[error("its manifest has another size than its record")]
+    #[error("the segment size in its manifest differs from the size in its metadata record")]
     SizeMismatch,
     #[error("its indexes are shorter than its manifest says")]
     ShortIndexes,
-    #[error("its indexes and producers have more than {INDEXES_BYTES_MAX} bytes")]
+    #[error("its indexes and producer snapshot are larger than {INDEXES_BYTES_MAX} bytes")]
     IndexesTooLarge,
-    #[error("its producers cannot be read: {0}")]
+    #[error("its producer snapshot cannot be read: {0}")]
     Producers(SnapshotError),
-    #[error("its epochs cannot be read: {0}")]
+    #[error("its leader epoch checkpoint cannot be read: {0}")]
     Epochs(TextError),
     #[error("its index of aborted transactions is damaged")]
     AbortIndex,
-    #[error("its index does not fit its batches")]
+    #[error("its offset index does not match its batches")]
     OffsetIndex,
-    #[error("it has no such window")]
+    #[error("the requested read window is not in the segment")]
     NoWindow,
     #[error(
-        "its index or its chunks allow no load below {bytes} bytes, and the limit is {LOAD_BYTES_MAX}"
+        "its index or chunk layout requires reading {bytes} bytes at once, but the limit is {LOAD_BYTES_MAX} bytes"
     )]
     WindowTooLarge { bytes: u64 },
     #[error("a chunk cannot be decompressed: {0}")]
@@ -85,7 +85,7 @@ pub enum SegmentError {
 pub enum EventError {
     #[error(transparent)]
     Malformed(#[from] DecodeError),
-    #[error("its offsets, size or state are impossible")]
+    #[error("its offsets, size or state are invalid")]
     ImpossibleSegment,
     #[error("its state is unknown")]
     UnknownState,
