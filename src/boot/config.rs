@@ -421,14 +421,14 @@ mod tests {
             (
                 "KafkaServer {\n a.B required;\n};",
                 Flags::default(),
-                "s.properties has no setting of a broker",
+                "s.properties contains no broker settings",
             ),
             ("\n# c\nnode.id=x", Flags::default(), "s.properties:3: "),
             ("a\nb=\\u1", Flags::default(), "s.properties:2: \\u needs"),
             (
                 "config.providers=env\nssl.key.password=${env:KEY}\nlisteners=SSL://:1",
                 Flags::default(),
-                "s.properties:2: ssl.key.password needs env of config.providers",
+                "s.properties:2: ssl.key.password needs the provider env from config.providers",
             ),
             (
                 "broker.id=1\nnode.id=2",

@@ -27,7 +27,7 @@ fn what_the_host_refuses_is_said_with_what_to_do() {
         ),
         (
             &["prlimit", "--fsize=1048576"],
-            &["file's size is 1048576", "ulimit -f"],
+            &["file size limit is 1048576", "ulimit -f"],
         ),
     ];
     for (starter, expected) in table {

@@ -373,7 +373,7 @@ fn a_file_that_asks_for_protection_starts_no_open_broker() {
         let config = config.to_str().expect("a plain path");
         let output = refused(home.path(), &["--config", config]);
         let (name, _) = text.trim().split_once('=').expect("a setting");
-        let place = format!("server.properties:2: {name} asks for ");
+        let place = format!("server.properties:2: {name} configures authorization");
         assert!(output.contains(&place), "{output}");
         assert_nothing_created(home.path());
     }
@@ -393,7 +393,7 @@ fn a_file_made_for_a_cluster_works_on_one_node() {
     connection.call(8, &metadata_request("first-used"));
     assert_eq!(connection.produce("first-used", 0, batch(&[b"a"])), (0, 0));
     let log = whole_log(broker);
-    let said = log.matches("but there is one node: ").count();
+    let said = log.matches("but the cluster has only one node: ").count();
     assert_eq!(said, 3, "each is said once: {log}");
 }
 
@@ -423,7 +423,7 @@ fn the_log_names_the_mistakes_of_clients() {
     let log = broker.log();
     let lines =
         |part: &str| -> Vec<&str> { log.lines().filter(|line| line.contains(part)).collect() };
-    let said = lines("min.insync.replicas is more");
+    let said = lines("min.insync.replicas is greater than 1");
     assert!(said.len() == 1 && said[0].contains("latest"), "{log}");
 }
 

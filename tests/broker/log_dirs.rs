@@ -172,7 +172,10 @@ fn a_directory_that_was_left_out_comes_back_with_its_records() {
     fs::rename(&a, disks.0.path().join("not-mounted")).expect("writable");
     let output = refusal::start(disks.0.path(), &["--data-dir", &disks.setting()]);
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("mount the disk of the first one"), "{said}");
+    assert!(
+        said.contains("mount the disk of the first directory"),
+        "{said}"
+    );
     assert!(!a.exists());
 }
 

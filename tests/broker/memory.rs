@@ -307,7 +307,7 @@ fn the_console_replays_schemas_into_an_eighth_of_the_memory() {
         assert_eq!(connection.produce("_schemas", 0, records.clone()).0, 0);
     }
     let page = wait_for("the end of the replay", LIMIT, || {
-        Some(get(broker.admin(), "/api/schemas")).filter(|it| !it.contains("and continues"))
+        Some(get(broker.admin(), "/api/schemas")).filter(|it| !it.contains("is still reading"))
     });
     assert!(
         page.contains(&format!("only the first {} bytes", MEMORY / 8)),

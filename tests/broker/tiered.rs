@@ -230,7 +230,10 @@ fn a_node_without_its_store_does_not_start() {
     let home = broker.data_dir();
     let said =
         crate::common::refusal::refused(home.parent().expect("a home"), &["--data-dir", "data"]);
-    assert!(said.contains("this broker has no store"), "{said}");
+    assert!(
+        said.contains("this broker has no remote storage configured"),
+        "{said}"
+    );
     broker.restart();
     assert_eq!(
         broker.connect().read_numbers(0, false),

@@ -189,14 +189,14 @@ mod tests {
     #[test]
     fn wrong_voters_are_refused() {
         for (pairs, expected) in [
-            (&[THREE, ("node.id", "4")][..], "lacks node 4"),
+            (&[THREE, ("node.id", "4")][..], "does not include node 4"),
             (&[(VOTERS, "1@a:1,2@a:1")], "twice"),
             (&[(SERVERS.0, "1@a:1,2@b:1")], "without the node's id"),
             (
                 &[SERVERS, ("listeners", "PLAINTEXT://a:9093")],
                 "address for clients",
             ),
-            (&[(JOINS, "true")], "a cluster of its own"),
+            (&[(JOINS, "true")], "form its own cluster"),
             (&[(VOTERS, "1@a:1,2@b")], "id@host:port"),
             (
                 &[

@@ -309,7 +309,7 @@ fn zookeepers_authorizer_is_refused_with_its_cure() {
         .unwrap()
         .to_string();
     assert!(
-        told.contains("StandardAuthorizer: name that class"),
+        told.contains("StandardAuthorizer: use that class"),
         "{told}"
     );
 }

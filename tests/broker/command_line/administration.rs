@@ -41,7 +41,7 @@ fn a_named_cluster_replaces_that_of_the_environment() {
     assert!(run("consume jobs").contains("--command-config /other"));
     assert!(run("topic -s other:1 delete jobs --on prod --yes").contains("give one of them"));
     assert_eq!(run("context remove prod --json"), "[]\n");
-    assert!(run("consume jobs --on prod").contains("no cluster has the name prod"));
+    assert!(run("consume jobs --on prod").contains("no context named prod"));
 }
 
 #[test]

@@ -438,9 +438,9 @@ fn a_restore_warns_of_a_retention_that_deletes_its_records() {
     let plan =
         |settings: &str| backup.expect('2', source, &format!("restore --as again{settings}"));
     assert!(!plan("").contains("Warning"));
-    assert!(plan(" --set size=1kB").contains("beyond its retention.bytes of 1.0 kB"));
+    assert!(plan(" --set size=1kB").contains("exceeds its retention.bytes of 1.0 kB"));
     expect('0', source, "config set log.retention.bytes=2kB");
-    assert!(plan("").contains("beyond its retention.bytes of 2.0 kB"));
+    assert!(plan("").contains("exceeds its retention.bytes of 2.0 kB"));
     assert!(!plan(" --set size=-1").contains("Warning"));
     expect('0', source, "config set log.cleanup.policy=compact");
     assert!(plan("").contains("is compacted by this cluster's default"));

@@ -96,7 +96,7 @@ fn reading(broker: &Broker) {
     assert_eq!(ok(broker, "produce copy --json", &printed), "");
     assert_eq!(ok(broker, "consume copy --json", ""), printed);
     // In a topic of another size, the records of a key stay together.
-    assert!(ok(broker, "produce wider --json", &printed).contains("not used: partition"));
+    assert!(ok(broker, "produce wider --json", &printed).contains("ignored fields: partition"));
     let places = ok(
         broker,
         "consume wider --where key=a --exact --format %p%d,",
@@ -135,7 +135,7 @@ fn shifts(broker: &Broker) {
     fails(
         broker,
         "group reset shifted --topic read --by 1",
-        "give --to",
+        "use --to instead",
     );
     ok(broker, "group reset shifted --topic read --to 1 --yes", "");
     let forward = rows(
@@ -242,11 +242,11 @@ fn transactions(broker: &Broker) {
     assert_eq!(hanging, json!([["ledger", 2, lost, 2]]));
     assert!(ok(broker, "txn hanging", "").contains("Left out: 1 transaction"));
     let abort = "txn abort --topic ledger -p 0 --yes --offset";
-    fails(broker, &format!("{abort} 2"), "no transaction hangs");
+    fails(broker, &format!("{abort} 2"), "no hanging transaction");
     fails(
         broker,
         &format!("{abort} 1 --older-than 0s"),
-        "no transaction hangs",
+        "no hanging transaction",
     );
     fails(broker, "txn abort lost --yes", "no transaction to abort");
     ok(broker, "txn abort known --yes", "");
@@ -292,12 +292,14 @@ fn backups(broker: &Broker) {
     assert_eq!(ok(broker, "consume again", ""), "first\nlast\nlater");
     // A topic that is whole may be in use.
     ok(broker, "group reset audit --topic again --to 2 --yes", "");
-    assert!(ok(broker, &format!("{restore} --yes"), "").contains("again is whole"));
+    assert!(
+        ok(broker, &format!("{restore} --yes"), "").contains("again is already fully restored")
+    );
     assert_eq!(ok(broker, "consume again --group audit", ""), "later");
     fails(
         broker,
         &format!("restore {directory} ledger --yes"),
-        "has other records than the backup",
+        "contains records that differ from the backup",
     );
 
     let before = [

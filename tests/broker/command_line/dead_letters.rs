@@ -88,7 +88,7 @@ fn letters_are_listed_redriven_once_and_purged() {
     queue.redrive("--rate 1", [2, 0, 1, 0, 0]);
     let said = queue.redrive("-n 2 --yes", [1, 0, 1, 0, 1]);
     assert!(
-        said.contains("dead-letter record 0:0: its record is gone"),
+        said.contains("dead-letter record 0:0: the original record no longer exists"),
         "{said}"
     );
     queue.redrive("--yes", [1, 0, 0, 0, 0]);
@@ -100,7 +100,7 @@ fn letters_are_listed_redriven_once_and_purged() {
     queue.letters(1, "g", &[(99, r#""beyond the end""#)]);
     queue.redrive("--yes", [1, 0, 0, 0, 0]);
     let refusal = queue.run("dlq purge jobs --yes");
-    assert!(refusal.contains("no dead-letter topic"), "{refusal}");
+    assert!(refusal.contains("not a dead-letter topic"), "{refusal}");
     queue.must("dlq purge dlq.jobs --yes", "");
     assert_eq!(queue.run("dlq show dlq.jobs --json"), "[]\n0");
 }

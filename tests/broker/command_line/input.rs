@@ -39,7 +39,9 @@ fn each_form_of_a_file_gives_the_same_records() {
     let expected = "a=Zoë\na=José\n".repeat(4) + "0";
     assert_eq!(run(&broker, "consume names -K =", ""), expected);
 
-    assert!(produce(b"a\n\n\n", "plain").starts_with("line 2: an empty line is a record"));
+    assert!(
+        produce(b"a\n\n\n", "plain").starts_with("line 2: empty lines are produced as records")
+    );
     let flags = "plain --skip-empty-lines --encoding bytes";
     assert_eq!(produce(b"\n\xff\0\r\n", flags), "0");
     let read = broker.command(["consume", "plain"]).output();
@@ -75,7 +77,7 @@ fn the_json_of_consume_goes_back_in_whole() {
     assert!(printed.contains(r#"[[{"base64":"/g=="},"a"],["b",null]]"#));
 
     let told = run(&broker, "produce to --json --keep partition,time", &printed);
-    assert_eq!(told.matches("not used: offset.").count(), 1, "{told}");
+    assert_eq!(told.matches("ignored fields: offset.").count(), 1, "{told}");
     assert_eq!(consume("to"), printed);
 
     let told = run(
@@ -83,7 +85,7 @@ fn the_json_of_consume_goes_back_in_whole() {
         "produce narrow --json --keep partition,time",
         &printed,
     );
-    assert!(told.contains("lacks the partition") && told.ends_with('0'));
+    assert!(told.contains("does not exist in the topic") && told.ends_with('0'));
     let told = run(&broker, "produce narrow --json", &printed);
     assert_eq!(told.matches("--keep partition,time").count(), 1, "{told}");
     let copies = consume("narrow");

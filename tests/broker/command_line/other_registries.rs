@@ -76,7 +76,9 @@ fn a_long_list_takes_a_request_for_each_page() {
     });
     let shown = schema(&format!("--registry {url}"), "");
     assert!(shown.starts_with("SUBJECT  TYPE  VERSION    ID\ns0       AVRO        2     0\n"));
-    assert!(shown.contains("\ns9999    AVRO        2  9999\nOnly a list of up to 500 subjects"));
+    assert!(shown.contains(
+        "\ns9999    AVRO        2  9999\nSettings are shown only for lists of up to 500 subjects"
+    ));
     assert_eq!(seen.lock().expect("no panic").len(), 11);
 }
 
@@ -180,7 +182,7 @@ fn the_settings_for_tls_apply_to_a_registry() {
     ] {
         let told = schema(&format!("--registry {url}"), &settings);
         assert_eq!(
-            told.contains("answers 404"),
+            told.contains("returned 404"),
             is_trusted,
             "{settings}: {told}"
         );

@@ -13,7 +13,7 @@ fn a_backup_without_a_quorum_waits_only_once() {
     cluster.kill(&[2, 3]);
     let (code, said) = cluster.run(1, "backup saved --timeout 1");
     assert!(
-        code == 1 && said.contains("away is left for a later run"),
+        code == 1 && said.contains("away is skipped until the next backup run"),
         "{said}"
     );
     // Each request that is retried for six times the timeout prints this once.

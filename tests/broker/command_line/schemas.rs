@@ -191,7 +191,7 @@ o-value  AVRO        2   3  BACKWARD       ID
     );
     site.fails("schema show --id 3", "", "not found");
     site.ok("schema delete o-value --yes", "");
-    site.fails("schema delete o-value --yes", "", "deleted already");
+    site.fails("schema delete o-value --yes", "", "already soft-deleted");
     let list = |flags| {
         serde_json::from_str::<Value>(&site.ok(&format!("schema list o-value {flags}"), ""))
             .expect("JSON")
@@ -300,9 +300,9 @@ fn a_record_names_its_schema_in_a_header_or_stays_as_it_is() {
         .strip_prefix(&format!("{{\"cents\":7}}\n{others}"))
         .expect(&shown);
     let causes = [
-        ("0@1", "names no schema"),
+        ("0@1", "has no schema ID"),
         ("0@3", "9 is not available"),
-        ("0@5", "does not fit"),
+        ("0@5", "does not match"),
     ];
     assert_eq!(notes.lines().count(), causes.len(), "{notes}");
     for (note, (place, cause)) in notes.lines().zip(causes) {

@@ -264,7 +264,7 @@ fn giving_up_a_journal_file_overwrites_no_other_records() {
         lines.contains("0-99.journal: some records were left out"),
         "{lines}"
     );
-    assert!(notes.contains("has gone on without"), "{notes}");
+    assert!(notes.contains("continued without"), "{notes}");
     assert!(fs::read(&segment).is_ok_and(|it| it == gone_on));
     assert_eq!(with_extension(&data.join("t-0"), "cut").len(), 1);
 }
@@ -345,7 +345,7 @@ fn an_operator_can_give_up_a_missing_directory() {
             let notes = String::from_utf8_lossy(&said.stderr);
             assert!(
                 said.status.success()
-                    && notes.contains("gave up the journal's records for partition 1")
+                    && notes.contains("discarded the journal's records for partition 1")
             );
         }
         broker.restart();

@@ -45,7 +45,7 @@ fn a_running_or_restarted_broker_keeps_an_empty_controller_from_founding() {
             cluster.launch(1);
         }
         cluster.launch(CONTROLLER);
-        cluster.await_log(CONTROLLER, "so no new cluster is founded");
+        cluster.await_log(CONTROLLER, "so no new cluster is created");
         assert!(!cluster.log(CONTROLLER).contains("ringlog ready"));
         cluster.kill(&[CONTROLLER]);
     }

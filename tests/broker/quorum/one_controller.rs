@@ -56,7 +56,7 @@ fn brokers_join_the_only_voter() {
     cluster.kill(&[1]);
     cluster.swap(1, "data", "volume");
     cluster.launch(1);
-    cluster.await_log(1, "so no new cluster is founded");
+    cluster.await_log(1, "so no new cluster is created");
     cluster.kill(&[1]);
     cluster.swap(1, "data", "volume");
     cluster.start(&[1]);

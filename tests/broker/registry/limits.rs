@@ -44,7 +44,7 @@ fn a_schema_opens_no_file_and_no_connection() {
         json!({"$ref": "a.json"}),
     ] {
         let why = registry.refused(REGISTER, body("JSON", schema), INVALID);
-        assert!(why.contains("the registry opens no address"), "{why}");
+        assert!(why.contains("the registry does not fetch URLs"), "{why}");
     }
     for path in [
         "a.proto",

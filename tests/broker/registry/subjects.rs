@@ -93,7 +93,7 @@ fn record_name_strategies_derive_the_subject_from_each_record() {
             register(&registry, &format!("{prefix}{name}"), typed(kind, schema));
             assert_eq!(send(&mut connection, id, payload), "");
             let cut = &payload[..payload.len() - 1];
-            assert!(send(&mut connection, id, cut).contains("does not fit"));
+            assert!(send(&mut connection, id, cut).contains("does not match schema"));
         }
         // The same schema has another message, whose subject does not exist.
         assert!(send(&mut connection, ids[1], b"\0").contains("n.Other"));

@@ -159,7 +159,7 @@ fn strict_keys_and_values_must_decode_in_each_format() {
             let prefixed = |payload| [&[0, 0, 0, 0, id], indexes, payload].concat();
             let (name, misfit) = (
                 format!("__{part}_schema_id"),
-                format!("the {part} does not fit schema"),
+                format!("the {part} does not match schema"),
             );
             let [known, unknown] = [guid.0, [7; 16]].map(|it| [&[1], &it[..], indexes].concat());
             let header = |value| {
@@ -174,7 +174,7 @@ fn strict_keys_and_values_must_decode_in_each_format() {
                 (send(None, &[]), ""),
                 (send(Some(&prefixed(bad)), &[]), &misfit),
                 (send(Some(bad), &header(&known)), &misfit),
-                (send(Some(good), &[]), "names no schema"),
+                (send(Some(good), &[]), "has no schema ID"),
                 (
                     send(Some(&prefixed(good)), &header(&unknown)),
                     "not registered",

@@ -70,7 +70,7 @@ fn file_and_topic_say_who_did_what() {
     // On a slow machine, the shutdown may not have waited for the topic. Then it has said so.
     if broker
         .log()
-        .contains("before the audit log has its last events")
+        .contains("before the last audit events were written")
     {
         return;
     }

@@ -98,7 +98,7 @@ fn a_jaas_file_serves_the_broker_and_every_kind_of_client_file_logs_in() {
     assert!(
         unset
             .unwrap_err()
-            .contains("client:5: sasl.jaas.config needs e of config.providers")
+            .contains("client:5: sasl.jaas.config needs the provider e from config.providers")
     );
 }
 

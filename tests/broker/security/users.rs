@@ -61,7 +61,7 @@ fn rules_are_added_found_and_removed() {
     for (line, said) in [
         (
             "acl add --user ann --allow write --topic a --group b",
-            "a Group has no operation Write",
+            "Write does not apply to the resource type Group",
         ),
         ("acl add --user ann --allow write", "a rule needs"),
         ("acl remove --yes", "name existing rules"),

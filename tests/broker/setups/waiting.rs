@@ -174,7 +174,7 @@ fn nodes_that_use_scram_start_once_the_advice_is_followed() {
         said.lines().next().expect("a setting").to_owned()
     };
     cluster.configure(1, &hash("other"));
-    assert!(obstacles(&cluster, 1).contains("that user has another password"));
+    assert!(obstacles(&cluster, 1).contains("that user has a different password"));
     let setting = hash("hush");
     for id in [1, 2] {
         cluster.configure(id, &setting);
@@ -220,7 +220,7 @@ fn check_finds_addresses_that_do_not_lead_to_the_controller() {
     for (setting, expected) in [
         (
             format!("controller.quorum.bootstrap.servers={wrong},{other}"),
-            "does not name this controller",
+            "does not list this controller",
         ),
         (
             format!("controller.quorum.voters=1@{clients},2@{other}"),
@@ -270,7 +270,7 @@ fn check_and_the_logs_name_what_differs_between_two_controllers() {
         protocols("SSL", "PLAINTEXT") + &stores(),
     );
     cluster.launch(1);
-    cluster.await_log(1, "this controller is empty");
+    cluster.await_log(1, "this controller has no metadata yet");
     for (settings, expected) in [
         (
             format!("{tls}node.id=2"),
@@ -349,7 +349,7 @@ fn check_compares_the_inter_broker_user_with_those_of_the_running_cluster() {
         );
     };
     add("other");
-    assert!(obstacles(&cluster, 2).contains("that user has another password"));
+    assert!(obstacles(&cluster, 2).contains("that user has a different password"));
     add("hush");
     assert_eq!(obstacles(&cluster, 2), "");
     cluster.swap(2, "data", "lost");

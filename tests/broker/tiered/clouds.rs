@@ -70,7 +70,7 @@ fn azure_keeps_segments_with_a_key_or_a_token() {
     };
     let (has_passed, said) = check(with_token(&format!("?{SAS_TOKEN}")));
     // The probe is written and read before that. Azurite has no rule for tokens in a batch, which is how the library deletes.
-    assert!(has_passed || said.contains("cannot delete in"), "{said}");
+    assert!(has_passed || said.contains("cannot delete from"), "{said}");
     let wrong = || with_token(&format!("{SAS_TOKEN}hush"));
     assert_advice(wrong(), "or the SAS token");
     let closed = format!("http://{}", free_address());
@@ -108,7 +108,7 @@ fn google_keeps_segments_while_its_token_changes() {
         with_json(r#"{"access_token": "hush"}"#),
         "gcs.credentials.path",
     );
-    assert_advice(with_json(r#""hush""#), "no JSON object");
+    assert_advice(with_json(r#""hush""#), "not a JSON object");
     let misplaced = named.set(&name("credentials.path"), r#"{"private_key": "hush"}"#);
     assert_advice(misplaced, "gcs.credentials.json");
 }

@@ -186,7 +186,7 @@ fn a_mistyped_store_does_not_end_the_segments_of_a_lost_index() {
     let url = |path: &Path| format!("file://{}", path.display());
     broker.configure("ringlog.remote.url", &url(&store.with_file_name("typo")));
     broker.restart();
-    broker.await_log(&["is not the store that this broker has used"]);
+    broker.await_log(&["is not the remote storage that this broker used before"]);
     broker.stop_and_restart();
     let_rounds_pass();
     broker.terminate("TERM");
@@ -209,7 +209,7 @@ fn an_empty_directory_does_not_end_the_segments_of_a_lost_index() {
         let away = store.with_file_name("away");
         fs::rename(&store, &away).expect("writable");
         broker.restart();
-        broker.await_log(&["is not the store that this broker has used"]);
+        broker.await_log(&["is not the remote storage that this broker used before"]);
         broker.terminate("TERM");
         fs::rename(&away, &store).expect("an empty directory");
         broker.restart();

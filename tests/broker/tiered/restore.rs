@@ -82,7 +82,7 @@ fn an_empty_cluster_gets_the_committed_records_from_its_own_bucket() {
         &format!("{words} {}", own.split('/').nth(1).expect("a folder")),
     );
     assert!(
-        !is_done && said.contains("would delete its objects"),
+        !is_done && said.contains("would also delete its objects"),
         "{said}"
     );
     assert!(keys.iter().all(|it| s3.keys().contains(it)));
@@ -110,7 +110,7 @@ fn a_restore_names_a_damaged_segment_and_can_do_without_it() {
     std::fs::remove_file(&all[8]).expect("writable");
     let (is_done, said) = restore(&new, &format!("{url} --yes"));
     assert!(
-        is_done && said.contains("t-0 lacks its offsets 20 to 29"),
+        is_done && said.contains("t-0 is missing offsets 20 to 29"),
         "{said}"
     );
     assert_eq!(
@@ -140,7 +140,7 @@ fn a_restore_names_the_first_and_last_segments_that_lack_their_records() {
         assert_eq!(is_done, succeeds, "{said}");
         for gap in ["0 to 9", "30 to 49"] {
             assert!(
-                said.contains(&format!("t-0 lacks its offsets {gap}")),
+                said.contains(&format!("t-0 is missing offsets {gap}")),
                 "{said}"
             );
         }

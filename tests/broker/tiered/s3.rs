@@ -217,7 +217,7 @@ fn the_check_tries_the_store_and_explains_a_refusal() {
         (
             "rsm.config.storage.s3.endpoint.url",
             &closed,
-            "that the store runs",
+            "that the store is running",
         ),
         (secret, "wrong-secret", secret),
     ] {

@@ -11,7 +11,7 @@ use crate::common::tiered::{EARLIEST_LOCAL, LATEST_TIERED, TOPIC, objects};
 use crate::common::wire::EARLIEST;
 use crate::common::{Broker, Options, PATIENCE, topics, wait_until};
 
-const WRONG_STORE: &str = "is not the store that this broker has used";
+const WRONG_STORE: &str = "is not the remote storage that this broker used before";
 const DELETED: &str = "deleted segments in remote storage";
 
 /// Readers of remote records must wait. CORRUPT_MESSAGE would make most clients give up.

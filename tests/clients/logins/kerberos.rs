@@ -199,7 +199,7 @@ fn librdkafka_logs_in_with_kerberos_and_others_are_refused() {
     broker.await_log(&["Request is a replay"]);
 
     for (principal, service, reason) in [
-        ("eve", "kafka", "may have no / or @"),
+        ("eve", "kafka", "must not contain / or @"),
         ("ann", "other", "other/localhost"),
     ] {
         // A restart lets the log have the next refusal at once.

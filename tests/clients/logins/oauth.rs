@@ -190,7 +190,7 @@ fn keys_rotate_and_outlast_their_provider() {
     assert!(logged_in(&broker, &new).is_some());
     wait_until("the reasons in the log", LIMIT, || {
         let log = broker.log();
-        log.contains("has no key") && log.contains("it answers 503")
+        log.contains("has no key") && log.contains("it responded with 503")
     });
     assert!(!broker.log().contains(&old));
 }
@@ -342,16 +342,16 @@ fn the_broker_does_not_start_without_keys() {
     let home = tempfile::tempdir().expect("a temporary directory");
     fs::write(home.path().join("empty"), r#"{"keys": []}"#).expect("a writable directory");
     for (url, expected) in [
-        (provider.url("http", "other"), "it answers 404"),
+        (provider.url("http", "other"), "it responded with 404"),
         (provider.url("https", "keys"), "its issuer is unknown"),
         (provider.url("http", "moved/"), "more than 10 times"),
         (
             provider.url("http", "moved//other"),
-            "/other, and there it answers 404",
+            "/other, where the request failed: it responded with 404",
         ),
         (
             provider.url("http", "moved/file:empty"),
-            "no URL with https or http",
+            "not to a valid https or http URL",
         ),
         ("file:missing".to_owned(), "No such file"),
         ("file:empty".to_owned(), "has no key"),

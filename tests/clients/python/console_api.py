@@ -348,7 +348,7 @@ def logins():
     wait_for(lambda: {("change", "User:admin"), ("denial", "User:bob")} <= audited())
     # The brokers would see 127.0.0.1.
     allow("User:bob", "READ", "secret", host="127.0.0.1")
-    assert "name hosts" in bob.get("records", 403, topic="secret")
+    assert "restricted to specific hosts" in bob.get("records", 403, topic="secret")
     # The connection has logged in with the old password.
     set_password(b"other")
     bob.get("session", 401)

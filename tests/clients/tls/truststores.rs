@@ -15,7 +15,7 @@ use crate::common::{Broker, Options};
 use crate::tls::{LIMIT, with_tls};
 
 const PASSWORD: &str = "secret";
-const REFUSED: &str = "is refused: ";
+const REFUSED: &str = "was rejected: ";
 
 /// The truststore, the peer's keystore, and whether the peer is accepted.
 const CASES: [(&str, &str, bool); 4] = [
@@ -142,7 +142,7 @@ fn the_broker_verifies_its_identity_provider() {
         fs::write(home.path().join("settings"), settings).expect("a writable directory");
         let said = refused(home.path(), &["--config", "settings"]);
         let expected = match is_accepted {
-            true => "it answers 404",
+            true => "it responded with 404",
             false => REFUSED,
         };
         assert!(said.contains(expected), "{trusted} {peer}: {said}");

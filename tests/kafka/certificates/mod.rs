@@ -134,8 +134,11 @@ fn the_binary_serves_its_commands(home: &Path, settings: Settings, client: Setti
     let advertise = r#"exec "$0" "$@" --advertise "localhost:${3##*:}""#;
     let options = options.started_by(&["sh", "-c", advertise]);
     let broker = Broker::start_kind(Kind::Ringlog, options.with_protocol("SSL"));
-    broker.await_log(&["WARN", "TLSv1.1, TLSv1, which Ringlog never speaks"]);
-    broker.await_log(&["WARN", "TLS_RSA_WITH_AES_256_CBC_SHA, which Ringlog lacks"]);
+    broker.await_log(&["WARN", "TLSv1.1, TLSv1, which Ringlog does not support"]);
+    broker.await_log(&[
+        "WARN",
+        "TLS_RSA_WITH_AES_256_CBC_SHA, which Ringlog does not support",
+    ]);
     let lines: String = client
         .iter()
         .map(|(name, value)| format!("{name}={value}\n"))
@@ -173,7 +176,7 @@ fn the_binary_serves_its_commands(home: &Path, settings: Settings, client: Setti
         &broker.bootstrap(),
     ]);
     assert!(!old.output().expect("openssl").status.success());
-    broker.await_log(&["no version of TLS in common"]);
+    broker.await_log(&["no TLS version in common"]);
 }
 
 fn compare(

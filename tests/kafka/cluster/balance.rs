@@ -94,7 +94,11 @@ fn a_drain_is_throttled_outlasts_its_controller_and_ends_with_the_removal() {
     (1..=3).for_each(|broker| cluster.wait_for_vote(broker));
     cluster.begin_slow_drain();
     let active = cluster.wait_for_line(&[1, 2, 3], "moving a partition");
-    assert!(!cluster.output(active).contains("cannot read the sizes"));
+    assert!(
+        !cluster
+            .output(active)
+            .contains("cannot read the partition sizes")
+    );
     cluster.script(&["kill", &active.to_string()]);
     cluster.script(&["start", &active.to_string()]);
     assert_eq!(cluster.reassignments(4), 1);

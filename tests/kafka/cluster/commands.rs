@@ -209,7 +209,7 @@ fn commands_outlast_a_rolling_restart_and_a_dead_node() {
     wait_until("a failure", LIMIT, || {
         cluster
             .refusal("status")
-            .contains("no leader can be replaced")
+            .contains("no partition leader can be elected")
     });
 }
 

@@ -66,7 +66,7 @@ fn a_drain_spares_a_new_topic_with_the_name_of_a_planned_one() {
         read.is_ok() && drain.0.wait().expect("an end").success(),
         "{notes}"
     );
-    assert_eq!(notes.matches("is left out").count(), 2, "{notes}");
+    assert_eq!(notes.matches("is skipped").count(), 2, "{notes}");
     let replicas = |topic| {
         cluster
             .column(&format!("topic {topic}"), "replicas")

@@ -120,7 +120,10 @@ impl Cluster {
                       listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT";
         for (changes, expected) in [
             ("", "The broker can run here"),
-            ("node.id=2", "broker 2 runs with other data directories"),
+            (
+                "node.id=2",
+                "broker 2 is already running with other data directories",
+            ),
             (inside, "has no listener INSIDE"),
         ] {
             let said = check(changes);

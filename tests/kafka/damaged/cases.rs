@@ -148,7 +148,7 @@ pub const ALL: &[Case] = &[
     case(
         "no log starts",
         |data| remove(data, LOG_STARTS, ""),
-        Except(&["cut"], "deleted records may be back"),
+        Except(&["cut"], "deleted records may be readable again"),
     ),
     case(
         "no transaction indexes",
@@ -183,7 +183,7 @@ pub const ALL: &[Case] = &[
     case(
         "no partition directory",
         |data| fs::remove_dir_all(data.join("idem-0")).expect("a partition"),
-        Except(&["idem"], "partitions begin empty"),
+        Except(&["idem"], "partitions start empty"),
     ),
     // The owner of the data directory.
     case(

@@ -1,7 +1,7 @@
 //! Copies the log of a leader that runs Kafka, as one of its static voters.
 //!
 //! A fetch at an offset acknowledges all records before it, so this node counts toward Kafka's majority. That is as safe as an
-//! acknowledgment to a Ringlog leader: the node stops fetching once it knows a later epoch, and does not vote for a candidate
+//! acknowledgement to a Ringlog leader: the node stops fetching once it knows a later epoch, and does not vote for a candidate
 //! that lacks those records.
 
 use bytes::Bytes;

@@ -178,7 +178,7 @@ fn open_objects_can_shrink_and_closed_ones_can_grow() {
             (
                 "'dependencies':{'a':['b']}",
                 open,
-                "DEPENDENCY_ARRAY_ADDED: a needs b",
+                "DEPENDENCY_ARRAY_ADDED: a requires b",
             ),
             (
                 "'dependentSchemas':{'a':false}",

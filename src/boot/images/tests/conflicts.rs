@@ -14,7 +14,7 @@ fn a_variable_of_another_image_removes_no_protection() {
     assert!(
         container
             .refusal(&[&apaches(false), &open])
-            .contains("against the KAFKA_* variables")
+            .contains("conflicts with the KAFKA_* variables")
     );
     assert!(
         container
