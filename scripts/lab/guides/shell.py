@@ -6,10 +6,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+from .kafka_tools import write_wrappers
+
 COMMAND_SECONDS_MAX = 180
 CHECKOUT = Path(__file__).resolve().parents[3]
 SHOWN_DIRECTORY = "/home/user"
-HOSTS = "127.0.0.1 localhost\n" + "".join(f"127.0.0.1{it} kafka{it}\n" for it in range(1, 7))
+HOSTS = "127.0.0.1 localhost id.example.org\n" + "".join(f"127.0.0.1{it} kafka{it}\n" for it in range(1, 7))
 # In a user namespace, root would lose its access to a checkout in another user's home directory.
 AS_ROOT = [] if os.geteuid() == 0 else ["--map-root-user"]
 # When the first process of a PID namespace exits, the kernel kills all others.
@@ -34,6 +36,7 @@ class Shell:
             (self.directory / name).symlink_to(CHECKOUT / name)
         (home / "bin").mkdir()
         (home / "bin/ringlog").symlink_to(ringlog)
+        write_wrappers(home / "bin")
         (home / "hosts").write_text(HOSTS)
         environment = {
             "PATH": f"{home}/bin:{Path(sys.executable).parent}:{os.environ['PATH']}",
@@ -61,8 +64,9 @@ class Shell:
         """Returns the exit status and the output. Variables and the working directory carry over to the next command."""
         assert self.process.stdin and self.process.stdout
         output = self.home / "output"
-        # A background process may still hold the previous file.
-        output.unlink(missing_ok=True)
+        # A background process may still hold the previous file, and a hidden command may read it.
+        if output.exists():
+            output.replace(self.home / "previous-output")
         (self.home / "command").write_text(f"{command}\n")
         self.process.stdin.write('source "$GUIDE_HOME/command" < /dev/null > "$GUIDE_HOME/output" 2>&1; echo $?\n')
         self.process.stdin.flush()
