@@ -11,10 +11,17 @@ mod deps;
 
 use std::io::Write;
 use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
 use std::process::Command;
 
 /// The runner's exit code on a host that allows no user namespaces.
 const CANNOT_ISOLATE: i32 = 77;
+
+const KERBEROS: &str = "docs/security/kerberos.md";
+const DELEGATION_TOKENS: &str = "docs/security/delegation-tokens.md";
+const DYNAMIC_QUORUM: &str = "docs/operate/dynamic-quorum.md";
+/// These guides need a KDC or Java. They have their own tests, so that the rest of their folders runs without either.
+const TESTED_ALONE: [&str; 3] = [KERBEROS, DELEGATION_TOKENS, DYNAMIC_QUORUM];
 
 #[test]
 fn start() {
@@ -41,22 +48,58 @@ fn security() {
     run_guides("security");
 }
 
-fn run_guides(folder: &str) {
-    let programs = ["python3", "curl", "kcat", "openssl"];
-    if let Some(missing) = programs.iter().find(|it| !deps::on_path(it)) {
-        return deps::skip(folder, missing);
+#[test]
+fn kerberos() {
+    // The PATH of an ordinary user may lack /usr/sbin.
+    let is_installed = |it: &str| deps::on_path(it) || deps::on_path(&format!("/usr/sbin/{it}"));
+    let programs = ["kinit", "krb5kdc", "kdb5_util", "kadmin.local"];
+    match programs.into_iter().find(|it| !is_installed(it)) {
+        Some(missing) => deps::skip(KERBEROS, missing),
+        None => run_guide(KERBEROS),
     }
+}
+
+#[test]
+fn delegation_tokens() {
+    if !deps::skips_without_kafka(DELEGATION_TOKENS) {
+        run_guide(DELEGATION_TOKENS);
+    }
+}
+
+#[test]
+fn dynamic_quorum() {
+    if !deps::skips_without_kafka(DYNAMIC_QUORUM) {
+        run_guide(DYNAMIC_QUORUM);
+    }
+}
+
+fn run_guides(folder: &str) {
     let entries = std::fs::read_dir(deps::root().join("docs").join(folder)).expect("a folder");
+    let guides: Vec<PathBuf> = entries
+        .map(|it| it.expect("a readable folder").path())
+        .filter(|path| !TESTED_ALONE.iter().any(|it| path.ends_with(it)))
+        .collect();
+    run_with(folder, &["python3", "curl", "kcat", "openssl"], &guides);
+}
+
+fn run_guide(guide: &str) {
+    run_with(guide, &["python3", "openssl"], &[deps::root().join(guide)]);
+}
+
+fn run_with(test: &str, programs: &[&str], guides: &[PathBuf]) {
+    if let Some(missing) = programs.iter().find(|it| !deps::on_path(it)) {
+        return deps::skip(test, missing);
+    }
     let output = Command::new("python3")
         .args(["-B", "-m", "lab.guides", "--ringlog"])
         .arg(env!("CARGO_BIN_EXE_ringlog"))
-        .args(entries.map(|it| it.expect("a readable folder").path()))
+        .args(guides)
         .env("PYTHONPATH", deps::root().join("scripts"))
         .output()
         .expect("Python starts");
     let errors = String::from_utf8_lossy(&output.stderr);
     if output.status.code() == Some(CANNOT_ISOLATE) {
-        return skip_without_namespaces(folder);
+        return skip_without_namespaces(test);
     }
     assert!(output.status.success(), "{errors}");
 }
