@@ -38,9 +38,10 @@ const IMPURE: [&str; 6] = [
 
 /// The maximum number of lines in a file, except for generated code.
 const LINES_MAX: usize = 600;
-const GENERATED: [&str; 2] = [
+const GENERATED: [&str; 3] = [
     "crates/protocol/src/messages/",
     "tests/released_paths/paths.rs",
+    "tests/released_paths/types.rs",
 ];
 
 /// The maximum distance between an `unsafe` and the comment with its reason.

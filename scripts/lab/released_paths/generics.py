@@ -8,7 +8,7 @@ from .rustdoc import Item, Json, Workspace, definition
 
 STANDARD_CRATES = ("core", "alloc", "std")
 # The modules that are part of a public path. All other nested modules of the standard library are private.
-STANDARD_NESTED = ("std::os::fd", "std::collections::hash_map")
+STANDARD_NESTED = ("std::os::fd", "std::collections::hash_map", "std::sync::atomic", "std::sync::mpsc")
 
 
 class UnnameableError(Exception):
