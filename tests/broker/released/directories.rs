@@ -1,7 +1,8 @@
-//! The archives beside this file are data directories of each released format, after a clean shutdown and after a kill.
+//! The archives beside this file are data directories of each released format, after a clean shutdown and after a kill. From format 3
+//! on, they also have journals, a bucket and a backup.
 //!
-//! A release with a new format adds its own: `KEEP_FORMAT=3 cargo test --test broker released::this_build`. `RINGLOG_TEST_BIN` names
-//! the binary of an earlier release. No check may depend on the age of the archives.
+//! A release with a new format adds its own: `KEEP_FORMAT=4 cargo test --test broker the_directory_of_this_build`. `RINGLOG_TEST_BIN`
+//! names the binary of an earlier release. No check may depend on the age of the archives.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -18,11 +19,11 @@ use crate::common::wire::{
     Connection, EARLIEST, LATEST, batch, compressed_batch, decode_records, encode_records,
     fetch_request, produce_request, text,
 };
-use crate::common::{Broker, Options, deps, topics, wait_for, wait_until};
+use crate::common::{Broker, Options, deps, journal, tiered, topics, wait_for, wait_until};
 use crate::released::{LIMIT, ringlog};
 
 /// The format that this build writes.
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
 const ENDS: [&str; 2] = ["stopped", "killed"];
 const KEPT: (&str, &str) = ("retention.ms", "-1");
 const CODECS: [Compression; 5] = [
@@ -34,6 +35,10 @@ const CODECS: [Compression; 5] = [
 ];
 /// The batches of each partition of `orders`. Those without compression fill more than one segment.
 const BATCHES: i64 = 15;
+/// The records of the tiered topic. Only the bucket has the first two segments.
+const TIERED_RECORDS: u32 = 25;
+/// The value of the last record. After a kill, only the journal has it.
+const LAST_VALUE: &str = "written just before the end";
 
 #[test]
 fn the_directories_of_all_releases_open_whole() {
@@ -43,6 +48,9 @@ fn the_directories_of_all_releases_open_whole() {
             broker.kill();
             std::fs::remove_dir_all(broker.data_dir()).expect("the new directory");
             tar(&broker, "--extract", format, end);
+            if format >= 3 {
+                assert_eq!(segment_has_last_value(&broker), end == "stopped");
+            }
             // The second start reads what the first one has made of the directory.
             for _ in 0..2 {
                 broker.restart();
@@ -55,6 +63,9 @@ fn the_directories_of_all_releases_open_whole() {
                 connection.produce("orders", 0, batch(&[b"new"])),
                 (0, BATCHES)
             );
+            if format >= 3 {
+                check_backup(&broker);
+            }
         }
     }
 }
@@ -77,6 +88,7 @@ fn the_directory_of_this_build_opens_whole() {
         } else {
             broker.restart();
             check(&broker, format);
+            check_backup(&broker);
         }
     }
 }
@@ -88,20 +100,34 @@ fn options(format: u32) -> Options {
     if format == 1 {
         return options;
     }
-    options
+    let options = options
         .set("transaction.state.log.num.partitions", 1)
         .set("share.coordinator.state.topic.num.partitions", 1)
         .with_acls()
-        .set("super.users", "User:ANONYMOUS")
+        .set("super.users", "User:ANONYMOUS");
+    if format == 2 {
+        return options;
+    }
+    // The broker runs beside its data directory, so the bucket has the same URL in every run.
+    options
+        .with_tier()
+        .set("ringlog.remote.url", "file:///proc/self/cwd/bucket")
+        .set("ringlog.journal.bytes", 8 << 20)
+        .with_registry()
 }
 
 fn tar(broker: &Broker, action: &str, format: u32, end: &str) {
     let archive: PathBuf = deps::root().join(format!(
         "tests/broker/released/format-{format}-{end}.tar.gz"
     ));
+    let folders = match format {
+        1 | 2 => &["data"][..],
+        _ => &["data", "bucket", "backup"],
+    };
     let status = Command::new("tar")
         .args([action, "--gzip", "--no-same-owner", "--file"])
-        .args([archive.as_os_str(), "data".as_ref()])
+        .arg(&archive)
+        .args(folders)
         .current_dir(broker.data_dir().with_file_name(""))
         .status();
     assert!(status.is_ok_and(|it| it.success()), "{archive:?}");
@@ -141,18 +167,38 @@ fn fill(broker: &Broker, format: u32) {
     connection.configure(4, "", "message.max.bytes", Some("2000000"));
     let added = ringlog(broker, "user add shop --can-read orders --json", "");
     assert!(added.contains("shop"), "{added}");
+    if format == 2 {
+        return;
+    }
+    connection.create_tiered(&[KEPT]);
+    connection.write_numbers(0..TIERED_RECORDS);
+    connection.await_remote(20);
+    std::fs::write(broker.data_dir().with_file_name("order.avsc"), r#""int""#).expect("writable");
+    let register = schema_command(broker, "register orders-value order.avsc");
+    shows(broker, &register, json!({"id": 1}));
+    let saved = json!({"topic": "orders", "records": 2 * BATCHES});
+    shows(broker, "backup backup orders", saved);
+    connection.create_topic("recent", 1, &[KEPT]);
+    assert_eq!(connection.produce("recent", 0, batch(&[b"first"])).0, 0);
+    journal::warm_up(broker);
+    let last = batch(&[LAST_VALUE.as_bytes()]);
+    assert_eq!(connection.produce("recent", 0, last), (0, 1));
+}
+
+fn schema_command(broker: &Broker, arguments: &str) -> String {
+    let address = broker.registry().address;
+    format!("schema {arguments} --registry http://{address}")
+}
+
+fn segment_has_last_value(broker: &Broker) -> bool {
+    let segment = broker.data_dir().join("recent-0/00000000000000000000.log");
+    let bytes = std::fs::read(segment).expect("the first segment");
+    String::from_utf8_lossy(&bytes).contains(LAST_VALUE)
 }
 
 fn check(broker: &Broker, format: u32) {
     let connection = &mut broker.connect();
-    for partition in 0..2 {
-        assert_eq!(connection.list_offset("orders", partition, LATEST), BATCHES);
-        for offset in 0..BATCHES {
-            let (error, records) = connection.fetch("orders", partition, offset);
-            assert_eq!((error, records[0].offset), (0, offset));
-            assert!(records[0].value.as_deref() == Some(&*value(partition, offset)));
-        }
-    }
+    check_orders(connection, "orders");
     assert!(
         new_producer(connection, None).producer_id.0 > 0,
         "an id is given twice"
@@ -197,6 +243,35 @@ fn check(broker: &Broker, format: u32) {
     );
     shows(broker, "user list", json!({"user": "shop"}));
     shows(broker, "acl list", json!({"principal": "User:shop"}));
+    if format == 2 {
+        return;
+    }
+    assert!(connection.tiered_offset(tiered::EARLIEST_LOCAL) >= 20);
+    let numbers = connection.read_numbers(0, false);
+    assert_eq!(numbers, Vec::from_iter(0..TIERED_RECORDS));
+    let schema = json!({"subject": "orders-value", "id": 1});
+    shows(broker, &schema_command(broker, "show orders-value"), schema);
+    let (error, records) = connection.fetch("recent", 0, 1);
+    let last = records.last().and_then(|it| it.value.as_deref());
+    assert_eq!((error, last), (0, Some(LAST_VALUE.as_bytes())));
+}
+
+fn check_orders(connection: &mut Connection, topic: &str) {
+    for partition in 0..2 {
+        assert_eq!(connection.list_offset(topic, partition, LATEST), BATCHES);
+        for offset in 0..BATCHES {
+            let (error, records) = connection.fetch(topic, partition, offset);
+            assert_eq!((error, records[0].offset), (0, offset));
+            assert!(records[0].value.as_deref() == Some(&*value(partition, offset)));
+        }
+    }
+}
+
+fn check_backup(broker: &Broker) {
+    ringlog(broker, "restore backup --as restored --yes", "");
+    check_orders(&mut broker.connect(), "restored");
+    let committed = json!({"topic": "restored", "partition": 1, "offset": 7});
+    shows(broker, "group shop", committed);
 }
 
 /// Waits until the JSON of a command has an object with these fields. Coordinators load after the start.
