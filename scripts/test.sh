@@ -286,6 +286,30 @@ install_all() {
     prometheus_tools
 }
 
+# Cargo runs one test program at a time, and only after it has built all of them. The integration tests spend much of their time
+# waiting for brokers and timers, so the unit tests are built and run meanwhile.
+run_all_tests() {
+    local unit_log=$deps/log-unit-tests status=0
+    : > "$log"
+    # No data flows through the first pipe. A background job would run in parallel too, but would ignore Ctrl-C.
+    run_unit_tests > "$unit_log" 2>&1 | run_integration_tests 2>&1 | tee "$log" || status=$?
+    tee -a "$log" < "$unit_log"
+    return $status
+}
+
+run_integration_tests() {
+    local status=0
+    cargo test --no-fail-fast --test '*' || status=$?
+    say "unit tests"
+    return $status
+}
+
+run_unit_tests() {
+    # Cargo locks its directory until it starts the first test, and the integration tests must get that lock first.
+    until grep -a -q -E '^(running |== unit tests)' "$log"; do sleep 1; done
+    nice -n 19 cargo test --no-run --lib && cargo test --no-fail-fast --lib
+}
+
 summary() {
     local log=$1 skipped deferred=0
     skipped=$(grep -a -o 'SKIPPED .*' "$log" || true)
@@ -329,6 +353,13 @@ export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) < 4 ? 4 : $(nproc)))}
 say "cargo test"
 log=$deps/log-tests
 status=0
-cargo test --no-fail-fast "$@" 2>&1 | tee "$log" || status=$?
+if [[ $# -eq 0 ]]; then
+    # A complete run builds as .ci/run does, so the two share their files. Incremental builds and line tables take time that only a
+    # developer who repeats or debugs a test gets back.
+    export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0} CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-0}
+    run_all_tests || status=$?
+else
+    cargo test --no-fail-fast "$@" 2>&1 | tee "$log" || status=$?
+fi
 summary "$log"
 exit "$status"

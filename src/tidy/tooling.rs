@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 
 use super::source::root;
 
@@ -58,27 +58,54 @@ fn a_build_is_marked_as_modified_if_an_input_of_the_binary_has_changed() {
 #[test]
 fn the_test_command_names_the_package_if_python_lacks_venv() {
     let checkout = tempfile::tempdir().unwrap();
-    let path = |name: &str| checkout.path().join(name);
-    for folder in ["scripts", "bin", ".test-deps/python"] {
-        fs::create_dir_all(path(folder)).unwrap();
-    }
-    symlink(root().join("scripts/test.sh"), path("scripts/test.sh")).unwrap();
-    symlink("/bin/false", path("bin/python3")).unwrap();
-    symlink("/bin/true", path("bin/cargo")).unwrap();
-    let search_path = format!(
-        "{}:{}",
-        path("bin").display(),
-        std::env::var("PATH").unwrap()
-    );
-    let output = Command::new(path("scripts/test.sh"))
-        .env("PATH", search_path)
-        .output()
-        .unwrap();
+    let output = run_test_command(checkout.path(), "");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(
         errors.contains("install the package python3-venv"),
         "{errors}"
     );
     // The tests would take an incomplete environment for a working one.
-    assert!(!path(".test-deps/python").exists());
+    assert!(!checkout.path().join(".test-deps/python").exists());
+}
+
+#[test]
+fn the_test_command_fails_if_the_unit_tests_or_the_integration_tests_fail() {
+    for (failing, summary) in [
+        ("nothing", "4 passed, 0 failed"),
+        ("--no-fail-fast --lib", "2 passed, 1 failed"),
+        ("--no-fail-fast --test *", "2 passed, 1 failed"),
+        ("--no-run --lib", "2 passed, 1 failed"),
+    ] {
+        let cargo_test = format!(
+            "[[ $* == '{failing}' ]] && echo 'test result: FAILED. 0 passed; 1 failed;' && exit 101
+             [[ $1 == --no-run ]] || echo 'test result: ok. 2 passed; 0 failed;'"
+        );
+        let output = run_test_command(tempfile::tempdir().unwrap().path(), &cargo_test);
+        let printed = String::from_utf8_lossy(&output.stdout);
+        assert!(printed.contains(summary), "{failing}: {printed}");
+        assert_eq!(output.status.success(), failing == "nothing", "{failing}");
+    }
+}
+
+/// Runs scripts/test.sh with a Python that always fails, and with a shell script in place of `cargo test`.
+fn run_test_command(checkout: &Path, cargo_test: &str) -> Output {
+    let path = |name: &str| checkout.join(name);
+    for folder in ["scripts", "bin", ".test-deps/python"] {
+        fs::create_dir_all(path(folder)).unwrap();
+    }
+    symlink(root().join("scripts/test.sh"), path("scripts/test.sh")).unwrap();
+    symlink("/bin/false", path("bin/python3")).unwrap();
+    // `cargo test` becomes `bash test`. A new executable file could still be open in a process that another test has forked.
+    symlink("/bin/bash", path("bin/cargo")).unwrap();
+    fs::write(path("test"), cargo_test).unwrap();
+    let search_path = format!(
+        "{}:{}",
+        path("bin").display(),
+        std::env::var("PATH").unwrap()
+    );
+    Command::new(path("scripts/test.sh"))
+        .env("PATH", search_path)
+        .env_remove("CI")
+        .output()
+        .unwrap()
 }
