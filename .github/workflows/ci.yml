@@ -21,6 +21,9 @@ jobs:
     timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 120 }}
     steps:
       - uses: actions/checkout@v4
+        with:
+          # With another toolchain, the instruction counts are compared with those of the commit that recorded the baseline.
+          fetch-depth: 0
       - name: Install Rust
         run: |
           version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)

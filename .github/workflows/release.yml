@@ -34,6 +34,9 @@ jobs:
           rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
           rustup component add llvm-tools
       - name: Build the packages, both images and the chart
+        env:
+          # A variable of the repository, with the name and email address of the deb's maintainer.
+          PACKAGER: ${{ vars.PACKAGER }}
         run: packaging/build.sh
       - uses: actions/upload-artifact@v4
         with:
