@@ -291,23 +291,27 @@ install_all() {
 run_all_tests() {
     local unit_log=$deps/log-unit-tests status=0
     : > "$log"
-    # No data flows through the first pipe. A background job would run in parallel too, but would ignore Ctrl-C.
-    run_unit_tests > "$unit_log" 2>&1 | run_integration_tests 2>&1 | tee "$log" || status=$?
+    # The pipe to run_unit_tests carries no data, but closes when the integration tests end. A background job would ignore Ctrl-C.
+    { run_integration_tests | run_unit_tests > "$unit_log" 2>&1 3>&-; } 3>&1 || status=$?
+    say "unit tests"
     tee -a "$log" < "$unit_log"
     return $status
 }
 
 run_integration_tests() {
-    local status=0
-    cargo test --no-fail-fast --test '*' || status=$?
-    say "unit tests"
-    return $status
+    cargo test --no-fail-fast --test '*' 2>&1 3>&- | tee "$log" >&3
 }
+
+have_tests_started() { grep -a -q '^running ' "$log"; }
 
 run_unit_tests() {
     # Cargo locks its directory until it starts the first test, and the integration tests must get that lock first.
-    until grep -a -q -E '^(running |== unit tests)' "$log"; do sleep 1; done
-    nice -n 19 cargo test --no-run --lib && cargo test --no-fail-fast --lib
+    until have_tests_started; do
+        # A status above 128 is a timeout.
+        read -r -t 1 || (($? > 128)) || break
+    done
+    have_tests_started || { echo "not run, because the integration tests did not start"; return 1; }
+    nice -n 19 cargo test --no-run --lib && cargo test --no-fail-fast --lib < /dev/null
 }
 
 summary() {

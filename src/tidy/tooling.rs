@@ -77,7 +77,8 @@ fn the_test_command_fails_if_the_unit_tests_or_the_integration_tests_fail() {
         ("--no-run --lib", "2 passed, 1 failed"),
     ] {
         let cargo_test = format!(
-            "[[ $* == '{failing}' ]] && echo 'test result: FAILED. 0 passed; 1 failed;' && exit 101
+            "echo 'running 2 tests'
+             [[ $* == '{failing}' ]] && echo 'test result: FAILED. 0 passed; 1 failed;' && exit 101
              [[ $1 == --no-run ]] || echo 'test result: ok. 2 passed; 0 failed;'"
         );
         let output = run_test_command(tempfile::tempdir().unwrap().path(), &cargo_test);
@@ -85,6 +86,17 @@ fn the_test_command_fails_if_the_unit_tests_or_the_integration_tests_fail() {
         assert!(printed.contains(summary), "{failing}: {printed}");
         assert_eq!(output.status.success(), failing == "nothing", "{failing}");
     }
+}
+
+#[test]
+fn the_test_command_ends_if_it_cannot_write_its_log() {
+    let checkout = tempfile::tempdir().unwrap();
+    fs::create_dir(checkout.path().join(".test-deps")).unwrap();
+    symlink("/dev/null", checkout.path().join(".test-deps/log-tests")).unwrap();
+    let output = run_test_command(checkout.path(), "echo 'running 2 tests'");
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(printed.contains("unit tests\nnot run"), "{printed}");
+    assert!(!output.status.success());
 }
 
 /// Runs scripts/test.sh with a Python that always fails, and with a shell script in place of `cargo test`.
