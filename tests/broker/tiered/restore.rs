@@ -98,8 +98,10 @@ fn a_restore_names_a_damaged_segment_and_can_do_without_it() {
         format!("file://{}", store.display()),
     );
     std::fs::write(&all[7], "").expect("writable");
+    new.connect().create_topic("local", 1, &[]);
     for (words, cause) in [
         (format!("{url} other"), "it has no topic other"),
+        (format!("{url} local --as copy"), "it has no topic local"),
         (format!("{url}/nothing"), "No such file"),
         (format!("ftp://{TOPIC}"), "must be s3://BUCKET/PREFIX"),
         (format!("{url} --yes"), "00000000000000000020-"),

@@ -102,12 +102,16 @@ impl Bucket {
                 .any(|(own, ids)| ids.iter().any(|id| is_named(name, own, *id)))
         };
         if let Some(name) = wanted.iter().find(|it| !is_found(it)) {
-            return Err(self.objects.failed(match present.iter().any(|it| is_named(name, &it.name, it.id)) {
-                true => format!(
+            let is_present = |id: TopicId| present.iter().any(|it| it.id == id);
+            let mut stored = folders.iter().filter_map(|it| split_id(it));
+            let why = if stored.any(|(own, id)| is_named(name, own, id) && is_present(id)) {
+                format!(
                     "the only topic {name} in the bucket still exists in the cluster, and deleting that topic would also delete its objects: use --as NAME to restore a copy"
-                ),
-                false => format!("it has no topic {name}"),
-            }));
+                )
+            } else {
+                format!("it has no topic {name}")
+            };
+            return Err(self.objects.failed(why));
         }
         let settings = new_settings(cluster, changes)?;
         let mut gaps = Gaps::default();
