@@ -92,10 +92,11 @@ pub enum DataDirError {
     },
     /// It is empty, but the broker has served with other directories. Its disk may not be mounted.
     #[error(
-        "the data directory {} has no {META_PROPERTIES}, but {} has one: mount the disk of the first directory. If that directory is \
-         new, copy the file into it, without the line directory.id",
+        "the data directory {} has no {META_PROPERTIES}, but {} has one: mount the disk of {}. If that directory is new, copy the \
+         file into it, without the line directory.id",
         path.display(),
-        other.display()
+        other.display(),
+        path.display()
     )]
     Missing { path: PathBuf, other: PathBuf },
     /// The metadata log is not in the directory of the settings.

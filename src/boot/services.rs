@@ -223,7 +223,7 @@ impl Sockets {
             );
             if has_logins && !has_tls && !address.ip().to_canonical().is_loopback() {
                 tracing::warn!(
-                    "the {name} at {address} has no TLS, so others in the network can read its passwords and tokens: use https in ringlog.{name}.listeners"
+                    "the {name} at {address} has no TLS, so anyone on the network can read the passwords and tokens that are sent to it: use https in ringlog.{name}.listeners"
                 );
             }
         }

@@ -79,7 +79,7 @@ async fn run_topic(shard: Rc<Shard>, audit: Arc<Audit>) {
                 if in_a_row == 2 {
                     tracing::warn!(
                         topic = name, %why,
-                        "cannot write the audit topic: events wait in memory, and are dropped once it is full"
+                        "cannot write the audit topic: events are buffered in memory, and are dropped when the buffer is full"
                     );
                 }
                 AUDIT_RETRY_MS

@@ -163,5 +163,9 @@ fn the_reporter_uses_mtls_and_lets_the_broker_create_its_topic() {
     wait_until("the first report", PATIENCE, || {
         broker.metric("ringlog_appended_records_total") > 0
     });
-    assert!(!broker.log().contains("without effect"), "{}", broker.log());
+    assert!(
+        !broker.log().contains("effect in Ringlog"),
+        "{}",
+        broker.log()
+    );
 }

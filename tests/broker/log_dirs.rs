@@ -173,7 +173,7 @@ fn a_directory_that_was_left_out_comes_back_with_its_records() {
     let output = refusal::start(disks.0.path(), &["--data-dir", &disks.setting()]);
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(
-        said.contains("mount the disk of the first directory"),
+        said.contains(&format!("mount the disk of {}.", a.display())),
         "{said}"
     );
     assert!(!a.exists());

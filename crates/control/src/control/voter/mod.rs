@@ -170,7 +170,7 @@ impl Voter {
         }
         tracing::warn!(
             target: "ringlog::control::voter",
-            "this controller has no vote yet: do not stop another controller until this one logs that it has become a voter"
+            "this controller has no vote yet: do not stop another controller until this one logs that it is a voter"
         );
     }
 

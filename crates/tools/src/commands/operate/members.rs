@@ -197,7 +197,7 @@ pub(super) fn change_voters(
 /// The observer with this id that has called last.
 fn candidate(quorum: &Quorum, id: i32) -> Result<&Follower, CommandError> {
     if quorum.voter(id).is_some() {
-        return Err(CommandError::Usage(format!("node {id} is a voter already")));
+        return Err(CommandError::Usage(format!("node {id} is already a voter")));
     }
     let observers = quorum
         .observers

@@ -154,7 +154,7 @@ fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, Fi
             Ok(index) => line.partition = Some(index),
             Err(_) => {
                 return Ok(Some(
-                    "it is not a number, so the partition is chosen by the record's key".into(),
+                    "it is not a number, so the record is partitioned by its key, or round-robin if it has no key".into(),
                 ));
             }
         },
