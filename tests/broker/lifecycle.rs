@@ -227,7 +227,11 @@ fn at_rest_it_is_small() {
     if !is_ringlog() {
         return;
     }
-    let broker = Broker::start(Options::default().two_shards());
+    // A page fault maps a whole folio of the page cache, so the resident code of one binary varies by a third with the way it was
+    // last written or read. A copy that is written page by page has only small folios.
+    let run_copy = r#"dd if="$0" of=ringlog bs=4096 && chmod +x ringlog && exec ./ringlog "$@""#;
+    let options = Options::default().two_shards();
+    let broker = Broker::start(options.started_by(&["sh", "-c", run_copy]));
     let before = proc::cpu_ms(broker.pid());
     let watched = Instant::now();
     std::thread::sleep(Duration::from_secs(3));
