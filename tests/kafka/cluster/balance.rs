@@ -138,7 +138,7 @@ fn a_new_broker_gets_its_share_and_is_replaced_after_its_death() {
         (1..=4).all(|broker| held(broker) == 6 && led(broker) == 2)
     });
     cluster.script(&["kill", "4"]);
-    cluster.wait_for_line(&[1, 2, 3], "rest until all replicas are in sync");
+    cluster.wait_for_line(&[1, 2, 3], "paused until all replicas are in sync");
     let request = UnregisterBrokerRequest::default().with_broker_id(BrokerId(4));
     assert_eq!(cluster.connect(1).call(0, &request).error_code, 0);
     wait_until("the replacement", LIMIT, || {
