@@ -289,7 +289,7 @@ impl Reading<'_> {
     fn partition(&mut self, line: &Line, written: u64) -> i32 {
         let own = line.partition.filter(|it| (*it as u32) < self.partitions);
         if self.args.partition.is_none() && own != line.partition {
-            self.note("the partition in this line does not exist in the topic, so the record is partitioned by its key, or round-robin if it has no key. To do that for all records, omit --keep partition".into());
+            self.note("the partition in this line does not exist in the topic, so the record is partitioned as if it named no partition. To do that for all records, omit --keep partition".into());
         }
         let chosen = self.args.partition.or(own);
         chosen.unwrap_or_else(|| match &line.key {

@@ -154,7 +154,8 @@ fn set(line: &mut Line, name: &str, raw: &RawValue) -> Result<Option<String>, Fi
             Ok(index) => line.partition = Some(index),
             Err(_) => {
                 return Ok(Some(
-                    "it is not a number, so the record is partitioned by its key, or round-robin if it has no key".into(),
+                    "it is not a number, so the record is partitioned as if it named no partition"
+                        .into(),
                 ));
             }
         },
