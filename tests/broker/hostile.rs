@@ -24,7 +24,8 @@ use crate::common::wire::{
     produce_request,
 };
 use crate::common::{
-    Broker, Options, PATIENCE, announce, is_ringlog, proc, uninterrupted, wait_for, wait_until,
+    Broker, Options, PATIENCE, announce, deps, is_ringlog, proc, uninterrupted, wait_for,
+    wait_until,
 };
 
 /// `socket.request.max.bytes` by default.
@@ -265,7 +266,11 @@ fn a_request_sees_what_those_before_it_did() {
 #[test]
 fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
     const COMMITS: usize = 256;
-    let broker = Broker::start(Options::default());
+    // A fast disk completes a sync before a busy debug build has read many requests, so there would be little to share.
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let library = deps::preload_library("tests/broker/quorum/slow_syncs.c", home.path());
+    let starter = ["env", "RINGLOG_IO=epoll", &format!("LD_PRELOAD={library}")];
+    let broker = Broker::start(Options::default().started_by(&starter));
     let mut connection = broker.connect();
     connection.create_topic("read", 1, &[]);
     assert_eq!(connection.call(3, &find_request("reader", 0)).error_code, 0);
@@ -275,6 +280,7 @@ fn commits_sent_at_once_share_their_syncs_and_keep_their_order() {
     });
     let syncs = |broker: &Broker| is_ringlog().then(|| broker.metric("ringlog_disk_syncs_total"));
     let before = syncs(&broker);
+    std::fs::write(broker.data_dir().with_file_name("slow"), "").expect("writable");
 
     let commit = |at: usize| commit_request("reader", "read", at as i64, "");
     let question = OffsetFetchRequest::default().with_group_id(GroupId("reader".into()));
