@@ -1,5 +1,6 @@
 """Prints uses that compile only while the types of a released item stay: the types of its fields, variants, parameters and
-results, and the standard traits that it implements. Generic items, and types that the test cannot name, are left unchecked."""
+results, the target of an alias, and the standard traits that it implements. Generic functions and types, the members of traits,
+associated constants, and types that the test cannot name are left unchecked."""
 
 import json
 import re
@@ -20,6 +21,10 @@ def typed_uses(workspace: Workspace, path: str, item: Item) -> Iterator[str]:
         yield from typed_call(printer, path, item)
     if item.kind == "constant":
         yield from function(printer, [], [binding(printer, item.details["type"], path)])
+    if item.kind == "type_alias":
+        printer = printer_of(workspace, path, item)
+        target = nameable(printer, item.details["type"])
+        yield from function(printer, [f"it: &{printer.self_type}"], [target and f"let _: &({target}) = it;"])
     if item.kind in ("struct", "enum"):
         yield from type_uses(workspace, path, item)
 
@@ -33,13 +38,22 @@ def type_uses(workspace: Workspace, path: str, item: Item) -> Iterator[str]:
                 yield from typed_call(printer, f"<{printer.self_type}>::{member.name}", member)
     if type_parameters(item.details["generics"]):
         return
-    lifetimes = ", ".join(it["name"] for it in item.details["generics"]["params"])
-    printer = Printer(workspace, item.crate, item.details["generics"], f"{path}<{lifetimes}>" if lifetimes else path)
+    printer = printer_of(workspace, path, item)
     if item.kind == "struct":
         checks = [binding(printer, it.details, f"it.{it.name}") for it in fields_of(item)]
     else:
         checks = [variant_check(printer, path, it) for it in item.children(item.details["variants"])]
     yield from function(printer, [f"it: {printer.self_type}"], [trait_check(printer, blocks), *checks])
+
+
+def printer_of(workspace: Workspace, path: str, item: Item) -> Printer:
+    generics = item.details["generics"]
+    return Printer(workspace, item.crate, generics, path + parameters(generics))
+
+
+def parameters(generics: Json) -> str:
+    names = ", ".join(it["name"] for it in generics["params"])
+    return names and f"<{names}>"
 
 
 def fields_of(item: Item) -> list[Item]:
@@ -74,7 +88,7 @@ def typed_call(printer: Printer, callee: str, member: Item) -> Iterator[str]:
     call = f"{callee}({', '.join(f'a{index}' if it else 'any()' for index, it in enumerate(types))})"
     call = f"unsafe {{ {call} }}" if header["is_unsafe"] else call
     result = f"{call}.await" if header["is_async"] else call
-    check = binding(printer, signature["output"] or {"tuple": []}, result) or f"let _ = {call};"
+    check = binding(printer, signature["output"] or {"tuple": []}, result) or f"let _ = {result};"
     lifetimes = {"params": printer.generics["params"] + generics["params"], "where_predicates": []}
     scope = Printer(printer.workspace, printer.crate, lifetimes)
     yield from (f"async {it}" if header["is_async"] else it for it in function(scope, inputs, [check]))
@@ -97,6 +111,5 @@ def binding(printer: Printer, of: Json, value: str) -> str:
 
 
 def function(printer: Printer, inputs: list[str], checks: list[str]) -> Iterator[str]:
-    lifetimes = ", ".join(it["name"] for it in printer.generics["params"])
     if any(checks):
-        yield f"fn uses{lifetimes and f'<{lifetimes}>'}({', '.join(inputs)}) {{ {' '.join(filter(None, checks))} }}"
+        yield f"fn uses{parameters(printer.generics)}({', '.join(inputs)}) {{ {' '.join(filter(None, checks))} }}"
