@@ -135,7 +135,7 @@ impl Bucket {
             return Ok((manifest, gaps));
         }
         Err(if gaps.0.is_empty() {
-            let why = "the bucket contains no segments, other than those of topics that still exist in the cluster: check the prefix";
+            let why = "the bucket contains no segments, except for topics that still exist in the cluster: check the prefix";
             self.objects.failed(why)
         } else {
             CommandError::Usage(gaps.summarize())
