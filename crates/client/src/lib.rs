@@ -7,7 +7,7 @@
 //! | the errors, with Kafka's codes | [`ClientError`] |
 //! | the nodes of a cluster, and the connections to them | [`Cluster`], [`pool`] |
 //! | the connections of a broker's services to their own cluster | [`local`] |
-//! | connections that wait for the next request of an HTTP caller | [`links`] |
+//! | connections that wait for the next request of an HTTP caller | [`idle`] |
 //! | how a request finds its leader or coordinator | [`leaders`], [`routes`] |
 //! | which errors are retried, and for how long | [`retry`] |
 //! | changes that a broker has sent to its controller twice | [`repeated`] |
@@ -29,8 +29,8 @@ pub mod compat;
 mod connection;
 mod error;
 pub mod fetch;
+pub mod idle;
 pub mod leaders;
-pub mod links;
 pub mod local;
 pub mod offsets;
 pub mod pool;

@@ -8,7 +8,7 @@ use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use ringlog_client::links::{IdleLinks, Link};
+use ringlog_client::idle::{IdleClients, PooledClient};
 use ringlog_client::repeated::CONSOLE_ID;
 use ringlog_client::{ClientError, Cluster, Entity, LoginFailure};
 use ringlog_http::route::{ProxyRoute, Route};
@@ -40,14 +40,14 @@ pub(super) type Outcome<T = Value> = Result<T, Failure>;
 
 pub(super) struct Workers {
     turns: Arc<Semaphore>,
-    idle: IdleLinks<CONSOLE_THREADS_MAX>,
+    idle: IdleClients<CONSOLE_THREADS_MAX>,
 }
 
 impl Workers {
     pub(super) fn new() -> Workers {
         Workers {
             turns: Arc::new(Semaphore::new(CONSOLE_THREADS_MAX)),
-            idle: IdleLinks::default(),
+            idle: IdleClients::default(),
         }
     }
 
@@ -59,15 +59,15 @@ impl Workers {
 
     fn work(
         &self,
-        mut link: Link,
+        mut client: PooledClient,
         (deadline, limit): (Instant, Duration),
         work: &dyn Fn(&mut Cluster) -> Outcome,
     ) -> Outcome {
-        link.cluster.end_at(deadline);
-        link.cluster.renew(limit)?;
-        let outcome = work(&mut link.cluster);
+        client.cluster.end_at(deadline);
+        client.cluster.renew(limit)?;
+        let outcome = work(&mut client.cluster);
         if !matches!(&outcome, Err(failure) if failure.status.is_server_error()) {
-            self.idle.keep(link);
+            self.idle.keep(client);
         }
         outcome
     }
@@ -152,15 +152,15 @@ impl Brokers {
             },
         );
         if !self.is_write
-            && let Some(link) = workers.idle.take(&route)
+            && let Some(client) = workers.idle.take(&route)
         {
-            match workers.work(link, limits, work) {
+            match workers.work(client, limits, work) {
                 Err(failure) if failure.status == StatusCode::BAD_GATEWAY => {}
                 outcome => return outcome,
             }
         }
-        let link = Link::open(route, CONSOLE_ID, ANSWER_LIMIT)?;
-        workers.work(link, limits, work)
+        let client = PooledClient::open(route, CONSOLE_ID, ANSWER_LIMIT)?;
+        workers.work(client, limits, work)
     }
 
     /// Says since when this broker has heard no active controller, if that is long.

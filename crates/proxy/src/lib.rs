@@ -3,18 +3,18 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | the routes | [`routes`] |
-//! | how it asks the brokers as its caller | [`links`] |
+//! | how it asks the brokers as its caller | [`clients`] |
 //! | keys and values as JSON, in five formats | [`formats`] |
 //! | topics, records, consumers | [`topics`], [`produce`], [`consumer`] |
 //!
 //! It has no rights of its own, and nothing here runs on a shard.
 #![forbid(unsafe_code)]
 
+mod clients;
 mod codes;
 mod consumer;
 mod formats;
 mod limits;
-mod links;
 mod produce;
 mod routes;
 mod scratch;
@@ -49,7 +49,7 @@ pub struct Proxy {
     /// Formats with a schema need the registry of this node.
     registry: Option<Arc<Registry>>,
     threads: Pool,
-    links: links::Links,
+    clients: clients::Clients,
     consumers: consumer::Consumers,
     conversions: Semaphore,
     /// Counts the requests with records, so that those without keys take turns among the partitions.
@@ -73,12 +73,12 @@ impl Proxy {
             image,
             registry,
             threads: Pool::new("proxy-work", THREADS)?,
-            links: links::Links::default(),
+            clients: clients::Clients::default(),
             consumers: consumer::Consumers::new(connections_max / DESCRIPTORS_PER_CONSUMER),
             conversions: Semaphore::new(CONVERSIONS_MAX),
             turn: AtomicUsize::new(0),
         });
-        server.spawn(Box::pin(proxy.clone().close_idle_links()));
+        server.spawn(Box::pin(proxy.clone().close_idle_clients()));
         server.open(port, proxy.clone()).map(|()| proxy)
     }
 

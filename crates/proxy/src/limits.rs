@@ -21,7 +21,7 @@ pub(crate) const CONVERSIONS_MAX: usize = 2;
 pub(crate) const BROKER_ANSWER_MAX: Duration = Duration::from_secs(15);
 
 /// How long a login at the brokers is kept for the caller's next request.
-pub(crate) const LINK_IDLE_MAX: Duration = Duration::from_secs(60);
+pub(crate) const CLIENT_IDLE_MAX: Duration = Duration::from_secs(60);
 
 /// The batches that the proxy makes, unless the topic takes only smaller ones.
 pub(crate) const BATCH_BYTES: usize = 512 << 10;

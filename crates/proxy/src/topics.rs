@@ -30,7 +30,7 @@ impl Proxy {
     pub(crate) async fn brokers(self: &Arc<Self>, caller: Caller) -> Result<String> {
         self.ask(
             caller,
-            Box::new(|_, _, link| Ok(json!({"brokers": link.cluster.nodes()}).to_string())),
+            Box::new(|_, _, client| Ok(json!({"brokers": client.cluster.nodes()}).to_string())),
         )
         .await
     }
@@ -46,7 +46,7 @@ impl Proxy {
         };
         self.ask(
             caller,
-            Box::new(move |_, _, link| link.cluster.topics().map(names).map_err(of_client)),
+            Box::new(move |_, _, client| client.cluster.topics().map(names).map_err(of_client)),
         )
         .await
     }
@@ -60,8 +60,8 @@ impl Proxy {
         let name = name.to_owned();
         self.ask(
             caller,
-            Box::new(move |_, _, link| {
-                describe(&mut link.cluster, &name, part).map(|it| it.to_string())
+            Box::new(move |_, _, client| {
+                describe(&mut client.cluster, &name, part).map(|it| it.to_string())
             }),
         )
         .await

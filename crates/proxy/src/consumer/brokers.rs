@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use ringlog_client::{Answer, Client, ClientError, Cluster, LoginFailure};
 use ringlog_http::route::ProxyRoute;
 
+use crate::clients;
 use crate::limits::{BROKER_ANSWER_MAX, PROMPT_ANSWER_MAX};
-use crate::links;
 use crate::protocol::ErrorCode;
 
 pub(super) type Outcome<T = ()> = Result<T, ClientError>;
@@ -108,7 +108,7 @@ impl Brokers {
         let cluster = self
             .cluster
             .take()
-            .map_or_else(|| links::connect(&self.route), Ok);
+            .map_or_else(|| clients::connect(&self.route), Ok);
         let mut cluster = cluster.map_err(|error| self.heed(error))?;
         cluster.set_patience(self.patience());
         Ok((cluster, is_new))

@@ -1,11 +1,11 @@
-//! Takes the records of a request to their leaders. While they wait for a leader or a quota, they hold no thread and no link.
+//! Takes the records of a request to their leaders. While they wait for a leader or a quota, they hold no thread and no client.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use ringlog_client::idle::PooledClient;
 use ringlog_client::leaders::Topic;
-use ringlog_client::links::Link;
 use ringlog_client::retry::Backoff;
 use ringlog_client::writer::Writer;
 use ringlog_http::gate::Caller;
@@ -15,17 +15,18 @@ use tokio::time::{sleep, sleep_until};
 
 use super::lane::{Lane, Verdict};
 use super::{Prepared, Render, Written, place};
+use crate::clients::waiting_bytes_max;
 use crate::codes::{KAFKA_PASSING, no_topic, of_client};
 use crate::fault::{Fault, Result};
 use crate::limits::{
     BATCH_BYTES, BODY_WEIGHT, LEADER_SILENCE_MAX, QUOTA_WAIT_MAX, RESULT_BYTES, SEARCH_WRITES_MAX,
     WRITE_BYTES,
 };
-use crate::links::waiting_bytes_max;
 use crate::{Proxy, scratch, topics};
 
 /// Finds the topic, and converts the records. It owns the request body, whose charge covers the first attempt to write them.
-pub(super) type Prepare = Box<dyn Fn(&Proxy, &Caller, &mut Link) -> Result<Prepared> + Send>;
+pub(super) type Prepare =
+    Box<dyn Fn(&Proxy, &Caller, &mut PooledClient) -> Result<Prepared> + Send>;
 
 struct Delivery {
     topic: Topic,
@@ -57,20 +58,20 @@ impl Proxy {
         let shared = || (self.clone(), caller.clone(), route.clone());
         let latest = Instant::now() + QUOTA_WAIT_MAX;
         // If the wait is too long or has no room, the records wait or fail below, each with its result.
-        if let Some(_room) = self.links.waiting_room(body_bytes * BODY_WEIGHT) {
+        if let Some(_room) = self.clients.waiting_room(body_bytes * BODY_WEIGHT) {
             _ = self.await_quota(&caller, latest).await;
         }
         let (proxy, who, way) = shared();
         let begin = move || {
-            let mut link = proxy.link(way).map_err(of_client)?;
-            match prepare(&proxy, &who, &mut link) {
+            let mut client = proxy.client(way).map_err(of_client)?;
+            match prepare(&proxy, &who, &mut client) {
                 Ok(prepared) => {
-                    let writer = std::mem::take(&mut link.writer);
-                    Box::new(Delivery::new(&proxy, prepared, writer)).advance(&proxy, &who, link)
+                    let writer = std::mem::take(&mut client.writer);
+                    Box::new(Delivery::new(&proxy, prepared, writer)).advance(&proxy, &who, client)
                 }
                 Err(fault) => {
                     if fault.status() < 500 {
-                        proxy.links.keep(link);
+                        proxy.clients.keep(client);
                     }
                     Err(fault)
                 }
@@ -91,7 +92,7 @@ impl Proxy {
             };
             // A request that is larger than the room may wait, too, and leaves a quarter of it to others.
             let bytes = bytes.min(waiting_bytes_max() / 4 * 3);
-            room = room.or_else(|| self.links.waiting_room(bytes));
+            room = room.or_else(|| self.clients.waiting_room(bytes));
             let waited = if room.is_some() {
                 charge.set(bytes);
                 if delivery
@@ -109,8 +110,8 @@ impl Proxy {
                 ))
             };
             let (proxy, who, way) = shared();
-            let resume = move || match waited.and_then(|()| proxy.link(way).map_err(of_client)) {
-                Ok(link) => delivery.resume(&proxy, &who, link),
+            let resume = move || match waited.and_then(|()| proxy.client(way).map_err(of_client)) {
+                Ok(client) => delivery.resume(&proxy, &who, client),
                 Err(fault) => delivery.give_up(&fault),
             };
             progress = self.threads.run(resume).await?;
@@ -118,7 +119,7 @@ impl Proxy {
     }
 
     async fn await_quota(&self, caller: &Caller, latest: Instant) -> Result<()> {
-        while let Some(end) = self.links.throttled_until(caller) {
+        while let Some(end) = self.clients.throttled_until(caller) {
             if end > latest {
                 let left = end.saturating_duration_since(Instant::now()).as_secs() + 1;
                 let why = format_args!(
@@ -178,15 +179,15 @@ impl Delivery {
         mut self: Box<Self>,
         proxy: &Proxy,
         caller: &Caller,
-        mut link: Link,
+        mut client: PooledClient,
     ) -> Result<Progress> {
-        match topics::find(&mut link.cluster, &self.topic.name) {
+        match topics::find(&mut client.cluster, &self.topic.name) {
             Ok(topic) if topic.id == self.topic.id => self.topic = topic,
             Ok(other) => return self.give_up(&no_topic(&other.name)),
             Err(fault) => return self.give_up(&fault),
         }
         self.lanes.iter_mut().for_each(|it| it.is_paused = false);
-        self.advance(proxy, caller, link)
+        self.advance(proxy, caller, client)
     }
 
     /// Writes all that needs no waiting.
@@ -194,14 +195,14 @@ impl Delivery {
         mut self: Box<Self>,
         proxy: &Proxy,
         caller: &Caller,
-        mut link: Link,
+        mut client: PooledClient,
     ) -> Result<Progress> {
-        while self.lanes.iter().any(Lane::is_ready) && self.round(proxy, caller, &mut link) {}
+        while self.lanes.iter().any(Lane::is_ready) && self.round(proxy, caller, &mut client) {}
         let progress = if self.lanes.iter().all(|it| it.open.is_empty()) {
             if self.lanes.iter().any(|it| it.has_doubt) {
                 self.writer.forget_producer();
             }
-            link.writer = std::mem::take(&mut self.writer);
+            client.writer = std::mem::take(&mut self.writer);
             None
         } else {
             let open = self.lanes.iter().flat_map(|it| &it.open);
@@ -214,16 +215,16 @@ impl Delivery {
             let bytes: usize = open.map(|it| 2 * it.1.len_bytes()).sum();
             Some(bytes + (count + self.results.len()) * RESULT_BYTES)
         };
-        proxy.links.keep(link);
+        proxy.clients.keep(client);
         match progress {
             Some(bytes) => Ok(Progress::Waiting(self, bytes)),
             None => self.finish(),
         }
     }
 
-    /// Sends one request to each leader. Returns false if the link can do no more for now.
-    fn round(&mut self, proxy: &Proxy, caller: &Caller, link: &mut Link) -> bool {
-        if proxy.links.throttled_until(caller).is_some() {
+    /// Sends one request to each leader. Returns false if the client can do no more for now.
+    fn round(&mut self, proxy: &Proxy, caller: &Caller, client: &mut PooledClient) -> bool {
+        if proxy.clients.throttled_until(caller).is_some() {
             return false;
         }
         let mut by_leader = BTreeMap::<i32, (Vec<&mut Lane>, usize)>::new();
@@ -252,13 +253,13 @@ impl Delivery {
         for (leader, (mut lanes, _)) in by_leader {
             let mut offers = Vec::from_iter(lanes.iter_mut().filter_map(|it| it.offer().ok()));
             let verdicts = match self.writer.write_once(
-                &mut link.cluster,
+                &mut client.cluster,
                 (&self.topic, leader),
                 &mut offers,
                 LEADER_SILENCE_MAX,
             ) {
                 Ok((outcomes, throttle)) => {
-                    proxy.links.throttle(caller, link, throttle);
+                    proxy.clients.throttle(caller, client, throttle);
                     outcomes.into_iter().map(Verdict::from).collect()
                 }
                 Err(outcome) => vec![Verdict::from(outcome); lanes.len()],
@@ -274,7 +275,7 @@ impl Delivery {
                 }
                 lane.settle(verdict, may_search || !is_refusal, Instant::now());
             }
-            if link.cluster.is_cut_off() {
+            if client.cluster.is_cut_off() {
                 return false;
             }
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringlog_client::links::Link;
+use ringlog_client::idle::PooledClient;
 use ringlog_http::gate::Caller;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -55,8 +55,8 @@ impl Proxy {
         self.deliver(
             caller,
             body.len(),
-            Box::new(move |proxy, caller, link| {
-                proxy.prepare(caller, link, (&topic, partition), format, &body)
+            Box::new(move |proxy, caller, client| {
+                proxy.prepare(caller, client, (&topic, partition), format, &body)
             }),
         )
         .await
@@ -65,7 +65,7 @@ impl Proxy {
     fn prepare(
         &self,
         caller: &Caller,
-        link: &mut Link,
+        client: &mut PooledClient,
         (name, partition): (&str, Option<i32>),
         format: Format,
         bytes: &[u8],
@@ -88,8 +88,8 @@ impl Proxy {
             .map(|(at, it)| parsed(it.get().as_bytes()).map_err(|fault| within(at, "", fault)));
         let records: Vec<Record<'_>> = records.collect::<Result<_>>()?;
         let topic = match partition {
-            Some(_) => topics::find(&mut link.cluster, name)?,
-            None => topics::find_or_create(&mut link.cluster, caller, name)?,
+            Some(_) => topics::find(&mut client.cluster, name)?,
+            None => topics::find_or_create(&mut client.cluster, caller, name)?,
         };
         let mut named = partition.into_iter().chain(
             records

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
 use base64::Engine;
-use ringlog_client::links::Link;
+use ringlog_client::idle::PooledClient;
 use ringlog_http::gate::Caller;
 use ringlog_http::limits::{ARRIVAL_MAX, IDLE_MAX};
 use ringlog_http::rest::{Answer, Arriving, Exchange, Payload, Purpose};
@@ -162,8 +162,8 @@ impl Proxy {
                     .deliver(
                         caller.clone(),
                         bytes,
-                        Box::new(move |proxy, caller, link| {
-                            proxy.prepare_each(caller, link, &name, &mut lock(&shared))
+                        Box::new(move |proxy, caller, client| {
+                            proxy.prepare_each(caller, client, &name, &mut lock(&shared))
                         }),
                     )
                     .await;
@@ -202,11 +202,11 @@ impl Proxy {
     fn prepare_each(
         &self,
         caller: &Caller,
-        link: &mut Link,
+        client: &mut PooledClient,
         name: &str,
         records: &mut VecDeque<Vec<u8>>,
     ) -> Result<Prepared> {
-        let topic = topics::find_or_create(&mut link.cluster, caller, name)?;
+        let topic = topics::find_or_create(&mut client.cluster, caller, name)?;
         let mut converter = Converter::new(self, caller);
         let (mut outgoing, mut answers) = (Vec::new(), Vec::new());
         while converter.check_work().is_ok()

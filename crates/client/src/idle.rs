@@ -10,17 +10,21 @@ use crate::writer::Writer;
 use crate::{ClientError, Cluster};
 
 /// The connections of one caller, and its producer.
-pub struct Link {
+pub struct PooledClient {
     route: ProxyRoute,
     pub cluster: Cluster,
     pub writer: Writer,
-    /// The age of the link counts from this time, and it is not reused earlier.
+    /// The age of the client counts from this time, and it is not reused earlier.
     pub since: Instant,
 }
 
-impl Link {
-    pub fn open(route: ProxyRoute, id: &'static str, limit: Duration) -> Result<Link, ClientError> {
-        Ok(Link {
+impl PooledClient {
+    pub fn open(
+        route: ProxyRoute,
+        id: &'static str,
+        limit: Duration,
+    ) -> Result<PooledClient, ClientError> {
+        Ok(PooledClient {
             cluster: Cluster::via_proxy(route.clone(), id, limit)?,
             route,
             writer: Writer::default(),
@@ -29,24 +33,24 @@ impl Link {
     }
 }
 
-/// At most `MAX` links that no request uses. The most recently used link is the last.
+/// At most `MAX` clients that no request uses. The most recently used client is the last.
 #[derive(Default)]
-pub struct IdleLinks<const MAX: usize>(Mutex<Vec<Link>>);
+pub struct IdleClients<const MAX: usize>(Mutex<Vec<PooledClient>>);
 
-impl<const MAX: usize> IdleLinks<MAX> {
-    /// A route has the caller's credentials, so no caller gets another's link.
-    pub fn take(&self, route: &ProxyRoute) -> Option<Link> {
+impl<const MAX: usize> IdleClients<MAX> {
+    /// A route has the caller's credentials, so no caller gets another's client.
+    pub fn take(&self, route: &ProxyRoute) -> Option<PooledClient> {
         let (mut idle, now) = (lock(&self.0), Instant::now());
-        let fits = |it: &Link| it.route == *route && it.since <= now;
+        let fits = |it: &PooledClient| it.route == *route && it.since <= now;
         let at = idle.iter().rposition(fits)?;
         Some(idle.remove(at))
     }
 
-    /// Closes the link instead if a request has failed on its first connection. The cluster replaces its other connections itself.
-    pub fn keep(&self, link: Link) {
-        if !link.cluster.is_cut_off() {
+    /// Closes the client instead if a request has failed on its first connection. The cluster replaces its other connections itself.
+    pub fn keep(&self, client: PooledClient) {
+        if !client.cluster.is_cut_off() {
             let mut idle = lock(&self.0);
-            idle.push(link);
+            idle.push(client);
             if idle.len() > MAX {
                 idle.remove(0);
             }

@@ -42,8 +42,8 @@ fn serve(mut socket: TcpStream) -> io::Result<()> {
     }
 }
 
-/// A link to a broker of its own.
-fn link() -> Link {
+/// A client to a broker of its own.
+fn client() -> PooledClient {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let route = Route {
         address: listener.local_addr().unwrap(),
@@ -56,20 +56,20 @@ fn link() -> Link {
         route,
         impersonated: None,
     };
-    Link::open(route, "test", Duration::from_secs(60)).unwrap()
+    PooledClient::open(route, "test", Duration::from_secs(60)).unwrap()
 }
 
-/// Returns the route of the link.
-fn keep(idle: &IdleLinks<2>, link: Link) -> ProxyRoute {
-    let route = link.route.clone();
-    idle.keep(link);
+/// Returns the route of the client.
+fn keep(idle: &IdleClients<2>, client: PooledClient) -> ProxyRoute {
+    let route = client.route.clone();
+    idle.keep(client);
     route
 }
 
 #[test]
-fn only_the_same_caller_gets_a_link() {
-    let (idle, mut link) = (IdleLinks::default(), link());
-    let anonymous = link.route.clone();
+fn only_the_same_caller_gets_a_client() {
+    let (idle, mut client) = (IdleClients::default(), client());
+    let anonymous = client.route.clone();
     let with_password = |user: &str, password: &str| {
         let mut caller = anonymous.clone();
         caller.route.security.account = Some(Account {
@@ -93,47 +93,47 @@ fn only_the_same_caller_gets_a_link() {
         with_certificate("bob"),
     ];
     for (owner, route) in callers.iter().enumerate() {
-        link.route = route.clone();
-        keep(&idle, link);
+        client.route = route.clone();
+        keep(&idle, client);
         let mut others = callers.iter().enumerate().filter(|it| it.0 != owner);
         assert!(others.all(|it| idle.take(it.1).is_none()), "{owner}");
-        link = idle.take(route).unwrap();
+        client = idle.take(route).unwrap();
         assert!(idle.take(route).is_none());
     }
 }
 
 #[test]
-fn a_link_is_not_reused_after_half_a_response() {
-    let (idle, mut link) = (IdleLinks::default(), link());
-    let found = link.cluster.find_coordinator(CoordinatorKind::Group, "g");
+fn a_client_is_not_reused_after_half_a_response() {
+    let (idle, mut client) = (IdleClients::default(), client());
+    let found = client.cluster.find_coordinator(CoordinatorKind::Group, "g");
     assert!(found.is_err());
-    assert!(idle.take(&keep(&idle, link)).is_none());
+    assert!(idle.take(&keep(&idle, client)).is_none());
 }
 
 #[test]
-fn a_full_list_closes_the_least_recently_used_link() {
-    let idle = IdleLinks::default();
+fn a_full_pool_closes_the_least_recently_used_client() {
+    let idle = IdleClients::default();
     let routes = [0, 1, 2].map(|caller| {
-        let mut link = link();
-        link.route.impersonated = Some(format!("user-{caller}"));
-        keep(&idle, link)
+        let mut client = client();
+        client.route.impersonated = Some(format!("user-{caller}"));
+        keep(&idle, client)
     });
     let are_kept = routes.map(|it| idle.take(&it).is_some());
     assert_eq!(are_kept, [false, true, true]);
 }
 
 #[test]
-fn a_link_is_not_reused_before_its_time() {
-    let (idle, mut muted) = (IdleLinks::default(), link());
+fn a_client_is_not_reused_before_its_time() {
+    let (idle, mut muted) = (IdleClients::default(), client());
     muted.since += HOUR;
     assert!(idle.take(&keep(&idle, muted)).is_none());
 }
 
 #[test]
-fn an_old_link_expires() {
+fn an_old_client_expires() {
     for (age_max, is_kept) in [(HOUR, true), (Duration::ZERO, false)] {
-        let idle = IdleLinks::default();
-        let route = keep(&idle, link());
+        let idle = IdleClients::default();
+        let route = keep(&idle, client());
         idle.expire(age_max);
         assert_eq!(idle.take(&route).is_some(), is_kept);
     }

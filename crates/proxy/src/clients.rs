@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use ringlog_client::links::{IdleLinks, Link};
+use ringlog_client::idle::{IdleClients, PooledClient};
 use ringlog_client::{ClientError, Cluster};
 use ringlog_http::gate::Caller;
 use ringlog_http::rest::Budget;
@@ -15,17 +15,17 @@ use crate::Proxy;
 use crate::base::lock;
 use crate::codes::of_client;
 use crate::fault::{self, Fault, Result};
-use crate::limits::{BROKER_ANSWER_MAX, LINK_IDLE_MAX, THREADS, WAITING_BYTES_MAX};
+use crate::limits::{BROKER_ANSWER_MAX, CLIENT_IDLE_MAX, THREADS, WAITING_BYTES_MAX};
 
 const CLIENT_ID: &str = "ringlog-proxy";
 
-type Work = Box<dyn FnOnce(&Proxy, &Caller, &mut Link) -> Result<String> + Send>;
+type Work = Box<dyn FnOnce(&Proxy, &Caller, &mut PooledClient) -> Result<String> + Send>;
 
-pub(crate) struct Links {
-    idle: IdleLinks<THREADS>,
+pub(crate) struct Clients {
+    idle: IdleClients<THREADS>,
     /// By principal, the time at which its quota lets it write again.
     throttled: Mutex<HashMap<String, Instant>>,
-    /// A permit for each byte of the requests that wait without a link.
+    /// A permit for each byte of the requests that wait without a client.
     waiting: Semaphore,
 }
 
@@ -33,27 +33,27 @@ pub(crate) fn waiting_bytes_max() -> usize {
     WAITING_BYTES_MAX.min(Budget::share_bytes() / 2)
 }
 
-impl Default for Links {
-    fn default() -> Links {
-        Links {
-            idle: IdleLinks::default(),
+impl Default for Clients {
+    fn default() -> Clients {
+        Clients {
+            idle: IdleClients::default(),
             throttled: Mutex::default(),
             waiting: Semaphore::new(waiting_bytes_max()),
         }
     }
 }
 
-impl Links {
+impl Clients {
     pub(crate) fn waiting_room(&self, bytes: usize) -> Option<SemaphorePermit<'_>> {
         self.waiting.try_acquire_many(bytes.try_into().ok()?).ok()
     }
 
-    /// The broker only mutes the connection. So the proxy holds back the caller's writes, or new links would evade the quota.
-    pub(crate) fn throttle(&self, caller: &Caller, link: &mut Link, time: Duration) {
+    /// The broker only mutes the connection. So the proxy holds back the caller's writes, or new clients would evade the quota.
+    pub(crate) fn throttle(&self, caller: &Caller, client: &mut PooledClient, time: Duration) {
         if !time.is_zero() {
             let (until, mut all) = (Instant::now() + time, lock(&self.throttled));
             let end = all.entry(caller.principal.to_string()).or_insert(until);
-            (*end, link.since) = (until.max(*end), until);
+            (*end, client.since) = (until.max(*end), until);
         }
     }
 
@@ -64,10 +64,10 @@ impl Links {
         end.filter(|it| *it > Instant::now())
     }
 
-    /// Keeps a link for the next request of its caller.
-    pub(crate) fn keep(&self, mut link: Link) {
-        link.since = link.since.max(Instant::now());
-        self.idle.keep(link);
+    /// Keeps a client for the next request of its caller.
+    pub(crate) fn keep(&self, mut client: PooledClient) {
+        client.since = client.since.max(Instant::now());
+        self.idle.keep(client);
     }
 }
 
@@ -92,35 +92,35 @@ impl Proxy {
         })
     }
 
-    /// Does blocking work with the caller's link.
+    /// Does blocking work with the caller's client.
     pub(crate) async fn ask(self: &Arc<Self>, caller: Caller, work: Work) -> Result<String> {
         let (route, proxy) = (self.route(&caller)?, self.clone());
         let job = move || {
-            let mut link = proxy.link(route).map_err(of_client)?;
-            let done = work(&proxy, &caller, &mut link);
+            let mut client = proxy.client(route).map_err(of_client)?;
+            let done = work(&proxy, &caller, &mut client);
             if done.as_ref().err().is_none_or(|it| it.status() < 500) {
-                proxy.links.keep(link);
+                proxy.clients.keep(client);
             }
             done
         };
         self.threads.run(job).await
     }
 
-    pub(crate) fn link(&self, route: ProxyRoute) -> Result<Link, ClientError> {
+    pub(crate) fn client(&self, route: ProxyRoute) -> Result<PooledClient, ClientError> {
         // The broker may have closed it, and other brokers may have come.
-        if let Some(mut link) = self.links.idle.take(&route)
-            && link.cluster.renew(BROKER_ANSWER_MAX).is_ok()
+        if let Some(mut client) = self.clients.idle.take(&route)
+            && client.cluster.renew(BROKER_ANSWER_MAX).is_ok()
         {
-            return Ok(link);
+            return Ok(client);
         }
-        Link::open(route, CLIENT_ID, BROKER_ANSWER_MAX)
+        PooledClient::open(route, CLIENT_ID, BROKER_ANSWER_MAX)
     }
 
-    pub(crate) async fn close_idle_links(self: Arc<Self>) {
+    pub(crate) async fn close_idle_clients(self: Arc<Self>) {
         loop {
-            tokio::time::sleep(LINK_IDLE_MAX / 2).await;
-            self.links.idle.expire(LINK_IDLE_MAX);
-            lock(&self.links.throttled).retain(|_, end| *end > Instant::now());
+            tokio::time::sleep(CLIENT_IDLE_MAX / 2).await;
+            self.clients.idle.expire(CLIENT_IDLE_MAX);
+            lock(&self.clients.throttled).retain(|_, end| *end > Instant::now());
         }
     }
 }
