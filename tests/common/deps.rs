@@ -3,9 +3,11 @@
 //! Without `--all`, that script lets the tests use only Python and its clients. All other dependencies then count as missing, so
 //! the run takes equally long whatever is installed.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Mutex;
 
 /// The package's root directory.
 pub fn root() -> &'static Path {
@@ -77,11 +79,16 @@ pub fn tiered_class_path() -> Option<String> {
 
 /// Python with a module, if it is installed.
 pub fn python(module: &str) -> Option<Command> {
+    // Many tests ask for the same modules, whose import takes a fraction of a second.
+    static CAN_IMPORT: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
     let interpreter = dir().join("python/bin/python");
-    let found = Command::new(&interpreter)
-        .args(["-c", &format!("import {module}")])
-        .output();
-    let works = found.is_ok_and(|output| output.status.success());
+    let try_import = || {
+        let mut command = Command::new(&interpreter);
+        let output = command.args(["-c", &format!("import {module}")]).output();
+        output.is_ok_and(|output| output.status.success())
+    };
+    let mut known = CAN_IMPORT.lock().expect("no import panics");
+    let works = *known.entry(module.to_owned()).or_insert_with(try_import);
     works.then(|| Command::new(interpreter))
 }
 

@@ -229,10 +229,13 @@ impl Names {
 
     /// Converts one value. A value that is specific to this broker is replaced by its meaning.
     fn common(&self, name: &str, value: &str) -> String {
-        let value = self
-            .aliases
-            .iter()
-            .fold(value.to_owned(), |text, (from, to)| text.replace(from, to));
+        let mut value = value.to_owned();
+        for (from, to) in &self.aliases {
+            // Most values are too short for an alias, and preparing a search is slow without optimization.
+            if value.len() >= from.len() {
+                value = value.replace(from, to);
+            }
+        }
         let number = value.parse::<i64>().ok();
         match (name, number) {
             ("port", Some(port)) if port == i64::from(self.port) => "<port>".to_owned(),
