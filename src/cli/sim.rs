@@ -64,6 +64,10 @@ pub(super) struct SimArgs {
     /// seeds.
     #[arg(long, value_name = "SEEDS")]
     prove: Option<u64>,
+    /// Record the seeds that pass without a bug in this directory, so that --prove does not run them again. Use a new
+    /// directory for each build.
+    #[arg(long, value_name = "DIR")]
+    passed: Option<PathBuf>,
     /// The log level of the simulated broker. With this option, the files of a failed seed are also kept.
     #[arg(long, value_name = "LEVEL")]
     log_level: Option<Targets>,
@@ -211,17 +215,49 @@ fn place(process: u32) -> PathBuf {
     parent.join(format!("ringlog-{process:09}"))
 }
 
+/// The options that determine the course of one seed.
+fn seed_options(args: &SimArgs, seed: u64) -> Vec<String> {
+    let values = [format!("--seed={seed}"), format!("--hours={}", args.hours)];
+    let kind = args.kind().map(str::to_owned);
+    values.into_iter().chain(kind).collect()
+}
+
 /// The command that simulates one seed in its own process.
 fn command(args: &SimArgs, seed: u64, defect: Option<Defect>) -> Command {
     let program = std::env::current_exe().expect("this program has a path");
     let mut command = Command::new(program);
-    command.args(["sim", "--seed", &seed.to_string()]);
-    command.args(["--hours", &args.hours.to_string()]);
-    command.args(args.kind());
+    command.arg("sim").args(seed_options(args, seed));
     if let Some(defect) = defect {
         command.args(["--defect", &format!("{defect:?}")]);
     }
     command
+}
+
+/// The file that exists once a seed has passed without a defect.
+fn passed_file(args: &SimArgs, seed: u64) -> Option<PathBuf> {
+    let name = format!("sim{}", seed_options(args, seed).concat());
+    Some(args.passed.as_ref()?.join(name))
+}
+
+fn record_as_passed(args: &SimArgs, seed: u64) {
+    if let Some(file) = passed_file(args, seed)
+        && let Err(error) = std::fs::write(&file, "")
+    {
+        eprintln!("warning: cannot write {}: {error}", file.display());
+    }
+}
+
+/// True if a seed passes without a defect. It always has the same result, so a recorded seed does not run again.
+fn passes(args: &SimArgs, seed: u64) -> bool {
+    if passed_file(args, seed).is_some_and(|file| file.exists()) {
+        return true;
+    }
+    let output = command(args, seed, None).output();
+    let has_passed = output.is_ok_and(|it| it.status.success());
+    if has_passed {
+        record_as_passed(args, seed);
+    }
+    has_passed
 }
 
 /// Simulates the following seeds, too. `is_enough` gets the number of seeds so far.
@@ -232,6 +268,9 @@ fn many(args: &SimArgs, is_enough: impl Fn(u64) -> bool) -> ExitCode {
         let status = command(args, seed, args.defect).status();
         if !status.is_ok_and(|status| status.success()) {
             return ExitCode::FAILURE;
+        }
+        if args.defect.is_none() {
+            record_as_passed(args, seed);
         }
         seed += 1;
     }
@@ -263,9 +302,9 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
     };
     for &defect in defects {
         let finds = |seed| {
-            let why = failure(&args, seed, Some(defect))?;
+            let why = failure(&args, seed, defect)?;
             // A seed that also fails without the defect proves nothing.
-            failure(&args, seed, None).is_none().then_some((seed, why))
+            passes(&args, seed).then_some((seed, why))
         };
         let suitable = (args.seed..).filter(|seed| args.may_show(*seed, defect));
         match suitable.take(seeds as usize).find_map(finds) {
@@ -279,9 +318,9 @@ fn prove(args: &SimArgs, seeds: u64) -> ExitCode {
     ExitCode::from(u8::from(missed > 0))
 }
 
-/// The message with which a seed fails, if it does.
-fn failure(args: &SimArgs, seed: u64, defect: Option<Defect>) -> Option<String> {
-    let output = command(args, seed, defect).output().ok()?;
+/// The message with which a seed fails with a defect, if it does.
+fn failure(args: &SimArgs, seed: u64, defect: Defect) -> Option<String> {
+    let output = command(args, seed, Some(defect)).output().ok()?;
     let text = String::from_utf8_lossy(&output.stderr);
     let mut lines = text.lines().skip_while(|it| !it.contains("panicked at"));
     (!output.status.success()).then(|| lines.nth(1).unwrap_or_default().to_owned())

@@ -52,8 +52,9 @@ impl Directory {
     }
 
     pub(super) fn sync(&mut self) {
-        self.synced = self.names.clone();
-        self.unsynced.clear();
+        for entry in self.unsynced.drain(..) {
+            entry.apply(&mut self.synced);
+        }
     }
 
     pub(super) fn lose(&mut self) {
