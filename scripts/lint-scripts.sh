@@ -14,7 +14,7 @@ checked '*.py' | xargs -r $tools/ruff check --quiet --no-cache --line-length 130
 # The exempt modules have no annotations, so their functions may return anything.
 checked '*.py' ':!tests' | xargs -r $tools/mypy --strict --allow-untyped-calls --follow-imports silent \
     --ignore-missing-imports --cache-dir /dev/null --no-error-summary || status=1
-checked '*.sh' .ci/run 'packaging/deb/*' | xargs -r shellcheck || status=1
+checked '*.sh' .ci/run 'packaging/deb/*' | xargs -r shellcheck --external-sources || status=1
 git grep -l '^#!' 'scripts/trials/*.py' 'scripts/measure/*.py' | xargs -I{} $tools/python -B {} --help > /dev/null || status=1
 PYTHONPATH=scripts $tools/python -B -m vs_kafka --help > /dev/null || status=1
 for module in guides released_paths train_pgo; do

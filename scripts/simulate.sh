@@ -119,23 +119,19 @@ link_proofs=(
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then
+    source .cargo/complete-run/settings.sh
     # Without optimization, the seeds take longer than the build saves.
-    # Level "s" with one codegen unit builds twice as fast as level 1.
+    # Level "s" with one codegen unit builds twice as fast as level 1. The busiest crates have their own levels in build_options.
     levels=()
-    # Most of the time of a seed is spent in these crates.
-    for crate in base io log protocol quorum; do
-        levels+=(--config "profile.dev.package.ringlog-$crate.opt-level=2")
-    done
     # A seed runs little or none of the code of these crates.
-    for crate in auth bench client console http links net proxy registry schemas security tools; do
+    for crate in bench client console http links net proxy registry schemas security tools; do
         levels+=(--config "profile.dev.package.ringlog-$crate.opt-level=0")
     done
     # With any one benchmark, the dependencies have the features of `cargo test`, which then does not build them again.
     # The program gets a directory of its own, because running tests may use the usual one.
     target=${CARGO_TARGET_DIR:-$PWD/target}
-    CARGO_BUILD_BUILD_DIR=$target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=0 \
-        CARGO_PROFILE_DEV_OPT_LEVEL=s CARGO_PROFILE_DEV_CODEGEN_UNITS=1 \
-        cargo build --quiet "${levels[@]}" --features sim --bins --bench floor --target-dir "$target/sim"
+    CARGO_BUILD_BUILD_DIR=$target CARGO_PROFILE_DEV_OPT_LEVEL=s \
+        cargo build --quiet "${build_options[@]}" "${levels[@]}" --features sim --bins --bench floor --target-dir "$target/sim"
     RINGLOG_SIM=$target/sim/debug/ringlog
 fi
 sim() { "$RINGLOG_SIM" sim "$@"; }
@@ -192,15 +188,15 @@ runs() {
 # Prints the output of a run in one piece, because other runs print at the same time.
 run() {
     local output status=0
-    output=$("$RINGLOG_SIM" sim "$@" 2>&1) || status=1
+    output=$("$RINGLOG_SIM" sim "$@" --passed "$passed" 2>&1) || status=1
     ((status == 0)) || output+=$'\n'"FAILED: sim $*"
     flock "$log" cat <<< "-- sim $* ($SECONDS s)"$'\n'"$output"
     return $status
 }
 
-log=$(mktemp) sessions=$(mktemp)
-trap 'rm -f "$log" "$sessions"' EXIT
-export RINGLOG_SIM log
+log=$(mktemp) sessions=$(mktemp) passed=$(mktemp -d)
+trap 'rm -rf "$log" "$sessions" "$passed"' EXIT
+export RINGLOG_SIM log passed
 export -f run
 
 # Only the consumers of a single node read several partitions in a session.

@@ -165,7 +165,9 @@ go_client() {
     fresh go "$recipe" && return
     go_toolchain || { lacks franz-go "no Go from 1.21 on, and none to download"; return; }
     say "franz-go"
-    quietly franz-go go build -C tests/clients/go -o "$deps/bin/franz-go" . || return 0
+    # The compiler spends much of its time on garbage collection, and on symbols that no test needs.
+    GOGC=400 quietly franz-go go build -C tests/clients/go -gcflags=all=-dwarf=false -ldflags=-w \
+        -o "$deps/bin/franz-go" . || return 0
     done_with go "$recipe"
 }
 
@@ -181,6 +183,12 @@ rdkafka_client() {
     done_with rdkafka "$recipe"
 }
 
+# copy_jars POM DIRECTORY [OPTION...]: downloads the dependencies of a POM. That is too short to gain from the optimizing compiler.
+copy_jars() {
+    MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn -B -q -f "tests/clients/java/$1" dependency:copy-dependencies \
+        -DincludeScope=runtime -DoutputDirectory="$2" "${@:3}"
+}
+
 kafka_jars() {
     local recipe
     recipe=$kafka_version-$(cksum < tests/clients/java/pom.xml | tr -d ' ')
@@ -188,8 +196,7 @@ kafka_jars() {
     have mvn && have javac || { lacks kafka "no JDK with Maven"; return; }
     say "Apache Kafka $kafka_version (jars)"
     rm -rf "$deps"/kafka-*
-    quietly kafka mvn -B -q -f tests/clients/java/pom.xml dependency:copy-dependencies -DincludeScope=runtime \
-        -Dkafka.version=$kafka_version -DoutputDirectory="$deps/kafka-$kafka_version" || return 0
+    quietly kafka copy_jars pom.xml "$deps/kafka-$kafka_version" -Dkafka.version=$kafka_version || return 0
     done_with kafka "$recipe"
 }
 
@@ -211,8 +218,7 @@ avro_jars() {
     have mvn && have javac || { lacks avro "no JDK with Maven"; return; }
     say "Apache Avro (jars)"
     rm -rf "$deps/avro"
-    quietly avro mvn -B -q -f tests/clients/java/avro-pom.xml dependency:copy-dependencies -DincludeScope=runtime \
-        -DoutputDirectory="$deps/avro" || return 0
+    quietly avro copy_jars avro-pom.xml "$deps/avro" || return 0
     done_with avro "$recipe"
 }
 
@@ -224,8 +230,7 @@ tiered_plugin() {
     have mvn && have javac || { lacks tiered "no JDK with Maven"; return; }
     say "Aiven's plugin for tiered storage (jars)"
     rm -rf "$home"
-    quietly tiered mvn -B -q -f tests/clients/java/tiered-pom.xml dependency:copy-dependencies -DincludeScope=runtime \
-        -DexcludeArtifactIds=slf4j-api,lz4-java,snappy-java -DoutputDirectory="$home" || return 0
+    quietly tiered copy_jars tiered-pom.xml "$home" -DexcludeArtifactIds=slf4j-api,lz4-java,snappy-java || return 0
     (cd "$home" && jar xf kafka-clients-*.jar $moved && jar cf moved.jar $moved && rm -r kafka-clients-*.jar org)
     done_with tiered "$recipe"
 }
@@ -299,7 +304,7 @@ run_all_tests() {
 }
 
 run_integration_tests() {
-    cargo test --no-fail-fast --test '*' 2>&1 3>&- | tee "$log" >&3
+    cargo test --no-fail-fast --test '*' "${build_options[@]}" 2>&1 3>&- | tee "$log" >&3
 }
 
 have_tests_started() { grep -a -q '^running ' "$log"; }
@@ -311,7 +316,8 @@ run_unit_tests() {
         read -r -t 1 || (($? > 128)) || break
     done
     have_tests_started || { echo "not run, because the integration tests did not start"; return 1; }
-    nice -n 19 cargo test --no-run --lib && cargo test --no-fail-fast --lib < /dev/null
+    nice -n 19 cargo test --no-run --lib "${build_options[@]}" &&
+        cargo test --no-fail-fast --lib "${build_options[@]}" < /dev/null
 }
 
 summary() {
@@ -358,9 +364,7 @@ say "cargo test"
 log=$deps/log-tests
 status=0
 if [[ $# -eq 0 ]]; then
-    # A complete run builds as .ci/run does, so the two share their files. Incremental builds and line tables take time that only a
-    # developer who repeats or debugs a test gets back.
-    export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0} CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-0}
+    source .cargo/complete-run/settings.sh
     run_all_tests || status=$?
 else
     cargo test --no-fail-fast "$@" 2>&1 | tee "$log" || status=$?

@@ -78,7 +78,7 @@ fn the_test_command_fails_if_the_unit_tests_or_the_integration_tests_fail() {
     ] {
         let cargo_test = format!(
             "echo 'running 2 tests'
-             [[ $* == '{failing}' ]] && echo 'test result: FAILED. 0 passed; 1 failed;' && exit 101
+             [[ $* == '{failing} --features '* ]] && echo 'test result: FAILED. 0 passed; 1 failed;' && exit 101
              [[ $1 == --no-run ]] || echo 'test result: ok. 2 passed; 0 failed;'"
         );
         let output = run_test_command(tempfile::tempdir().unwrap().path(), &cargo_test);
@@ -102,10 +102,12 @@ fn the_test_command_ends_if_it_cannot_write_its_log() {
 /// Runs scripts/test.sh with a Python that always fails, and with a shell script in place of `cargo test`.
 fn run_test_command(checkout: &Path, cargo_test: &str) -> Output {
     let path = |name: &str| checkout.join(name);
-    for folder in ["scripts", "bin", ".test-deps/python"] {
+    for folder in ["scripts", ".cargo/complete-run", "bin", ".test-deps/python"] {
         fs::create_dir_all(path(folder)).unwrap();
     }
-    symlink(root().join("scripts/test.sh"), path("scripts/test.sh")).unwrap();
+    for script in ["scripts/test.sh", ".cargo/complete-run/settings.sh"] {
+        symlink(root().join(script), path(script)).unwrap();
+    }
     symlink("/bin/false", path("bin/python3")).unwrap();
     // `cargo test` becomes `bash test`. A new executable file could still be open in a process that another test has forked.
     symlink("/bin/bash", path("bin/cargo")).unwrap();
