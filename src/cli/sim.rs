@@ -64,8 +64,8 @@ pub(super) struct SimArgs {
     /// seeds.
     #[arg(long, value_name = "SEEDS")]
     prove: Option<u64>,
-    /// Record the seeds that pass without a bug in this directory, so that --prove does not run them again. Use a new
-    /// directory for each build.
+    /// An existing directory in which --seeds, --minutes and --prove record the seeds that pass without a bug. --prove
+    /// does not run these again. Use a new directory for each build.
     #[arg(long, value_name = "DIR")]
     passed: Option<PathBuf>,
     /// The log level of the simulated broker. With this option, the files of a failed seed are also kept.

@@ -48,7 +48,7 @@ impl Clients {
         self.waiting.try_acquire_many(bytes.try_into().ok()?).ok()
     }
 
-    /// The broker only mutes the connection. So the proxy holds back the caller's writes, or new clients would evade the quota.
+    /// The broker only mutes the connection. So the proxy holds back the caller's writes, or new connections would evade the quota.
     pub(crate) fn throttle(&self, caller: &Caller, client: &mut PooledClient, time: Duration) {
         if !time.is_zero() {
             let (until, mut all) = (Instant::now() + time, lock(&self.throttled));

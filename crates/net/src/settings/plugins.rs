@@ -15,7 +15,7 @@ const METADATA_PREFIX: &str = "remote.log.metadata.manager.impl.prefix";
 /// Only a node under Strimzi has this setting.
 const STRIMZI_AGENT: &str = "ringlog.strimzi.agent.config";
 
-/// The storage plugin's settings that become part of the object names. Releases up to 0.1.1 did not resolve references in them,
+/// The storage plugin's settings that become part of the object names. Releases before 0.1.1 did not resolve references in them,
 /// and stored objects under the literal text, so it must stay. None of those releases ran under Strimzi.
 const OBJECT_PATHS: [&str; 2] = ["key.prefix", "storage.root"];
 
