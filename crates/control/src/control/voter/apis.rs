@@ -1,5 +1,7 @@
 //! The requests that a controller serves, and the right on the cluster that each needs.
 
+use std::sync::LazyLock;
+
 use bytes::Bytes;
 
 use super::error::CloseReason;
@@ -137,6 +139,12 @@ fn versions_of<'a, M: Message<'a>>() -> ApiVersion {
 }
 
 pub(super) fn served() -> impl Iterator<Item = ApiVersion> {
+    // Each request is checked against this list.
+    static SERVED: LazyLock<Vec<ApiVersion>> = LazyLock::new(|| list_served().collect());
+    SERVED.iter().cloned()
+}
+
+fn list_served() -> impl Iterator<Item = ApiVersion> {
     let known = FORWARDED
         .iter()
         .filter(|api| Api::of(api.code()).is_none())
