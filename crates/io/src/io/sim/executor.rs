@@ -14,6 +14,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
+use rustc_hash::FxHashMap;
+
 use super::{clock, random};
 use crate::io::backend::Seat;
 
@@ -37,7 +39,7 @@ type Event = Box<dyn FnOnce()>;
 
 #[derive(Default)]
 struct State {
-    tasks: BTreeMap<u64, Slot>,
+    tasks: FxHashMap<u64, Slot>,
     lanes: BTreeMap<u64, Lane>,
     /// The lanes with tasks that are ready, and maybe some that had such tasks.
     awake: Vec<u64>,
@@ -239,10 +241,10 @@ pub fn kill(process: Process) {
     let (tasks, events) = with(|state| {
         state.lanes.retain(|_, lane| lane.process != process);
         let lanes = &state.lanes;
-        let tasks: Vec<Slot> = state
+        // The tasks are dropped in the order of their IDs, so that the course of a seed does not depend on a hash.
+        let tasks: BTreeMap<u64, Slot> = state
             .tasks
-            .extract_if(.., |_, slot| !lanes.contains_key(&slot.lane))
-            .map(|(_, slot)| slot)
+            .extract_if(|_, slot| !lanes.contains_key(&slot.lane))
             .collect();
         let of_process = |_: &(u64, u64), event: &mut (Process, Event)| event.0 == process;
         let events: Vec<_> = state.events.extract_if(.., of_process).collect();
