@@ -3,12 +3,17 @@ use proptest::prelude::*;
 use super::*;
 
 fn bytes_at(from: u64, len: usize) -> Vec<u8> {
-    (0..len as u64).map(|i| ((from + i) % 249) as u8).collect()
+    let (period, skipped) = (Vec::from_iter(0..249), (from % 249) as usize);
+    period.repeat(len / 249 + 2)[skipped..skipped + len].to_vec()
 }
 
 fn read(tail: &TailBuffer, from: u64, to: u64) -> Option<Vec<u8>> {
-    let slices = tail.slices(from, to)?;
-    Some(slices.iter().flat_map(|slice| slice.to_vec()).collect())
+    Some(joined(&tail.slices(from, to)?))
+}
+
+/// Copies whole slices, because an iterator over bytes is slow without optimization.
+fn joined(slices: &[impl std::ops::Deref<Target = [u8]>]) -> Vec<u8> {
+    Vec::from_iter(slices.iter().map(|slice| &**slice)).concat()
 }
 
 /// The bytes that a write of the pages would put on disk.
@@ -260,12 +265,12 @@ proptest! {
             prop_assert_eq!(staged.checksum(), ringlog_protocol::crc::crc32c(&batch[21..]));
             if commits {
                 staged.commit(&[0xff; 61]);
-                expected.extend([0xff; 61].iter().chain(&batch[61..]));
+                expected.extend([&[0xff; 61], &batch[61..]].concat());
             } else {
                 drop(staged);
                 prop_assert_eq!((pool.held_bytes(), pool.open()), held);
             }
-            prop_assert!(earlier.iter().flat_map(|it| it.iter()).eq(&expected[..end as usize]));
+            prop_assert!(joined(&earlier) == expected[..end as usize]);
             prop_assert_eq!(tail.borrow().end(), expected.len() as u64);
         }
         let padded = expected.len().next_multiple_of(PAGE);
