@@ -124,7 +124,7 @@ if [[ -z ${RINGLOG_SIM:-} ]]; then
     # Level "s" with one codegen unit builds twice as fast as level 1. The busiest crates have their own levels in build_options.
     levels=()
     # A seed runs little or none of the code of these crates.
-    for crate in bench client console http links net proxy registry schemas security tools; do
+    for crate in bench console http links net proxy registry schemas security tools; do
         levels+=(--config "profile.dev.package.ringlog-$crate.opt-level=0")
     done
     # With any one benchmark, the dependencies have the features of `cargo test`, which then does not build them again.

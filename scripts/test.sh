@@ -177,8 +177,8 @@ rdkafka_client() {
     have cc && have make || { lacks rdkafka "no C compiler with make"; return; }
     say "the rdkafka crate (builds librdkafka)"
     # By default, the C code takes minutes, for speed and symbols that no test needs.
-    CFLAGS="-O0 -g0" CARGO_PROFILE_DEV_DEBUG=0 quietly rdkafka cargo build --locked --manifest-path tests/clients/rdkafka/Cargo.toml \
-        --target-dir "$deps/rdkafka" || return 0
+    CFLAGS="-O0 -g0" CXXFLAGS="-O0 -g0" CARGO_PROFILE_DEV_DEBUG=0 quietly rdkafka cargo build --locked \
+        --manifest-path tests/clients/rdkafka/Cargo.toml --target-dir "$deps/rdkafka" || return 0
     install "$deps/rdkafka/debug/rdkafka-client" "$deps/bin/"
     done_with rdkafka "$recipe"
 }
