@@ -331,7 +331,7 @@ pub fn after_in(process: Process, delay_us: u64, event: impl FnOnce() + 'static)
     });
 }
 
-/// Drops all tasks and events at the end of a simulation.
+/// Leaks all tasks and events at the end of a simulation, so that their destructors do not run.
 pub fn forget() {
     std::mem::forget(STATE.take());
 }
