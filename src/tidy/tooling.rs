@@ -99,6 +99,15 @@ fn the_test_command_ends_if_it_cannot_write_its_log() {
     assert!(!output.status.success());
 }
 
+/// Cargo does not set this variable when it asks the compiler for its version, and sccache then rejects the wrapper.
+#[test]
+fn the_test_command_tells_sccache_that_cargo_runs_the_compiler() {
+    let checkout = tempfile::tempdir().unwrap();
+    let output = run_test_command(checkout.path(), r#"echo "CARGO=$CARGO""#);
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(printed.contains("/bin/cargo\n"), "{printed}");
+}
+
 /// Runs scripts/test.sh with a Python that always fails, and with a shell script in place of `cargo test`.
 fn run_test_command(checkout: &Path, cargo_test: &str) -> Output {
     let path = |name: &str| checkout.join(name);
@@ -120,6 +129,7 @@ fn run_test_command(checkout: &Path, cargo_test: &str) -> Output {
     Command::new(path("scripts/test.sh"))
         .env("PATH", search_path)
         .env_remove("CI")
+        .env_remove("CARGO")
         .output()
         .unwrap()
 }
