@@ -332,8 +332,6 @@ struct Java {
 impl Java {
     fn start(program: &Path) -> Java {
         let mut command = kafka::java();
-        // Only the optimizing compiler has fast code for the arithmetic of RSA and elliptic curves.
-        command.arg("-XX:TieredStopAtLevel=4");
         command.arg("-Dlog4j2.level=OFF").arg(program);
         let mut process = command
             .stdin(Stdio::piped())
