@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::broker::BrokerConfig;
+use super::def::Value;
 use super::setting::Setting;
 use super::table::group::{
     CONSUMER_BROKER, CONSUMER_GROUP, STREAMS_BROKER, STREAMS_GROUP, with_consumer_fields,
@@ -72,7 +73,26 @@ impl BrokerConfig {
         codec.unwrap_or_default()
     }
 
-    /// The values of the two tables of a protocol. The controller has checked the overrides, so they are only parsed.
+    /// The broker's lower and upper bound for a setting of groups.
+    #[doc(hidden)]
+    pub fn group_bounds(&self, name: &str) -> (Option<i64>, Option<i64>) {
+        let (protocol, rest) = name.split_once('.').unwrap_or_default();
+        let rest = rest.trim_start_matches("num.");
+        let bound = |end: &str| self.number(&format!("group.{protocol}.{end}.{rest}"));
+        (bound("min"), bound("max"))
+    }
+
+    /// The broker's bounds may have changed since a group got its settings. As in Kafka, the nearest allowed value applies.
+    fn within_bounds(&self, name: &str, value: Value) -> Value {
+        let Value::Number(number) = value else {
+            return value;
+        };
+        let (least, most) = self.group_bounds(name);
+        let raised = least.map_or(number, |least| number.max(least));
+        Value::Number(most.map_or(raised, |most| raised.min(most)))
+    }
+
+    /// The values of the two tables of a protocol. The controller has checked the overrides.
     pub(super) fn group_values(
         &self,
         own: &BTreeMap<String, String>,
@@ -82,6 +102,7 @@ impl BrokerConfig {
         let of_group = of_group.iter().map(|setting| {
             let def = &setting.def;
             let own = own.get(def.name).and_then(|it| def.read(it.trim()).ok());
+            let own = own.map(|it| self.within_bounds(def.name, it));
             (def.name, own.or_else(|| self.values.default_of(setting)))
         });
         let of_broker = of_broker.iter().map(|setting| {
@@ -123,6 +144,25 @@ mod tests {
         assert_eq!(broker.consumer_group(&own), expected);
         let without = broker.consumer_group(&BTreeMap::new());
         assert_eq!(without.session_timeout_ms, 50_000);
+    }
+
+    #[test]
+    fn a_groups_own_settings_stay_within_the_brokers_bounds() {
+        let given = [
+            ("group.consumer.max.heartbeat.interval.ms", "6000"),
+            ("group.streams.max.standby.replicas", "1"),
+        ];
+        let (broker, _) = BrokerConfig::parse(&given).unwrap();
+        let own = [
+            ("consumer.heartbeat.interval.ms", "15000"),
+            ("consumer.session.timeout.ms", "7000"),
+            ("streams.num.standby.replicas", "2"),
+        ];
+        let own = own.map(|(name, value)| (name.into(), value.into())).into();
+        let consumer = broker.consumer_group(&own);
+        assert_eq!(consumer.heartbeat_interval_ms, 6_000);
+        assert_eq!(consumer.session_timeout_ms, 45_000);
+        assert_eq!(broker.streams_group(&own).standby_replicas, 1);
     }
 
     #[test]

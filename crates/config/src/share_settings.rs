@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::broker::BrokerConfig;
-use super::def::Value;
 use super::error::BrokerSettingsError;
 use super::table::group::{SHARE_BROKER, SHARE_GROUP, with_share_fields, with_share_state_fields};
 use super::table::{GROUP_CONFIGS, all_defs};
@@ -46,18 +45,7 @@ with_share_state_fields!({
 impl BrokerConfig {
     /// The settings of a share group with these overrides.
     pub fn share_group(&self, own: &BTreeMap<String, String>) -> ShareGroupSettings {
-        let mut values = self.group_values(own, SHARE_GROUP, SHARE_BROKER);
-        // The broker's bounds may have changed since the group got its settings.
-        for setting in SHARE_GROUP {
-            let name = setting.def.name;
-            if own.contains_key(name)
-                && let Some((least, most)) = self.share_bounds(name)
-            {
-                let bounded = values.number(name).max(least).min(most);
-                values.set(name, Some(Value::Number(bounded)));
-            }
-        }
-        ShareGroupSettings::new(&values)
+        ShareGroupSettings::new(&self.group_values(own, SHARE_GROUP, SHARE_BROKER))
     }
 
     /// The settings that the broker gives to single groups: the group, the name and the value.
@@ -91,11 +79,12 @@ impl BrokerConfig {
     /// Checks that the defaults for share groups are within their bounds, and the settings for single groups.
     pub(super) fn check_share_groups(&self) -> Result<(), BrokerSettingsError> {
         for def in all_defs() {
-            let of_group = def.name.strip_prefix("group.");
-            let Some((least, most)) = of_group.and_then(|name| self.share_bounds(name)) else {
+            let Some(name) = def.name.strip_prefix("group.share.") else {
                 continue;
             };
-            let name = def.name.trim_start_matches("group.share.");
+            let (Some(least), Some(most)) = self.group_bounds(&format!("share.{name}")) else {
+                continue;
+            };
             let value = self.values.number(def.name);
             if !(least..=most).contains(&value) {
                 return Err(BrokerSettingsError::ShareDefaultOutOfBounds {
@@ -108,13 +97,6 @@ impl BrokerConfig {
         }
         let mut overrides = self.values.items(GROUP_OVERRIDES).iter();
         overrides.try_for_each(|text| check_override(text))
-    }
-
-    /// The broker's lower and upper bound for a setting of share groups, if it has both.
-    fn share_bounds(&self, name: &str) -> Option<(i64, i64)> {
-        let name = name.strip_prefix("share.")?;
-        let bound = |end: &str| self.number(&format!("group.share.{end}.{name}"));
-        bound("min").zip(bound("max"))
     }
 }
 
