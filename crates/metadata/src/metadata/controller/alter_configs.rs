@@ -4,18 +4,18 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::broker_checks::{check_allowlist, check_settings};
+use super::broker_changes::check_broker;
 use super::cluster::cleared_eligible;
-use super::group_configs::{check_client_metrics, check_group};
+use super::group_configs::{check_client_metrics, check_group, find};
 use super::{ApiError, Outcome, batch_too_large, invalid_request, links, resource};
 use crate::access::{Access, Operation, ResourceType};
 use crate::base::NodeId;
 use crate::kraft::Record;
 use crate::limits::STRING_BYTES_MAX;
 use crate::metadata::config::{
-    BrokerConfig, ConfigDef, ConfigType, DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, DynamicConfigs,
-    InvalidValue, READ_AT_START, TopicConfig, broker_config_def, check_still_tiered, guards,
-    is_of_store, listener_limit_def, run_time_config_def, store_def, topic_config_def,
+    BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigDef, ConfigType, DEAD_LETTER_AFTER_MS,
+    DEAD_LETTER_SKIP, DynamicConfigs, GROUP_CONFIGS, InvalidValue, TopicConfig, broker_config_def,
+    check_still_tiered, topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
 use crate::metadata::snapshot::{broker_config, config, topic_config};
@@ -24,18 +24,6 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::alter_configs::AlterConfigsResource as ReplacedResource;
 use crate::protocol::messages::incremental_alter_configs::AlterConfigsResource;
 use crate::quota::limit::Limit;
-
-/// The first words of settings of logins and protection, most of which Kafka changes for one broker only.
-const OF_SECURITY: [&str; 2] = ["sasl.", "ssl."];
-
-/// Those of them that Kafka does not change at all without the prefix of a listener.
-const OF_LISTENERS: [&str; 5] = [
-    "ssl.client.auth",
-    "ssl.engine.",
-    "ssl.key.",
-    "ssl.keystore.",
-    "ssl.truststore.",
-];
 
 /// A topic, a broker, a group or a client metrics subscription, with changes of its settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -138,7 +126,7 @@ pub mod operation {
     pub const SUBTRACT: i8 = 3;
 }
 
-type Configs = BTreeMap<String, String>;
+pub(super) type Configs = BTreeMap<String, String>;
 
 /// Changes settings. For each resource, all changes succeed or none. With `replace`, this removes the settings that the
 /// request does not name. With `validate_only`, nothing changes.
@@ -238,7 +226,8 @@ fn alter_topic(
     let invalid = |message| ApiError::new(ErrorCode::InvalidTopicException, message);
     topic_name::validate(&resource.name).map_err(|why| invalid(why.to_string()))?;
     let invalid = |why: InvalidValue| ApiError::new(ErrorCode::InvalidConfig, why.to_string());
-    let config = TopicConfig::resolve(&after, image.settings()).map_err(invalid)?;
+    let checked = without_obsolete(&after, resource, topic_config_def);
+    let config = TopicConfig::resolve(&checked, image.settings()).map_err(invalid)?;
     let Some(topic) = topic else {
         let message = format!("The topic '{}' does not exist.", resource.name);
         return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
@@ -256,6 +245,19 @@ fn alter_topic(
         .collect())
 }
 
+/// The settings without the unknown ones that another release has stored, such as Kafka 3's `message.format.version`. As in Kafka,
+/// they do not prevent other changes.
+fn without_obsolete(
+    configs: &Configs,
+    resource: &AlterResource,
+    def: impl Fn(&str) -> Option<&'static ConfigDef>,
+) -> Configs {
+    let requested: HashSet<&str> = resource.configs.iter().map(|it| &*it.name).collect();
+    let mut kept = configs.clone();
+    kept.retain(|name, _| def(name).is_some() || requested.contains(&**name));
+    kept
+}
+
 fn alter_broker(
     image: &ClusterImage,
     resource: &AlterResource,
@@ -265,23 +267,10 @@ fn alter_broker(
     let none = Configs::new();
     let before = image.broker_configs(broker).unwrap_or(&none);
     let after = altered(before, resource, replace, broker_config_def)?;
-    // A cluster's controller checks this, too: a tool may ask it directly, and such a setting could stop every node's start.
-    if !image.is_of_controller || broker.is_none_or(|it| !image.kafka_brokers.contains(&it)) {
-        // The other refusals point to server.properties, where such a setting would stop the start.
-        if let Some(why) = differences(before, &after).find_map(|it| guards::refusal(&it.0, &it.1?))
-        {
-            return invalid_request(why.to_string());
-        }
-        check_dynamic(&after, broker)?;
-        check_protection(before, &after)?;
-        check_allowlist(before, &after)?;
-    }
-    // Only a broker knows its own settings.
-    if !image.is_of_controller {
-        match settings_with(image, broker, after.clone()) {
-            Ok(settings) => check_settings(image.settings(), &settings)?,
-            Err(why) => return invalid_request(why.to_string()),
-        }
+    // A stored setting that has become invalid blocks other changes, as in Kafka. It must not block the failover of a link.
+    let is_of_link = |config: &AlterConfig| links::is_link_setting(&config.name);
+    if replace || resource.configs.is_empty() || !resource.configs.iter().all(is_of_link) {
+        check_broker(image, broker, before, &after)?;
     }
     check_min_isr(image, resource, broker, before, &after)?;
     links::check_links(image, broker, (before, &after))?;
@@ -303,7 +292,7 @@ pub fn altered_settings(
     settings_with(image, broker, after).ok()
 }
 
-fn settings_with(
+pub(super) fn settings_with(
     image: &ClusterImage,
     broker: Option<NodeId>,
     configs: Configs,
@@ -325,13 +314,14 @@ fn alter_group_or_metrics(
     let before = image.resource_configs(*kind, name);
     // Kafka does not know which of these settings are lists.
     let after = altered(&before, resource, replace, |_| None)?;
+    let checked = |defs| without_obsolete(&after, resource, |name| find(defs, name));
     match (*kind, &**name) {
         (resource::GROUP, "") => {
             return invalid_request("Default group resources are not allowed.");
         }
-        (resource::GROUP, _) => check_group(&after, image.settings())?,
+        (resource::GROUP, _) => check_group(&checked(GROUP_CONFIGS), image.settings())?,
         (_, "") => return invalid_request("Subscription name can't be empty"),
-        _ => check_client_metrics(&after)?,
+        _ => check_client_metrics(&checked(CLIENT_METRICS_CONFIGS))?,
     }
     let changed = differences(&before, &after);
     let record = |(key, value): (String, Option<String>)| {
@@ -394,81 +384,6 @@ fn broker_of(image: &ClusterImage, name: &str) -> Result<Option<NodeId>, ApiErro
         Some(place) if place.broker == node => Ok(Some(node)),
         _ => invalid_request(format!(
             "Unexpected broker id, expected {node}, but received {name}"
-        )),
-    }
-}
-
-/// Checks that these settings of a broker, or of all brokers, can change at run time. Like Kafka, this accepts unknown
-/// names.
-fn check_dynamic(configs: &Configs, broker: Option<NodeId>) -> Result<(), ApiError> {
-    let known: Vec<&ConfigDef> = configs
-        .keys()
-        .filter_map(|name| broker_config_def(name))
-        .collect();
-    let names = |is_wrong: &dyn Fn(&ConfigDef) -> bool| -> Option<String> {
-        let wrong: Vec<&str> = known
-            .iter()
-            .filter(|def| is_wrong(def))
-            .map(|def| def.name)
-            .collect();
-        (!wrong.is_empty()).then(|| format!("[{}]", wrong.join(", ")))
-    };
-    if let Some(names) = names(&|def| !def.dynamic) {
-        return invalid_request(format!("Cannot update these configs dynamically: {names}"));
-    }
-    let at_run_time = configs.keys().filter_map(|name| run_time_config_def(name));
-    for def in known.iter().copied().chain(at_run_time) {
-        if let Err(why) = def.parse(&configs[def.name]) {
-            return invalid_request(why.to_string());
-        }
-    }
-    for (name, text) in configs {
-        if let Some(Err(why)) = listener_limit_def(name).map(|def| def.parse(text)) {
-            return invalid_request(why.to_string());
-        }
-    }
-    let stores = configs.keys().filter(|name| store_def(name).is_some());
-    let stores = stores.map(String::as_str).collect::<Vec<_>>().join(", ");
-    let stores = (!stores.is_empty()).then(|| format!("[{stores}]"));
-    if let Some(names) = names(&is_of_one_broker)
-        .or(stores)
-        .filter(|_| broker.is_none())
-    {
-        return invalid_request(format!(
-            "Cannot update these configs at default cluster level, broker id must be specified: {names}"
-        ));
-    }
-    Ok(())
-}
-
-/// True if Kafka changes the setting for one broker only, not for all of them.
-fn is_of_one_broker(def: &ConfigDef) -> bool {
-    let begins_with = |words: &[&str]| words.iter().any(|word| def.name.starts_with(word));
-    READ_AT_START.contains(&def.name)
-        || def.name == "cordoned.log.dirs"
-        || (begins_with(&OF_SECURITY) && !begins_with(&OF_LISTENERS))
-}
-
-/// Refuses new listeners, and new protection of them. It would be shown, but protect nothing. Settings that Kafka has stored may stay.
-fn check_protection(before: &Configs, after: &Configs) -> Result<(), ApiError> {
-    let set = differences(before, after).filter_map(|(name, value)| value.map(|_| name));
-    let names: Vec<String> = set
-        .filter(|name| store_def(name).is_none())
-        .filter(|name| {
-            name.starts_with("ssl.")
-                || (name.starts_with("listener.name.") && listener_limit_def(name).is_none())
-                || READ_AT_START.contains(&name.as_str())
-        })
-        .collect();
-    match names.is_empty() {
-        true => Ok(()),
-        false if names.iter().any(|name| is_of_store(name)) => invalid_request(format!(
-            "These security configs can be dynamically updated only per-listener using the listener prefix: [{}]",
-            names.join(", ")
-        )),
-        false => invalid_request(format!(
-            "Ringlog reads these configs at the start only: [{}]. Change server.properties and restart the broker.",
-            names.join(", ")
         )),
     }
 }
@@ -572,7 +487,7 @@ fn altered_list(now: &str, value: &str, append: bool) -> String {
 }
 
 /// The settings that differ, with their new values. A removed setting has none.
-fn differences<'a>(
+pub(super) fn differences<'a>(
     before: &'a Configs,
     after: &'a Configs,
 ) -> impl Iterator<Item = (String, Option<String>)> + use<'a> {

@@ -27,7 +27,12 @@ const THREAD_POOLS: [&str; 9] = [
 
 /// Checks the settings in effect after a change against each other, and against those before it.
 pub(super) fn check_settings(before: &BrokerConfig, after: &BrokerConfig) -> Result<(), ApiError> {
-    if let Some(why) = contradiction(after) {
+    // Ringlog starts with such settings, and its own lower defaults can cause them. So only a new one is the change's fault.
+    let old = contradictions(before);
+    if let Some(why) = contradictions(after)
+        .into_iter()
+        .find(|it| !old.contains(it))
+    {
         return invalid_request(why);
     }
     let refused = refused_size(before, after)
@@ -60,28 +65,28 @@ pub(super) fn check_allowlist(
 }
 
 /// Settings that Kafka would refuse at its start, too.
-fn contradiction(after: &BrokerConfig) -> Option<String> {
-    let number = |name: &str| after.number(name).unwrap_or_default();
+fn contradictions(settings: &BrokerConfig) -> Vec<String> {
+    let mut found = Vec::new();
+    let number = |name: &str| settings.number(name).unwrap_or_default();
     let threads = number("log.cleaner.threads");
     if threads < 1 {
-        return Some("log.cleaner.threads must be at least 1.".to_owned());
-    }
-    if number("log.cleaner.dedupe.buffer.size") / threads <= CLEANER_BUFFER_BYTES_MIN {
+        found.push("log.cleaner.threads must be at least 1.".to_owned());
+    } else if number("log.cleaner.dedupe.buffer.size") / threads <= CLEANER_BUFFER_BYTES_MIN {
         let why = "log.cleaner.dedupe.buffer.size must be at least 1MB per cleaner thread.";
-        return Some(why.to_owned());
+        found.push(why.to_owned());
     }
     for kind in ["consumer", "share", "streams"] {
         let name = format!("group.{kind}.assignment.interval.ms");
         let [min, max] =
             ["min", "max"].map(|bound| format!("group.{kind}.{bound}.assignment.interval.ms"));
         if number(&name) > number(&max) {
-            return Some(format!("{name} must be less than or equal to {max}"));
+            found.push(format!("{name} must be less than or equal to {max}"));
         }
         if number(&name) < number(&min) {
-            return Some(format!("{name} must be greater than or equal to {min}"));
+            found.push(format!("{name} must be greater than or equal to {min}"));
         }
     }
-    None
+    found
 }
 
 fn refused_size(before: &BrokerConfig, after: &BrokerConfig) -> Option<String> {

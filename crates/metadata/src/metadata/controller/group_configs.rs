@@ -15,7 +15,7 @@ fn invalid<T>(message: impl Into<String>) -> Result<T, ApiError> {
     Err(ApiError::new(ErrorCode::InvalidConfig, message))
 }
 
-fn find(defs: &'static [ConfigDef], name: &str) -> Option<&'static ConfigDef> {
+pub(super) fn find(defs: &'static [ConfigDef], name: &str) -> Option<&'static ConfigDef> {
     defs.iter().find(|def| def.name == name)
 }
 
@@ -77,10 +77,7 @@ pub(super) fn check_group(configs: &Configs, broker: &BrokerConfig) -> Result<()
 
 /// Checks one setting of a group against the bounds that the broker sets for all groups.
 fn check_bounds(name: &str, value: i64, broker: &BrokerConfig) -> Result<(), ApiError> {
-    let (protocol, rest) = name.split_once('.').unwrap_or_default();
-    let rest = rest.trim_start_matches("num.");
-    let least = broker.number(&format!("group.{protocol}.min.{rest}"));
-    let most = broker.number(&format!("group.{protocol}.max.{rest}"));
+    let (least, most) = broker.group_bounds(name);
     let is_wrong =
         least.is_some_and(|least| value < least) || most.is_some_and(|most| value > most);
     let must = match (least, most) {

@@ -9,6 +9,7 @@ mod acls;
 mod alter_client_quotas;
 mod alter_configs;
 mod alter_scram_credentials;
+mod broker_changes;
 mod broker_checks;
 #[doc(hidden)]
 pub mod cluster;

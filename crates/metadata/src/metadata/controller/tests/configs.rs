@@ -1,5 +1,6 @@
 use super::*;
 use crate::limits::SUBSCRIPTIONS_MAX;
+use crate::metadata::snapshot;
 
 const TOPIC: i8 = resource::TOPIC;
 const BROKER: i8 = resource::BROKER;
@@ -421,5 +422,34 @@ fn a_guarded_setting_is_not_advised_for_the_file() {
             let refusal = format!("{:?}", outcome.result[0]);
             assert!(refusal.contains("Ringlog cannot apply it"), "{refusal}");
         }
+    }
+}
+
+#[test]
+fn a_contradiction_in_the_file_does_not_block_other_changes() {
+    let image = image_with(&[
+        ("log.cleaner.threads", "4"),
+        ("log.cleaner.dedupe.buffer.size", "3000000"),
+    ]);
+    altered(&image, false, set(BROKER, "", "log.retention.ms", "5000"));
+    let another = set(BROKER, "", "group.consumer.assignment.interval.ms", "20000");
+    assert!(alter_configs(&image, &[another], false, false).result[0].is_err());
+}
+
+#[test]
+fn an_obsolete_stored_setting_does_not_block_other_changes() {
+    const OBSOLETE: &str = "message.format.version";
+    for (kind, setting) in [
+        (TOPIC, "retention.ms"),
+        (resource::GROUP, "consumer.session.timeout.ms"),
+        (resource::CLIENT_METRICS, "interval.ms"),
+    ] {
+        let stored = snapshot::config(kind, "t".to_owned(), OBSOLETE, Some("3.0"));
+        let image = applied(&image(), &[stored]);
+        let change =
+            |name, value| alter_configs(&image, &[set(kind, "t", name, value)], false, false);
+        let outcome = change(setting, "50000");
+        assert_eq!((outcome.result, outcome.records.len()), (vec![Ok(())], 1));
+        assert!(change(OBSOLETE, "3.0").result[0].is_err());
     }
 }

@@ -4,6 +4,7 @@ use super::*;
 use crate::base::LeaderEpoch;
 use crate::limits::LINKED_PRODUCER_IDS;
 use crate::metadata::config::link::{TopicLink, names};
+use crate::metadata::snapshot::broker_config;
 
 /// An empty value deletes its setting.
 type Settings<'a> = &'a [(&'a str, &'a str)];
@@ -184,5 +185,19 @@ fn a_late_request_of_a_link_pins_and_copies_no_former_source() {
             (pins, creates),
             "{settings:?}"
         );
+    }
+}
+
+#[test]
+fn an_invalid_stored_setting_does_not_block_a_promotion() {
+    for (broker, name, value) in [
+        (Some(NodeId(1)), "cordoned.log.dirs", "/removed"),
+        (None, "ringlog.placement", "even"),
+    ] {
+        let image = applied(&linked(), &[broker_config(broker, name, Some(value))]);
+        after(&image, "", &[(LINK_STATE, "promoted")]);
+        assert_refused(&image, "", &[(LINK_STATE, "other")], "state");
+        let both = [(LINK_STATE, "promoted"), ("log.retention.ms", "5000")];
+        assert_refused(&image, "", &both, name);
     }
 }

@@ -1,0 +1,126 @@
+//! Checks which broker settings may change at run time. [`broker_checks`](super::broker_checks) checks the relations between them.
+
+use super::alter_configs::{Configs, differences, settings_with};
+use super::broker_checks::{check_allowlist, check_settings};
+use super::{ApiError, invalid_request};
+use crate::base::NodeId;
+use crate::metadata::config::{
+    ConfigDef, READ_AT_START, broker_config_def, guards, is_of_store, listener_limit_def,
+    run_time_config_def, store_def,
+};
+use crate::metadata::image::ClusterImage;
+
+/// The first words of settings of logins and protection, most of which Kafka changes for one broker only.
+const OF_SECURITY: [&str; 2] = ["sasl.", "ssl."];
+
+/// Those of them that Kafka does not change at all without the prefix of a listener.
+const OF_LISTENERS: [&str; 5] = [
+    "ssl.client.auth",
+    "ssl.engine.",
+    "ssl.key.",
+    "ssl.keystore.",
+    "ssl.truststore.",
+];
+
+/// Checks the settings that one broker, or all brokers, would have after a change.
+pub(super) fn check_broker(
+    image: &ClusterImage,
+    broker: Option<NodeId>,
+    before: &Configs,
+    after: &Configs,
+) -> Result<(), ApiError> {
+    // A cluster's controller checks this, too: a tool may ask it directly, and such a setting could stop every node's start.
+    if !image.is_of_controller || broker.is_none_or(|it| !image.kafka_brokers.contains(&it)) {
+        // The other refusals point to server.properties, where such a setting would stop the start.
+        if let Some(why) = differences(before, after).find_map(|it| guards::refusal(&it.0, &it.1?))
+        {
+            return invalid_request(why.to_string());
+        }
+        check_dynamic(after, broker)?;
+        check_protection(before, after)?;
+        check_allowlist(before, after)?;
+    }
+    // Only a broker knows its own settings.
+    if !image.is_of_controller {
+        match settings_with(image, broker, after.clone()) {
+            Ok(settings) => check_settings(image.settings(), &settings)?,
+            Err(why) => return invalid_request(why.to_string()),
+        }
+    }
+    Ok(())
+}
+
+/// Checks that these settings of a broker, or of all brokers, can change at run time. Like Kafka, this accepts unknown
+/// names.
+fn check_dynamic(configs: &Configs, broker: Option<NodeId>) -> Result<(), ApiError> {
+    let known: Vec<&ConfigDef> = configs
+        .keys()
+        .filter_map(|name| broker_config_def(name))
+        .collect();
+    let names = |is_wrong: &dyn Fn(&ConfigDef) -> bool| -> Option<String> {
+        let wrong: Vec<&str> = known
+            .iter()
+            .filter(|def| is_wrong(def))
+            .map(|def| def.name)
+            .collect();
+        (!wrong.is_empty()).then(|| format!("[{}]", wrong.join(", ")))
+    };
+    if let Some(names) = names(&|def| !def.dynamic) {
+        return invalid_request(format!("Cannot update these configs dynamically: {names}"));
+    }
+    let at_run_time = configs.keys().filter_map(|name| run_time_config_def(name));
+    for def in known.iter().copied().chain(at_run_time) {
+        if let Err(why) = def.parse(&configs[def.name]) {
+            return invalid_request(why.to_string());
+        }
+    }
+    for (name, text) in configs {
+        if let Some(Err(why)) = listener_limit_def(name).map(|def| def.parse(text)) {
+            return invalid_request(why.to_string());
+        }
+    }
+    let stores = configs.keys().filter(|name| store_def(name).is_some());
+    let stores = stores.map(String::as_str).collect::<Vec<_>>().join(", ");
+    let stores = (!stores.is_empty()).then(|| format!("[{stores}]"));
+    if let Some(names) = names(&is_of_one_broker)
+        .or(stores)
+        .filter(|_| broker.is_none())
+    {
+        return invalid_request(format!(
+            "Cannot update these configs at default cluster level, broker id must be specified: {names}"
+        ));
+    }
+    Ok(())
+}
+
+/// True if Kafka changes the setting for one broker only, not for all of them.
+fn is_of_one_broker(def: &ConfigDef) -> bool {
+    let begins_with = |words: &[&str]| words.iter().any(|word| def.name.starts_with(word));
+    READ_AT_START.contains(&def.name)
+        || def.name == "cordoned.log.dirs"
+        || (begins_with(&OF_SECURITY) && !begins_with(&OF_LISTENERS))
+}
+
+/// Refuses new listeners, and new protection of them. It would be shown, but protect nothing. Settings that Kafka has stored may stay.
+fn check_protection(before: &Configs, after: &Configs) -> Result<(), ApiError> {
+    let set = differences(before, after).filter_map(|(name, value)| value.map(|_| name));
+    let names: Vec<String> = set
+        .filter(|name| store_def(name).is_none())
+        .filter(|name| {
+            name.starts_with("ssl.")
+                || (name.starts_with("listener.name.") && listener_limit_def(name).is_none())
+                || READ_AT_START.contains(&name.as_str())
+        })
+        .collect();
+    match names.is_empty() {
+        true => Ok(()),
+        false if names.iter().any(|name| is_of_store(name)) => invalid_request(format!(
+            "These security configs can be dynamically updated only per-listener using the listener prefix: [{}]",
+            names.join(", ")
+        )),
+        false => invalid_request(format!(
+            "Ringlog reads these configs at the start only: [{}]. Change server.properties and restart the broker.",
+            names.join(", ")
+        )),
+    }
+}
