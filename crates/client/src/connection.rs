@@ -160,12 +160,25 @@ impl Client {
 
     /// Changes the time limit for answers.
     pub fn set_timeout(&mut self, timeout: Duration) {
-        let socket = match &self.connection.stream {
+        self.is_broken |= self.socket().set_write_timeout(Some(timeout)).is_err();
+        self.timeout = timeout;
+    }
+
+    /// False if the broker has closed the connection. Between two requests, it sends nothing else than the end, or TLS's notice of it.
+    pub(crate) fn is_open(&self) -> bool {
+        let socket = self.socket();
+        let peeked = socket
+            .set_nonblocking(true)
+            .and_then(|()| socket.peek(&mut [0]));
+        let is_silent = peeked.is_err_and(|it| it.kind() == io::ErrorKind::WouldBlock);
+        is_silent && socket.set_nonblocking(false).is_ok()
+    }
+
+    fn socket(&self) -> &TcpStream {
+        match &self.connection.stream {
             Stream::Plain(socket) => socket,
             Stream::Tls(tls) => &tls.sock,
-        };
-        self.is_broken |= socket.set_write_timeout(Some(timeout)).is_err();
-        self.timeout = timeout;
+        }
     }
 
     /// The version to use of an API.

@@ -38,6 +38,8 @@ pub mod records;
 pub mod repeated;
 pub mod retry;
 pub mod routes;
+#[cfg(test)]
+mod testing;
 pub mod topics;
 pub mod total;
 pub mod values;

@@ -2,9 +2,10 @@
 
 #[doc(hidden)]
 pub mod offer;
+mod producer_id;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::base::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicId};
 use crate::leaders::{Place, Topic};
@@ -112,6 +113,10 @@ pub type Queues = BTreeMap<i32, VecDeque<Batch>>;
 pub struct Writer {
     /// `None` before the first batch.
     producer: Option<(ProducerId, ProducerEpoch)>,
+    /// The time of the first attempt to get an id, until one succeeds or the writer goes on without an id.
+    awaits_id_since: Option<Instant>,
+    /// When to ask again, if the cluster had no id for a transient reason.
+    next_id_request: Option<Instant>,
     /// The next sequence number of each partition.
     sequences: BTreeMap<Place, i32>,
     /// By topic, the size from which batches are halved, because it has refused a slightly larger one.
@@ -168,17 +173,6 @@ impl Writer {
             }
         }
         Ok(())
-    }
-
-    fn producer(
-        &mut self,
-        cluster: &mut Cluster,
-    ) -> Result<(ProducerId, ProducerEpoch), ClientError> {
-        if let Some(producer) = self.producer {
-            return Ok(producer);
-        }
-        self.sequences.clear();
-        Ok(*self.producer.insert(new_producer(cluster)?))
     }
 
     /// The next batch of each partition, as far as they fit into a request.
@@ -267,15 +261,6 @@ impl Writer {
             Ok(refused)
         })?;
         Ok(unwritten)
-    }
-}
-
-/// [`ProducerId::NONE`] if the cluster has none for this user.
-fn new_producer(cluster: &mut Cluster) -> Result<(ProducerId, ProducerEpoch), ClientError> {
-    match cluster.retry(|cluster| cluster.any()?.init_producer()) {
-        // The write itself says best which right is missing. Without controllers, a broker has no ids, but may still write.
-        Err(error) if !error.is_absence() => Ok((ProducerId::NONE, ProducerEpoch(-1))),
-        asked => asked,
     }
 }
 

@@ -1,57 +1,22 @@
-use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
-use std::thread;
-
 use ringlog_http::route::Route;
 
 use super::*;
 use crate::metadata::config::PeerSecurity;
-use crate::protocol::messages::api_versions::ApiVersion;
-use crate::protocol::messages::{ApiVersionsResponse, MetadataResponse};
-use crate::protocol::{ApiKey, encode_response};
 use crate::routes::CoordinatorKind;
 use crate::sasl::client::Account;
 use crate::sasl::{Mechanism, Secret};
+use crate::testing::mock_broker;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Answers ApiVersions and Metadata. For any other request, it sends a part of a response and closes the connection.
-fn serve(mut socket: TcpStream) -> io::Result<()> {
-    let offered = [ApiKey::Metadata, ApiKey::FindCoordinator].map(|api| ApiVersion {
-        api_key: api.code(),
-        min_version: 0,
-        max_version: api.spec().max_version,
-    });
-    let versions = ApiVersionsResponse {
-        api_keys: offered.into(),
-        ..Default::default()
-    };
-    loop {
-        let mut length = [0; 4];
-        socket.read_exact(&mut length)?;
-        let mut request = vec![0; u32::from_be_bytes(length) as usize];
-        socket.read_exact(&mut request)?;
-        let [key, version] = [0, 2].map(|at| i16::from_be_bytes([request[at], request[at + 1]]));
-        let id = i32::from_be_bytes(request[4..8].try_into().unwrap());
-        let response = match ApiKey::from_code(key) {
-            Some(ApiKey::ApiVersions) => encode_response(id, version, &versions),
-            Some(ApiKey::Metadata) => encode_response(id, version, &MetadataResponse::default()),
-            _ => return socket.write_all(&[0, 0, 0, 8, 0]),
-        };
-        socket.write_all(&response.unwrap().buf)?;
-    }
-}
-
 /// A client to a broker of its own.
 fn client() -> PooledClient {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let route = Route {
-        address: listener.local_addr().unwrap(),
+        address: mock_broker(|_, _| None),
         nodes: Vec::new(),
         security: PeerSecurity::default(),
         remote: PeerSecurity::default(),
     };
-    thread::spawn(move || serve(listener.accept()?.0));
     let route = ProxyRoute {
         route,
         impersonated: None,

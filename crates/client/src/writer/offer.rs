@@ -72,7 +72,8 @@ impl Outcome {
 
 impl Writer {
     /// Sends the offers to their leader once. Returns the outcome of each, and the time for which a quota mutes the connection.
-    /// An error is the outcome of all. If the offers can be repeated, it waits only so long for a silent leader.
+    /// An error is the outcome of all. If the offers can be repeated, it waits only so long for a silent leader. For the same
+    /// time, the outcome is `Later` while the cluster has no producer id.
     #[doc(hidden)]
     pub fn write_once(
         &mut self,
@@ -82,7 +83,7 @@ impl Writer {
         silence: Duration,
     ) -> Result<(Vec<Outcome>, Duration), Outcome> {
         let producer = self
-            .producer(cluster)
+            .producer_without_sleep(cluster, silence)
             .map_err(|it| Outcome::of(cluster, it))?;
         for offer in offers.iter_mut().filter(|it| !it.is_doubtful) {
             let sequence = self.sequences.get(&(topic.name.clone(), offer.partition));
