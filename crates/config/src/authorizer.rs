@@ -15,7 +15,7 @@ const SUPER_USERS: &str = "super.users";
 const OPENS_UNPROTECTED: &str = "allow.everyone.if.no.acl.found";
 
 /// The settings that are not in the table of the broker's settings.
-pub(super) const OF_AUTHORIZER: &[&str] = &[OPENS_UNPROTECTED, SUPER_USERS];
+pub const OF_AUTHORIZER: &[&str] = &[OPENS_UNPROTECTED, SUPER_USERS];
 
 /// Reads the settings of access control. Without a class, everyone may do everything.
 ///

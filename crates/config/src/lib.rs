@@ -106,6 +106,8 @@ mod tests;
 pub use audit::AuditSettingsError;
 pub use audit::{AuditKind, AuditSettings, is_public};
 #[doc(hidden)]
+pub use authorizer::OF_AUTHORIZER;
+#[doc(hidden)]
 pub use authorizer::{AUTHORIZER, STANDARD as STANDARD_AUTHORIZER};
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy};
 #[doc(hidden)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::metadata::config::unknown_setting;
+use crate::metadata::config::{OF_AUTHORIZER, unknown_setting};
 use crate::metadata::controller::operation;
 use crate::protocol::messages::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -36,11 +36,16 @@ pub type NewValue<S = String> = (S, Option<S>);
 /// The names of the resources whose part of a request was rejected, each with the reason.
 pub type Refusals = Vec<(String, ClientError)>;
 
-/// Refuses an unknown name, which brokers would store without an effect. It can still be removed.
+/// Refuses an unknown name, or a setting of the authorizer. Brokers would store either without an effect. It can still be removed.
 pub fn check_name(text: &str) -> Result<(), ClientError> {
     let (name, value) = setting(text)?;
     if value.is_empty() {
         return Ok(());
+    }
+    if OF_AUTHORIZER.contains(&&*name) {
+        return Err(ClientError::Invalid(format!(
+            "{name} cannot be changed at run time: set it in server.properties, and restart the node"
+        )));
     }
     unknown_setting(&name).map_or(Ok(()), |why| Err(ClientError::Invalid(why)))
 }
@@ -343,4 +348,19 @@ pub fn of_any_node(cluster: &mut Cluster, names: &[&str]) -> Result<Vec<Setting>
     };
     let mut described = describe_visible(cluster, &[Resource::Node(node)], Some(names))?;
     Ok(described.remove(0).unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_of_the_authorizer_can_only_be_removed() {
+        for name in ["super.users", "allow.everyone.if.no.acl.found"] {
+            let error = check_name(&format!("{name}=false")).unwrap_err();
+            assert!(error.to_string().contains("server.properties"), "{error}");
+            check_name(&format!("{name}=")).unwrap();
+        }
+        check_name("log.retention.ms=1000").unwrap();
+    }
 }
