@@ -50,6 +50,11 @@ impl HttpError {
     pub fn invalid(why: impl Into<AnyError>) -> HttpError {
         HttpError::InvalidRequest(why.into())
     }
+
+    /// False if the request was certainly not sent.
+    pub fn may_have_arrived(&self) -> bool {
+        !matches!(self, HttpError::InvalidRequest(_) | HttpError::Connect(_))
+    }
 }
 
 /// For a failed read or write, hyper's own message is only "connection error". With TLS 1.3, that includes a rejected certificate.

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 use base64::Engine;
@@ -18,6 +19,9 @@ use crate::common::{Broker, Options, client};
 
 /// Each request as `METHOD PATH`, with its login.
 type Seen = Arc<Mutex<Vec<(String, String)>>>;
+
+/// With this answer, the server closes the connection without a response.
+const LOST: Value = Value::Bool(false);
 
 /// A web server, and its URL. An answer with an `error_code` has that status, and null is an unknown route.
 fn serve(answer: fn(&str) -> Value) -> (String, Seen) {
@@ -40,6 +44,9 @@ fn serve(answer: fn(&str) -> Value) -> (String, Seen) {
             .push((request.into(), login.into()));
         let body = Some(answer(request)).filter(|it| !it.is_null());
         let body = body.unwrap_or(json!({"error_code": 404, "message": "Not Found"}));
+        if body == LOST {
+            return Ok(());
+        }
         let code = body["error_code"].as_i64().unwrap_or(200).to_string();
         write!(
             &socket,
@@ -112,6 +119,55 @@ fn an_old_registry_needs_only_the_oldest_routes() {
     let told = schema("set b validation=id", &settings);
     assert!(
         told.contains("ignores validation") && told.ends_with('1'),
+        "{told}"
+    );
+}
+
+#[test]
+fn a_deletion_whose_response_is_lost_succeeds() {
+    static DELETIONS: AtomicUsize = AtomicUsize::new(0);
+    let (url, seen) = serve(|request| match request.split_once(' ') {
+        Some(("DELETE", _)) => match DELETIONS.fetch_add(1, Relaxed) {
+            0 | 2 => LOST,
+            1 => json!({"error_code": 40404, "message": "soft deleted"}),
+            _ => json!({"error_code": 40401, "message": "not found"}),
+        },
+        _ if request.contains("/versions") => json!([1]),
+        _ => Value::Null,
+    });
+    let line = format!("delete s --permanent --yes --registry {url},{url}/");
+    let told = schema(&line, "");
+    assert!(told.ends_with("\n0"), "{told}");
+    let permanent = ("DELETE /subjects/s?permanent=true".into(), String::new());
+    assert!(seen.lock().expect("no panic").contains(&permanent));
+    // Without a lost response, someone else has deleted the subject.
+    let told = schema(&line, "");
+    assert!(
+        told.contains("does not exist") && told.ends_with('1'),
+        "{told}"
+    );
+}
+
+#[test]
+fn decoding_waits_for_a_registry_that_restarts() {
+    static REQUESTS: AtomicUsize = AtomicUsize::new(0);
+    let (url, _) = serve(|_| match REQUESTS.fetch_add(1, Relaxed) {
+        // At five attempts a second, the outage is longer than the timeout.
+        1..=12 => LOST,
+        _ => json!({"schema": "\"int\""}),
+    });
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default());
+    run(&broker, "topic create t", "");
+    let records = "\0\0\0\0\x01\x02\n\0\0\0\0\x02\x04\n";
+    run(&broker, "produce t --encoding bytes", records);
+    let line = format!("consume t --follow -n 2 --timeout 2 --registry {url}");
+    let told = run(&broker, &line, "");
+    assert!(
+        told.starts_with("1\n2\n") && told.ends_with("\n0"),
+        "{told}"
+    );
+    assert!(
+        told.contains("Waiting: no schema registry answers"),
         "{told}"
     );
 }

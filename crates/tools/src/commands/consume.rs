@@ -152,6 +152,9 @@ fn consume(
             .flat_map(|it| it.unread.values_mut());
         ranges.for_each(|it| it.end = ENDLESS);
     }
+    if let Some(decoder) = decoder {
+        decoder.borrow_mut().set_patience(cluster.patience());
+    }
     printer.print_all(&mut cluster, &mut sources, &matches)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -1,6 +1,7 @@
 //! `ringlog consume --decode`: keys and values as JSON, by the schemas that they name.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use thiserror::Error;
 
@@ -67,6 +68,11 @@ impl Decoder {
             noted: BTreeSet::new(),
             failure: None,
         }
+    }
+
+    /// Sets how long a request for a schema waits for a registry that has stopped answering.
+    pub(super) fn set_patience(&mut self, patience: Duration) {
+        self.registry.patience = patience;
     }
 
     /// `place` describes where the record is, for a note.

@@ -3,7 +3,7 @@
 pub(super) mod access;
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, fmt, panic, thread};
 
@@ -16,6 +16,7 @@ use serde_json::Value;
 
 use super::context::Context;
 use super::{CommandError, ServerArgs};
+use crate::io::terminal;
 use crate::schemas::limits::{STACK_BYTES, WITH_REFERENCES_BYTES_MAX};
 use crate::schemas::wire::SchemaName;
 use crate::schemas::{Import, Origin, Schema, SchemaType};
@@ -30,8 +31,11 @@ const REFERENCES_MAX: usize = 1000;
 /// The requests that run at the same time.
 const PARALLEL: usize = 8;
 
-/// The time between the tries while a registry elects its writer.
+/// The time between the tries while a registry elects its writer, or restarts.
 const PAUSE: Duration = Duration::from_millis(200);
+
+/// The error codes for a subject, a version or a setting that is deleted already.
+const DELETED: [i64; 6] = [40401, 40402, 40404, 40406, 40408, 40409];
 
 const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 
@@ -47,7 +51,11 @@ pub(super) struct Registry {
     doors: Vec<Door>,
     /// The door that has answered last.
     current: AtomicUsize,
+    /// False until the addresses are known to be right.
+    has_answered: AtomicBool,
     timeout: Duration,
+    /// How long a request is repeated once a registry has answered.
+    pub patience: Duration,
 }
 
 /// The reasons why a request has no result.
@@ -93,7 +101,9 @@ impl RegistryArgs {
         Ok(Registry {
             doors: doors.map_err(CommandError::usage)?,
             current: AtomicUsize::new(0),
+            has_answered: AtomicBool::new(false),
             timeout: server.timeout,
+            patience: server.timeout,
         })
     }
 }
@@ -103,42 +113,63 @@ impl Registry {
         self.ask(Method::GET, path, None)
     }
 
-    /// Tries each address. It repeats the request only while the registry says that it has no writer.
+    /// Tries each address. It tries them again while the registry says that it has no writer. A GET request also waits for a registry
+    /// that has answered before.
     pub(super) fn ask(&self, method: Method, path: &str, body: Option<&Value>) -> Answer {
-        let (start, body) = (
-            Instant::now(),
-            Bytes::from(body.map(Value::to_string).unwrap_or_default()),
-        );
+        let start = Instant::now();
+        let body = Bytes::from(body.map(Value::to_string).unwrap_or_default());
+        let has_answered = self.has_answered.load(Ordering::Relaxed);
+        let mut may_be_applied = false;
+        let mut has_noted_wait = false;
         loop {
-            let (first, mut faults, mut is_passing) =
-                (self.current.load(Ordering::Relaxed), Vec::new(), false);
+            let first = self.current.load(Ordering::Relaxed);
+            let mut faults = Vec::new();
+            let mut is_transient = has_answered && method == Method::GET;
             for at in (first..self.doors.len()).chain(0..first) {
                 let door = &self.doors[at];
                 let response = match self.send(door, &method, path, &body) {
                     Ok(response) => response,
                     Err(why) => {
+                        may_be_applied |= why.may_have_arrived();
                         faults.push(format!("{} ({why})", door.url));
                         continue;
                     }
                 };
-                match read(door, &response) {
+                let answer = match read(door, &response) {
                     Err(Failure::Refused { status, code, why })
                         if matches!(status, 502..=504) || matches!(code, 50002..=50004) =>
                     {
                         faults.push(format!("{} ({why})", door.url));
-                        is_passing = true;
+                        is_transient = true;
+                        may_be_applied = true;
+                        continue;
                     }
-                    answer => {
-                        self.current.store(at, Ordering::Relaxed);
-                        return answer;
+                    // Commands delete only what they have just seen, so the earlier attempt has succeeded.
+                    Err(Failure::Refused { code, .. })
+                        if may_be_applied
+                            && method == Method::DELETE
+                            && DELETED.contains(&code) =>
+                    {
+                        Ok(Value::Null)
                     }
-                }
+                    answer => answer,
+                };
+                self.current.store(at, Ordering::Relaxed);
+                self.has_answered.store(true, Ordering::Relaxed);
+                return answer;
             }
-            if !is_passing || start.elapsed() > self.timeout {
+            let away = format!("no schema registry answers at {}", faults.join(", "));
+            let is_overdue = start.elapsed() > self.timeout;
+            if !has_answered && (!is_transient || is_overdue) {
                 return Err(Failure::Away(format!(
-                    "no schema registry answers at {}: turn it on (ringlog.registry.listeners), or name another one with --registry URL",
-                    faults.join(", ")
+                    "{away}: turn it on (ringlog.registry.listeners), or name another one with --registry URL"
                 )));
+            }
+            if !is_transient || start.elapsed() > self.patience.max(self.timeout) {
+                return Err(Failure::Away(away));
+            }
+            if is_overdue && !std::mem::replace(&mut has_noted_wait, true) {
+                terminal::note(format!("Waiting: {away}"));
             }
             thread::sleep(PAUSE);
         }
