@@ -20,6 +20,10 @@ impl From<Fault> for io::Error {
 pub fn explained(error: io::Error) -> io::Error {
     match error.downcast::<Error>() {
         Ok(error) => Fault(error).into(),
+        // For a connection that ends without TLS's own notice, rustls refers to its manual.
+        Err(other) if other.kind() == io::ErrorKind::UnexpectedEof => {
+            io::Error::new(other.kind(), "the peer closed the connection")
+        }
         Err(other) => other,
     }
 }
@@ -120,4 +124,12 @@ fn errors_have_no_names_of_variants() {
         let said = explained(io::Error::other(error)).to_string();
         assert!(said.contains(expected) && !said.contains('('), "{said}");
     }
+}
+
+#[test]
+fn an_abrupt_end_keeps_its_kind() {
+    let raw = io::Error::new(io::ErrorKind::UnexpectedEof, "see https://docs.rs/rustls");
+    let error = explained(raw);
+    assert_eq!(error.kind(), io::ErrorKind::UnexpectedEof);
+    assert_eq!(error.to_string(), "the peer closed the connection");
 }
