@@ -60,11 +60,10 @@ impl LinkState {
 
 /// The conversion for the setting `state`, whose row allows no other values.
 fn link_state(name: String) -> LinkState {
-    match name.as_str() {
-        "paused" => LinkState::Paused,
-        "promoted" => LinkState::Promoted,
-        _ => LinkState::Copying,
-    }
+    [LinkState::Paused, LinkState::Promoted]
+        .into_iter()
+        .find(|state| state.name() == name)
+        .unwrap_or(LinkState::Copying)
 }
 
 with_link_fields!({
