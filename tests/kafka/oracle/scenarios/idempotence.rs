@@ -45,6 +45,13 @@ const WRAP: &[Step] = &[
     ("one after zero", 0, 1, 1),
 ];
 
+/// The order in which a new leader can receive a producer's first batches (KAFKA-15591).
+const OVERTAKEN: &[Step] = &[
+    ("the second batch, unknown producer", 0, 3, 2),
+    ("the first batch, overtaken", 0, 0, 3),
+    ("the third batch", 0, 5, 1),
+];
+
 pub fn run(pair: &mut Pair) {
     // Kafka may first answer that it has no ids yet.
     await_producer_id(pair, "have producer ids", None, 60_000);
@@ -52,6 +59,7 @@ pub fn run(pair: &mut Pair) {
     for version in pair.versions(ApiKey::Produce) {
         steps(pair, version, "ip", STEPS);
         steps(pair, version, "iw", WRAP);
+        steps(pair, version, "io", OVERTAKEN);
         steps(
             pair,
             version,
