@@ -207,6 +207,27 @@ prove_sessions() {
         grep -m 1 '^the session ' <<< "$told" || { echo "FAILED: sim --defect $defect: no seed finds it" >&2; return 1; }
     done
 }
+
+# A proof trusts a recorded seed, so only a run with the same options and without a defect may record it.
+check_passed_records() {
+    local records=$passed/check
+    mkdir "$records"
+    expect_records() {
+        local expected=$1 found; shift
+        sim --seeds 1 --passed "$records" "$@" > /dev/null 2>&1 || true
+        found=$(find "$records" -type f | wc -l)
+        ((found == expected)) || { echo "FAILED: sim --passed $*: $found records instead of $expected" >&2; return 1; }
+    }
+    # So short a run passes with this defect.
+    expect_records 0 --hours 0.0001 --defect CommitsAreNoNews
+    expect_records 1 --hours 0.0001
+    expect_records 1 --hours 0.0001
+    expect_records 2 --hours 0.0001 --seed 2
+    expect_records 3 --hours 0.0001 --adaptive
+    expect_records 4 --hours 0.0002
+}
+check_passed_records
+
 prove_sessions > "$sessions" &
 proving=$!
 
