@@ -164,7 +164,7 @@ impl Client {
         self.timeout = timeout;
     }
 
-    /// False if the broker has closed the connection. Between two requests, it sends nothing else than the end, or TLS's notice of it.
+    /// False if the broker has closed the connection. Between requests, a broker sends only EOF or a TLS close_notify.
     pub(crate) fn is_open(&self) -> bool {
         let socket = self.socket();
         let peeked = socket

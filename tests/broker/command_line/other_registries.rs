@@ -135,7 +135,7 @@ fn a_deletion_whose_response_is_lost_succeeds() {
         _ if request.contains("/versions") => json!([1]),
         _ => Value::Null,
     });
-    let line = format!("delete s --permanent --yes --registry {url},{url}/");
+    let line = format!("delete s --permanent --yes --registry {url}");
     let told = schema(&line, "");
     assert!(told.ends_with("\n0"), "{told}");
     let permanent = ("DELETE /subjects/s?permanent=true".into(), String::new());
@@ -152,7 +152,8 @@ fn a_deletion_whose_response_is_lost_succeeds() {
 fn decoding_waits_for_a_registry_that_restarts() {
     static REQUESTS: AtomicUsize = AtomicUsize::new(0);
     let (url, _) = serve(|_| match REQUESTS.fetch_add(1, Relaxed) {
-        // At five attempts a second, the outage is longer than the timeout.
+        // The outage begins before the first schema is needed. At five attempts a second, it is longer than the timeout.
+        0 => json!(["AVRO"]),
         1..=12 => LOST,
         _ => json!({"schema": "\"int\""}),
     });

@@ -104,7 +104,12 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         return consume(args, None);
     }
     with_stack(|| {
-        let decoder = Decoder::new(args.registry.open(&args.server)?);
+        let registry = args.registry.open(&args.server)?;
+        if args.follow {
+            // The first schema may be needed much later, during a restart. Any answer now shows that the address is worth waiting for.
+            let _ = registry.get("/schemas/types");
+        }
+        let decoder = Decoder::new(registry);
         consume(args, Some(&RefCell::new(decoder)))
     })
 }
@@ -141,6 +146,14 @@ fn consume(
             .unwrap_or_else(|| Format::plain(args.key_separator.as_deref())),
         left: args.count.unwrap_or(u64::MAX),
     };
+    if let Some(decoder) = decoder {
+        let patience = if args.follow {
+            Duration::MAX
+        } else {
+            cluster.patience()
+        };
+        decoder.borrow_mut().set_patience(patience);
+    }
     if let Some(count) = args.last {
         printer.print_last(&mut cluster, &mut sources.readers, count as usize, &matches)?;
     }
@@ -151,9 +164,6 @@ fn consume(
             .iter_mut()
             .flat_map(|it| it.unread.values_mut());
         ranges.for_each(|it| it.end = ENDLESS);
-    }
-    if let Some(decoder) = decoder {
-        decoder.borrow_mut().set_patience(cluster.patience());
     }
     printer.print_all(&mut cluster, &mut sources, &matches)?;
     Ok(ExitCode::SUCCESS)

@@ -27,7 +27,7 @@ const THREAD_POOLS: [&str; 9] = [
 
 /// Checks the settings in effect after a change against each other, and against those before it.
 pub(super) fn check_settings(before: &BrokerConfig, after: &BrokerConfig) -> Result<(), ApiError> {
-    // Ringlog starts with such settings, and its own lower defaults can cause them. So only a new one is the change's fault.
+    // Ringlog starts despite contradictions, and its own lower defaults can cause them. So reject only those that this change introduces.
     let old = contradictions(before);
     if let Some(why) = contradictions(after)
         .into_iter()

@@ -113,8 +113,8 @@ impl Registry {
         self.ask(Method::GET, path, None)
     }
 
-    /// Tries each address. It tries them again while the registry says that it has no writer. A GET request also waits for a registry
-    /// that has answered before.
+    /// Tries each address. It tries them again while the registry says that it has no writer. GET and DELETE requests also wait for a
+    /// registry that has answered before.
     pub(super) fn ask(&self, method: Method, path: &str, body: Option<&Value>) -> Answer {
         let start = Instant::now();
         let body = Bytes::from(body.map(Value::to_string).unwrap_or_default());
@@ -124,7 +124,7 @@ impl Registry {
         loop {
             let first = self.current.load(Ordering::Relaxed);
             let mut faults = Vec::new();
-            let mut is_transient = has_answered && method == Method::GET;
+            let mut is_transient = has_answered && matches!(method, Method::GET | Method::DELETE);
             for at in (first..self.doors.len()).chain(0..first) {
                 let door = &self.doors[at];
                 let response = match self.send(door, &method, path, &body) {
