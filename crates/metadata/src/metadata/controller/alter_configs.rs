@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::broker_changes::check_broker;
+use super::broker_changes::{check_broker, settings_with};
 use super::cluster::cleared_eligible;
 use super::group_configs::{check_client_metrics, check_group, find};
 use super::{ApiError, Outcome, batch_too_large, invalid_request, links, resource};
@@ -14,7 +14,7 @@ use crate::kraft::Record;
 use crate::limits::STRING_BYTES_MAX;
 use crate::metadata::config::{
     BrokerConfig, CLIENT_METRICS_CONFIGS, ConfigDef, ConfigType, DEAD_LETTER_AFTER_MS,
-    DEAD_LETTER_SKIP, DynamicConfigs, GROUP_CONFIGS, InvalidValue, TopicConfig, broker_config_def,
+    DEAD_LETTER_SKIP, GROUP_CONFIGS, InvalidValue, TopicConfig, broker_config_def,
     check_still_tiered, topic_config_def,
 };
 use crate::metadata::image::ClusterImage;
@@ -126,7 +126,7 @@ pub mod operation {
     pub const SUBTRACT: i8 = 3;
 }
 
-pub(super) type Configs = BTreeMap<String, String>;
+type Configs = BTreeMap<String, String>;
 
 /// Changes settings. For each resource, all changes succeed or none. With `replace`, this removes the settings that the
 /// request does not name. With `validate_only`, nothing changes.
@@ -267,16 +267,17 @@ fn alter_broker(
     let none = Configs::new();
     let before = image.broker_configs(broker).unwrap_or(&none);
     let after = altered(before, resource, replace, broker_config_def)?;
+    let changes = Vec::from_iter(differences(before, &after));
     // A stored setting that has become invalid blocks other changes, as in Kafka. It must not block the failover of a link.
     let is_of_link = |config: &AlterConfig| links::is_link_setting(&config.name);
     if replace || resource.configs.is_empty() || !resource.configs.iter().all(is_of_link) {
-        check_broker(image, broker, before, &after)?;
+        check_broker(image, broker, (before, &after), &changes)?;
     }
     check_min_isr(image, resource, broker, before, &after)?;
     links::check_links(image, broker, (before, &after))?;
     let record =
         |(name, value): (String, Option<String>)| broker_config(broker, &name, value.as_deref());
-    Ok(differences(before, &after).map(record).collect())
+    Ok(changes.into_iter().map(record).collect())
 }
 
 /// This broker's settings after a valid change of them. `None` for other resources.
@@ -290,19 +291,6 @@ pub fn altered_settings(
     let before = image.broker_configs(broker).cloned().unwrap_or_default();
     let after = altered(&before, resource, replace, broker_config_def).ok()?;
     settings_with(image, broker, after).ok()
-}
-
-pub(super) fn settings_with(
-    image: &ClusterImage,
-    broker: Option<NodeId>,
-    configs: Configs,
-) -> Result<BrokerConfig, InvalidValue> {
-    let mut dynamic = DynamicConfigs::clone(image.settings().dynamic());
-    match broker {
-        Some(_) => dynamic.own = configs,
-        None => dynamic.of_all = configs,
-    }
-    image.static_settings().with_dynamic(dynamic)
 }
 
 fn alter_group_or_metrics(
@@ -487,7 +475,7 @@ fn altered_list(now: &str, value: &str, append: bool) -> String {
 }
 
 /// The settings that differ, with their new values. A removed setting has none.
-pub(super) fn differences<'a>(
+fn differences<'a>(
     before: &'a Configs,
     after: &'a Configs,
 ) -> impl Iterator<Item = (String, Option<String>)> + use<'a> {

@@ -1,14 +1,17 @@
 //! Checks which broker settings may change at run time. [`broker_checks`](super::broker_checks) checks the relations between them.
 
-use super::alter_configs::{Configs, differences, settings_with};
+use std::collections::BTreeMap;
+
 use super::broker_checks::{check_allowlist, check_settings};
 use super::{ApiError, invalid_request};
 use crate::base::NodeId;
 use crate::metadata::config::{
-    ConfigDef, READ_AT_START, broker_config_def, guards, is_of_store, listener_limit_def,
-    run_time_config_def, store_def,
+    BrokerConfig, ConfigDef, DynamicConfigs, InvalidValue, READ_AT_START, broker_config_def,
+    guards, is_of_store, listener_limit_def, run_time_config_def, store_def,
 };
 use crate::metadata::image::ClusterImage;
+
+type Configs = BTreeMap<String, String>;
 
 /// The first words of settings of logins and protection, most of which Kafka changes for one broker only.
 const OF_SECURITY: [&str; 2] = ["sasl.", "ssl."];
@@ -26,18 +29,23 @@ const OF_LISTENERS: [&str; 5] = [
 pub(super) fn check_broker(
     image: &ClusterImage,
     broker: Option<NodeId>,
-    before: &Configs,
-    after: &Configs,
+    (before, after): (&Configs, &Configs),
+    changes: &[(String, Option<String>)],
 ) -> Result<(), ApiError> {
+    let set = changes
+        .iter()
+        .filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?)));
     // A cluster's controller checks this, too: a tool may ask it directly, and such a setting could stop every node's start.
     if !image.is_of_controller || broker.is_none_or(|it| !image.kafka_brokers.contains(&it)) {
         // The other refusals point to server.properties, where such a setting would stop the start.
-        if let Some(why) = differences(before, after).find_map(|it| guards::refusal(&it.0, &it.1?))
+        if let Some(why) = set
+            .clone()
+            .find_map(|(name, value)| guards::refusal(name, value))
         {
             return invalid_request(why.to_string());
         }
         check_dynamic(after, broker)?;
-        check_protection(before, after)?;
+        check_protection(set.map(|(name, _)| name))?;
         check_allowlist(before, after)?;
     }
     // Only a broker knows its own settings.
@@ -48,6 +56,20 @@ pub(super) fn check_broker(
         }
     }
     Ok(())
+}
+
+/// This broker's settings if one broker, or all brokers, had these stored settings.
+pub(super) fn settings_with(
+    image: &ClusterImage,
+    broker: Option<NodeId>,
+    configs: Configs,
+) -> Result<BrokerConfig, InvalidValue> {
+    let mut dynamic = DynamicConfigs::clone(image.settings().dynamic());
+    match broker {
+        Some(_) => dynamic.own = configs,
+        None => dynamic.of_all = configs,
+    }
+    image.static_settings().with_dynamic(dynamic)
 }
 
 /// Checks that these settings of a broker, or of all brokers, can change at run time. Like Kafka, this accepts unknown
@@ -102,14 +124,13 @@ fn is_of_one_broker(def: &ConfigDef) -> bool {
 }
 
 /// Refuses new listeners, and new protection of them. It would be shown, but protect nothing. Settings that Kafka has stored may stay.
-fn check_protection(before: &Configs, after: &Configs) -> Result<(), ApiError> {
-    let set = differences(before, after).filter_map(|(name, value)| value.map(|_| name));
-    let names: Vec<String> = set
+fn check_protection<'a>(set: impl Iterator<Item = &'a str>) -> Result<(), ApiError> {
+    let names: Vec<&str> = set
         .filter(|name| store_def(name).is_none())
         .filter(|name| {
             name.starts_with("ssl.")
                 || (name.starts_with("listener.name.") && listener_limit_def(name).is_none())
-                || READ_AT_START.contains(&name.as_str())
+                || READ_AT_START.contains(name)
         })
         .collect();
     match names.is_empty() {
