@@ -5,7 +5,8 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -146,6 +147,71 @@ fn a_deletion_whose_response_is_lost_succeeds() {
         told.contains("does not exist") && told.ends_with('1'),
         "{told}"
     );
+}
+
+#[test]
+fn a_version_that_was_not_confirmed_is_not_deleted_permanently() {
+    static DELETIONS: AtomicUsize = AtomicUsize::new(0);
+    let (url, _) = serve(|request| {
+        if request.starts_with("DELETE") {
+            DELETIONS.fetch_add(1, Relaxed);
+        }
+        match DELETIONS.load(Relaxed) {
+            0 => json!([1]),
+            _ => json!([1, 2]),
+        }
+    });
+    let told = schema(&format!("delete s --permanent --yes --registry {url}"), "");
+    assert!(
+        told.contains("version 2 was registered") && told.ends_with('1'),
+        "{told}"
+    );
+    assert_eq!(DELETIONS.load(Relaxed), 1);
+}
+
+#[test]
+fn removing_a_compatibility_level_restores_the_other_settings_or_names_them() {
+    static WRITES: AtomicUsize = AtomicUsize::new(0);
+    let (url, _) = serve(
+        |request| match request.split('?').next().unwrap_or_default() {
+            "PUT /config/s" => match WRITES.fetch_add(1, Relaxed) {
+                1 => json!({}),
+                _ => LOST,
+            },
+            "GET /config/s" | "DELETE /config/s" => {
+                json!({"compatibilityLevel": "FULL", "normalize": true})
+            }
+            "GET /subjects/s/versions" => json!([1]),
+            _ => Value::Null,
+        },
+    );
+    let line = format!("set s compatibility= --timeout 1 --registry {url}");
+    let told = schema(&line, "");
+    assert!(told.ends_with("\n0"), "{told}");
+    let told = schema(&line, "");
+    assert!(
+        told.contains(r#"{"normalize":true}"#) && told.ends_with('1'),
+        "{told}"
+    );
+}
+
+#[test]
+fn a_slow_registry_does_not_move_the_start_of_a_consumer() {
+    static BROKER: OnceLock<String> = OnceLock::new();
+    let (url, _) = serve(|_| {
+        let mut command = Command::new(ringlog_binary());
+        command.args(["produce", "t", "--server", BROKER.wait()]);
+        client::feed(&mut command, "meanwhile\n");
+        json!(["AVRO"])
+    });
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default());
+    run(&broker, "topic create t", "");
+    BROKER.get_or_init(|| broker.bootstrap());
+    let line = format!("consume t --follow --from latest --registry {url}");
+    let mut consumer = client::Program::start(&mut broker.command(line.split(' ')), "");
+    let lines = client::merged_output(&mut consumer.0);
+    let mut lines = std::iter::from_fn(|| lines.recv_timeout(Duration::from_secs(60)).ok());
+    assert!(lines.any(|it| it == "meanwhile"));
 }
 
 #[test]

@@ -104,12 +104,7 @@ pub fn run(args: &ConsumeArgs) -> Result<ExitCode, CommandError> {
         return consume(args, None);
     }
     with_stack(|| {
-        let registry = args.registry.open(&args.server)?;
-        if args.follow {
-            // The first schema may be needed much later, during a restart. Any answer now shows that the address is worth waiting for.
-            let _ = registry.get("/schemas/types");
-        }
-        let decoder = Decoder::new(registry);
+        let decoder = Decoder::new(args.registry.open(&args.server)?);
         consume(args, Some(&RefCell::new(decoder)))
     })
 }
@@ -158,6 +153,8 @@ fn consume(
         printer.print_last(&mut cluster, &mut sources.readers, count as usize, &matches)?;
     }
     if args.follow {
+        // This can take long, so it must come after the start offsets are known. Otherwise, `--from latest` would skip records.
+        decoder.inspect(|it| it.borrow().probe_registry());
         cluster.set_patience(Duration::MAX);
         let ranges = sources
             .readers

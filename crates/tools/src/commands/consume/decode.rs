@@ -75,6 +75,11 @@ impl Decoder {
         self.registry.patience = patience;
     }
 
+    /// The first schema may be needed much later, during a restart. An answer now shows that the registry is worth waiting for.
+    pub(super) fn probe_registry(&self) {
+        let _ = self.registry.get("/schemas/types");
+    }
+
     /// `place` describes where the record is, for a note.
     pub(super) fn decode(
         &mut self,

@@ -113,7 +113,7 @@ impl Registry {
         self.ask(Method::GET, path, None)
     }
 
-    /// Tries each address. It tries them again while the registry says that it has no writer. GET and DELETE requests also wait for a
+    /// Tries each address. It tries them again while the registry says that it has no writer. Idempotent requests also wait for a
     /// registry that has answered before.
     pub(super) fn ask(&self, method: Method, path: &str, body: Option<&Value>) -> Answer {
         let start = Instant::now();
@@ -124,7 +124,7 @@ impl Registry {
         loop {
             let first = self.current.load(Ordering::Relaxed);
             let mut faults = Vec::new();
-            let mut is_transient = has_answered && matches!(method, Method::GET | Method::DELETE);
+            let mut is_transient = has_answered && method.is_idempotent();
             for at in (first..self.doors.len()).chain(0..first) {
                 let door = &self.doors[at];
                 let response = match self.send(door, &method, path, &body) {

@@ -450,7 +450,7 @@ impl Delete {
             columns: &["subject", "deleted_versions", "records"],
             rows: vec![vec![
                 Cell::text(subject),
-                Cell::Nodes(versions),
+                Cell::Nodes(versions.clone()),
                 Cell::text(records),
             ]],
         };
@@ -458,14 +458,36 @@ impl Delete {
             return Ok(ExitCode::from(NOT_CONFIRMED));
         }
         // A registry removes only what is deleted already.
-        for (is_due, query) in [(has_live, ""), (self.permanent, "?permanent=true")] {
-            if is_due {
-                let deleted = registry.ask(Method::DELETE, &format!("{path}{query}"), None);
-                deleted.map_err(|it| it.about(subject))?;
+        let delete = |query: &str| {
+            let deleted = registry.ask(Method::DELETE, &format!("{path}{query}"), None);
+            deleted.map_err(|it| it.about(subject))
+        };
+        if has_live {
+            delete("")?;
+        }
+        if self.permanent {
+            if self.version.is_none() {
+                check_no_new_version(registry, subject, &versions)?;
             }
+            delete("?permanent=true")?;
         }
         settings::warn_if_closed(registry, subject);
         Ok(ExitCode::SUCCESS)
+    }
+}
+
+/// Deleting a subject also removes the versions that were registered after the user has seen the plan.
+fn check_no_new_version(
+    registry: &Registry,
+    subject: &str,
+    confirmed: &[i32],
+) -> Result<(), CommandError> {
+    let versions = optional(registry.versions(subject, true))?.unwrap_or_default();
+    match versions.iter().find(|it| !confirmed.contains(it)) {
+        None => Ok(()),
+        Some(new) => Err(CommandError::Usage(format!(
+            "{subject}: version {new} was registered during the deletion, and may be soft-deleted too. Nothing was deleted permanently"
+        ))),
     }
 }
 

@@ -125,17 +125,25 @@ impl Set {
             Err(Failure::Refused { status: 404, .. }) => return Ok(()),
             own => own?,
         };
-        registry.ask(Method::DELETE, &path, None)?;
         // The API deletes only a whole config, so its other fields are written again.
-        if let (LEVEL, Value::Object(mut rest)) = (at, own) {
-            rest.retain(|name, value| {
-                !name.starts_with("compatibilityLevel") && name != NAMES[LEVEL] && !value.is_null()
-            });
-            if !rest.is_empty() {
-                registry.ask(Method::PUT, &path, Some(&rest.into()))?;
-            }
+        let mut rest = match (at, own) {
+            (LEVEL, Value::Object(fields)) => fields,
+            _ => Default::default(),
+        };
+        rest.retain(|name, value| {
+            !name.starts_with("compatibilityLevel") && name != NAMES[LEVEL] && !value.is_null()
+        });
+        let deleted = registry.ask(Method::DELETE, &path, None);
+        if rest.is_empty() || matches!(deleted, Err(Failure::Refused { .. })) {
+            return deleted.map(drop);
         }
-        Ok(())
+        let rest = Value::from(rest);
+        let restored = deleted.and_then(|_| registry.ask(Method::PUT, &path, Some(&rest)));
+        restored.map(drop).map_err(|why| {
+            Failure::Away(format!(
+                "{why}. Other settings may have been removed too. To restore them, send {rest} with PUT {path}"
+            ))
+        })
     }
 }
 
