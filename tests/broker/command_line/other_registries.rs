@@ -150,7 +150,7 @@ fn a_deletion_whose_response_is_lost_succeeds() {
 }
 
 #[test]
-fn a_version_that_was_not_confirmed_is_not_deleted_permanently() {
+fn a_deletion_stops_at_a_version_that_was_not_confirmed() {
     static DELETIONS: AtomicUsize = AtomicUsize::new(0);
     let (url, _) = serve(|request| {
         if request.starts_with("DELETE") {
@@ -161,12 +161,14 @@ fn a_version_that_was_not_confirmed_is_not_deleted_permanently() {
             _ => json!([1, 2]),
         }
     });
-    let told = schema(&format!("delete s --permanent --yes --registry {url}"), "");
-    assert!(
-        told.contains("version 2 was registered") && told.ends_with('1'),
-        "{told}"
-    );
-    assert_eq!(DELETIONS.load(Relaxed), 1);
+    for option in ["--permanent", ""] {
+        let told = schema(&format!("delete s {option} --yes --registry {url}"), "");
+        assert!(
+            told.contains("version 2 was registered") && told.ends_with('1'),
+            "{told}"
+        );
+        assert_eq!(DELETIONS.swap(0, Relaxed), 1);
+    }
 }
 
 #[test]
@@ -178,21 +180,28 @@ fn removing_a_compatibility_level_restores_the_other_settings_or_names_them() {
                 1 => json!({}),
                 _ => LOST,
             },
-            "GET /config/s" | "DELETE /config/s" => {
+            "DELETE /config/broken" => json!({"error_code": 50001}),
+            "GET /config/s" | "GET /config/broken" | "DELETE /config/s" => {
                 json!({"compatibilityLevel": "FULL", "normalize": true})
             }
-            "GET /subjects/s/versions" => json!([1]),
+            "GET /subjects/s/versions" | "GET /subjects/broken/versions" => json!([1]),
             _ => Value::Null,
         },
     );
-    let line = format!("set s compatibility= --timeout 1 --registry {url}");
-    let told = schema(&line, "");
+    let remove = |subject| {
+        schema(
+            &format!("set {subject} compatibility= --timeout 1 --registry {url}"),
+            "",
+        )
+    };
+    let told = remove("s");
     assert!(told.ends_with("\n0"), "{told}");
-    let told = schema(&line, "");
-    assert!(
-        told.contains(r#"{"normalize":true}"#) && told.ends_with('1'),
-        "{told}"
-    );
+    for told in ["s", "broken"].map(remove) {
+        assert!(
+            told.contains(r#"{"normalize":true}"#) && told.ends_with('1'),
+            "{told}"
+        );
+    }
 }
 
 #[test]
@@ -212,6 +221,24 @@ fn a_slow_registry_does_not_move_the_start_of_a_consumer() {
     let lines = client::merged_output(&mut consumer.0);
     let mut lines = std::iter::from_fn(|| lines.recv_timeout(Duration::from_secs(60)).ok());
     assert!(lines.any(|it| it == "meanwhile"));
+}
+
+#[test]
+fn a_consumer_does_not_wait_for_a_route_that_it_does_not_need() {
+    let (url, _) = serve(|request| match request {
+        "GET /schemas/types" => json!({"error_code": 503}),
+        _ => json!({"schema": "\"int\""}),
+    });
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default());
+    run(&broker, "topic create t", "");
+    run(&broker, "produce t --encoding bytes", "\0\0\0\0\x01\x02\n");
+    let line = format!("consume t --last 1 --follow --timeout 2 --registry {url}");
+    let mut consumer = client::Program::start(&mut broker.command(line.split(' ')), "");
+    let lines = client::merged_output(&mut consumer.0);
+    let mut lines = std::iter::from_fn(|| lines.recv_timeout(Duration::from_secs(60)).ok());
+    assert!(lines.any(|it| it == "1"));
+    run(&broker, "produce t --encoding bytes", "\0\0\0\0\x01\x04\n");
+    assert!(lines.any(|it| it == "2"));
 }
 
 #[test]

@@ -141,20 +141,16 @@ fn consume(
             .unwrap_or_else(|| Format::plain(args.key_separator.as_deref())),
         left: args.count.unwrap_or(u64::MAX),
     };
-    if let Some(decoder) = decoder {
-        let patience = if args.follow {
-            Duration::MAX
-        } else {
-            cluster.patience()
-        };
-        decoder.borrow_mut().set_patience(patience);
+    match decoder {
+        // This can take long, so it must come after the start offsets are known. Otherwise, `--from latest` would skip records.
+        Some(decoder) if args.follow => decoder.borrow_mut().prepare_to_follow(),
+        Some(decoder) => decoder.borrow_mut().set_patience(cluster.patience()),
+        None => {}
     }
     if let Some(count) = args.last {
         printer.print_last(&mut cluster, &mut sources.readers, count as usize, &matches)?;
     }
     if args.follow {
-        // This can take long, so it must come after the start offsets are known. Otherwise, `--from latest` would skip records.
-        decoder.inspect(|it| it.borrow().probe_registry());
         cluster.set_patience(Duration::MAX);
         let ranges = sources
             .readers

@@ -75,9 +75,11 @@ impl Decoder {
         self.registry.patience = patience;
     }
 
-    /// The first schema may be needed much later, during a restart. An answer now shows that the registry is worth waiting for.
-    pub(super) fn probe_registry(&self) {
+    /// Makes later requests wait without a limit, if the registry has answered. Call it before any other request.
+    pub(super) fn prepare_to_follow(&mut self) {
+        // The first schema may be needed much later, during a restart. An answer now shows that the address is right.
         let _ = self.registry.get("/schemas/types");
+        self.set_patience(Duration::MAX);
     }
 
     /// `place` describes where the record is, for a note.

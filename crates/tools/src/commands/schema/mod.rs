@@ -419,7 +419,8 @@ impl Delete {
         let subject = &self.subject;
         let mut path = format!("/subjects/{}", percent_encoded(subject));
         let live = optional(registry.versions(subject, false))?.unwrap_or_default();
-        let mut versions = registry.versions(subject, true)?;
+        let known = registry.versions(subject, true)?;
+        let mut versions = known.clone();
         if let Some(version) = self.version {
             // As everywhere, the latest version is not a deleted one.
             versions = Vec::from_iter(
@@ -450,7 +451,7 @@ impl Delete {
             columns: &["subject", "deleted_versions", "records"],
             rows: vec![vec![
                 Cell::text(subject),
-                Cell::Nodes(versions.clone()),
+                Cell::Nodes(versions),
                 Cell::text(records),
             ]],
         };
@@ -465,10 +466,10 @@ impl Delete {
         if has_live {
             delete("")?;
         }
+        if self.version.is_none() {
+            check_no_new_version(registry, subject, &known)?;
+        }
         if self.permanent {
-            if self.version.is_none() {
-                check_no_new_version(registry, subject, &versions)?;
-            }
             delete("?permanent=true")?;
         }
         settings::warn_if_closed(registry, subject);
@@ -480,10 +481,10 @@ impl Delete {
 fn check_no_new_version(
     registry: &Registry,
     subject: &str,
-    confirmed: &[i32],
+    known: &[i32],
 ) -> Result<(), CommandError> {
     let versions = optional(registry.versions(subject, true))?.unwrap_or_default();
-    match versions.iter().find(|it| !confirmed.contains(it)) {
+    match versions.iter().find(|it| !known.contains(it)) {
         None => Ok(()),
         Some(new) => Err(CommandError::Usage(format!(
             "{subject}: version {new} was registered during the deletion, and may be soft-deleted too. Nothing was deleted permanently"

@@ -128,13 +128,15 @@ impl Set {
         // The API deletes only a whole config, so its other fields are written again.
         let mut rest = match (at, own) {
             (LEVEL, Value::Object(fields)) => fields,
-            _ => Default::default(),
+            _ => serde_json::Map::new(),
         };
         rest.retain(|name, value| {
             !name.starts_with("compatibilityLevel") && name != NAMES[LEVEL] && !value.is_null()
         });
         let deleted = registry.ask(Method::DELETE, &path, None);
-        if rest.is_empty() || matches!(deleted, Err(Failure::Refused { .. })) {
+        // After an internal error of the registry, the config may be deleted all the same.
+        let is_rejected = matches!(deleted, Err(Failure::Refused { status: ..500, .. }));
+        if rest.is_empty() || is_rejected {
             return deleted.map(drop);
         }
         let rest = Value::from(rest);
