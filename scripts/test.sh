@@ -354,8 +354,11 @@ if [[ ${CI:-} == true && ${#missing[@]} -gt 0 ]]; then
     exit 1
 fi
 
-# The tests mostly wait for brokers and timers, so a small machine can run more of them than it has cores.
-export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) < 4 ? 4 : $(nproc)))}
+# The tests mostly wait for brokers and timers, so a small machine can run more of them than it has cores. Tests that start a JVM or a
+# browser need more processor time, so a run that may include them uses fewer threads.
+threads=4
+[[ -z ${DEFERRED_TESTS:-} ]] || threads=6
+export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) < threads ? threads : $(nproc)))}
 
 # The same commit must get the same verdict.
 [[ -n ${RINGLOG_LONG_TRIALS:-} ]] || export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-1}
