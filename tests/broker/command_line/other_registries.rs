@@ -152,21 +152,24 @@ fn a_deletion_whose_response_is_lost_succeeds() {
 #[test]
 fn a_deletion_stops_at_a_version_that_was_not_confirmed() {
     static DELETIONS: AtomicUsize = AtomicUsize::new(0);
+    // The subject `early` gets its second version just before its deletion, and `late` just after it.
     let (url, _) = serve(|request| {
         if request.starts_with("DELETE") {
             DELETIONS.fetch_add(1, Relaxed);
         }
-        match DELETIONS.load(Relaxed) {
-            0 => json!([1]),
-            _ => json!([1, 2]),
+        match DELETIONS.load(Relaxed) == 0 || request == "DELETE /subjects/late" {
+            true => json!([1]),
+            false => json!([1, 2]),
         }
     });
-    for option in ["--permanent", ""] {
-        let told = schema(&format!("delete s {option} --yes --registry {url}"), "");
-        assert!(
-            told.contains("version 2 was registered") && told.ends_with('1'),
-            "{told}"
-        );
+    for (arguments, end) in [
+        ("early", "it was soft-deleted too\n1"),
+        ("early --permanent", "it was soft-deleted too\n1"),
+        ("late", "\n0"),
+        ("late --permanent", "nothing was deleted permanently\n1"),
+    ] {
+        let told = schema(&format!("delete {arguments} --yes --registry {url}"), "");
+        assert!(told.ends_with(end), "{arguments}: {told}");
         assert_eq!(DELETIONS.swap(0, Relaxed), 1);
     }
 }

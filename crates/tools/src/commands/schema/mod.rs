@@ -464,12 +464,16 @@ impl Delete {
             deleted.map_err(|it| it.about(subject))
         };
         if has_live {
-            delete("")?;
-        }
-        if self.version.is_none() {
-            check_no_new_version(registry, subject, &known)?;
+            // For a whole subject, the response lists the deleted versions.
+            let deleted: Vec<i32> = serde_json::from_value(delete("")?).unwrap_or_default();
+            check_no_new_version(subject, &known, &deleted, "it was soft-deleted too")?;
         }
         if self.permanent {
+            // This step cannot be undone, and a lost response may have hidden a version.
+            if self.version.is_none() {
+                let stored = optional(registry.versions(subject, true))?.unwrap_or_default();
+                check_no_new_version(subject, &known, &stored, "nothing was deleted permanently")?;
+            }
             delete("?permanent=true")?;
         }
         settings::warn_if_closed(registry, subject);
@@ -479,15 +483,15 @@ impl Delete {
 
 /// Deleting a subject also removes the versions that were registered after the user has seen the plan.
 fn check_no_new_version(
-    registry: &Registry,
     subject: &str,
     known: &[i32],
+    found: &[i32],
+    effect: &str,
 ) -> Result<(), CommandError> {
-    let versions = optional(registry.versions(subject, true))?.unwrap_or_default();
-    match versions.iter().find(|it| !known.contains(it)) {
+    match found.iter().find(|it| !known.contains(it)) {
         None => Ok(()),
         Some(new) => Err(CommandError::Usage(format!(
-            "{subject}: version {new} was registered during the deletion, and may be soft-deleted too. Nothing was deleted permanently"
+            "{subject}: version {new} was registered during the deletion, so {effect}"
         ))),
     }
 }
