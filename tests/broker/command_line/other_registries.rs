@@ -175,6 +175,27 @@ fn a_deletion_stops_at_a_version_that_was_not_confirmed() {
 }
 
 #[test]
+fn a_lost_response_does_not_hide_an_unconfirmed_deletion() {
+    static DELETIONS: AtomicUsize = AtomicUsize::new(0);
+    // The first attempt deletes version 2 of `early` too, whereas version 2 of `late` is live.
+    let (url, _) = serve(|request| match request {
+        _ if request.starts_with("DELETE") => match DELETIONS.fetch_add(1, Relaxed) {
+            0 => LOST,
+            _ => json!({"error_code": 40404}),
+        },
+        _ if DELETIONS.load(Relaxed) == 0 => json!([1]),
+        "GET /subjects/early/versions?deleted=false" => json!({"error_code": 40401}),
+        "GET /subjects/late/versions?deleted=false" => json!([2]),
+        _ => json!([1, 2]),
+    });
+    for (subject, end) in [("early", "it was soft-deleted too\n1"), ("late", "\n0")] {
+        let told = schema(&format!("delete {subject} --yes --registry {url}"), "");
+        assert!(told.ends_with(end), "{subject}: {told}");
+        assert_eq!(DELETIONS.swap(0, Relaxed), 2);
+    }
+}
+
+#[test]
 fn removing_a_compatibility_level_restores_the_other_settings_or_names_them() {
     static WRITES: AtomicUsize = AtomicUsize::new(0);
     let (url, _) = serve(

@@ -226,6 +226,14 @@ impl Registry {
         Ok(all)
     }
 
+    pub(super) fn soft_deleted_versions(&self, subject: &str) -> Answer<Vec<i32>> {
+        // In this order, a version that is registered between the two requests does not count as deleted.
+        let mut stored = optional(self.versions(subject, true))?.unwrap_or_default();
+        let live = optional(self.versions(subject, false))?.unwrap_or_default();
+        stored.retain(|it| !live.contains(it));
+        Ok(stored)
+    }
+
     /// Each context has its own ids. The subject tells the registry in which one to look first.
     pub(super) fn named(&self, name: SchemaName, subject: Option<&str>) -> Answer<Stored> {
         let hint = subject

@@ -464,8 +464,11 @@ impl Delete {
             deleted.map_err(|it| it.about(subject))
         };
         if has_live {
-            // For a whole subject, the response lists the deleted versions.
-            let deleted: Vec<i32> = serde_json::from_value(delete("")?).unwrap_or_default();
+            // For a whole subject, the response lists the deleted versions, unless it was lost.
+            let deleted = match delete("")? {
+                Value::Null if self.version.is_none() => registry.soft_deleted_versions(subject)?,
+                response => serde_json::from_value(response).unwrap_or_default(),
+            };
             check_no_new_version(subject, &known, &deleted, "it was soft-deleted too")?;
         }
         if self.permanent {
