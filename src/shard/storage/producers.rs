@@ -26,25 +26,30 @@ pub(crate) fn stored_snapshot(directory: &Path, offset: Offset) -> Option<Vec<u8
     stored.filter(|it| Producers::decode_snapshot(it).is_ok())
 }
 
-/// The snapshot at the end of a closed segment. It is rebuilt if its file is missing or damaged.
+/// The snapshot at the end of a closed segment. It is rebuilt if its file is missing or damaged. If the log `starts_remotely`, that
+/// needs an earlier snapshot, because transactions may have begun before the first local segment.
 pub(crate) fn snapshot_after(
     directory: &Path,
     segment: &Segment,
     end: Offset,
     remote: Option<RemoteSnapshot>,
+    starts_remotely: bool,
 ) -> io::Result<Vec<u8>> {
     if let Some(stored) = stored_snapshot(directory, end) {
         return Ok(stored);
     }
     let names = names(directory)?;
-    let producers = match remote {
-        None => producers_at(directory, &names, segment, end),
-        Some(it) if it.offset <= end => replay(directory, &names, segment, it.offset, it.producers),
-        Some(_) => {
-            let why = format!("no snapshot has the producer state at offset {end}");
-            return Err(io::Error::other(why));
-        }
+    let earlier = match remote {
+        Some(it) => (it.offset <= end).then_some((it.offset, it.producers)),
+        // The caller has seen the first snapshot, but it may be gone by now.
+        None if starts_remotely => last_snapshot(directory, &names, end),
+        None => Some(last_snapshot(directory, &names, end).unwrap_or_else(no_producers)),
     };
+    let Some((from, producers)) = earlier else {
+        let why = format!("no snapshot has the producer state at offset {end}");
+        return Err(io::Error::other(why));
+    };
+    let producers = replay(directory, &names, segment, from, producers);
     Ok(producers.map_err(io::Error::other)?.encode_snapshot())
 }
 
@@ -97,19 +102,25 @@ pub(super) fn producers_at(
     newest: &Segment,
     end: Offset,
 ) -> Result<Producers, LocateError> {
+    let (from, producers) = last_snapshot(directory, names, end).unwrap_or_else(no_producers);
+    replay(directory, names, newest, from, producers)
+}
+
+fn no_producers() -> (Offset, Producers) {
+    (Offset::ZERO, Producers::default())
+}
+
+/// The last intact snapshot at or before an offset, with its own offset.
+fn last_snapshot(directory: &Path, names: &[FileName], end: Offset) -> Option<(Offset, Producers)> {
     let of_kind = |kind| names.iter().filter(move |name| name.kind == kind);
     // A snapshot before the first segment lacks the markers in between.
     let start = of_kind(FileKind::Log).map(|name| name.offset).next();
     let known = start.unwrap_or(end)..=end;
     let snapshots = of_kind(FileKind::Snapshot).filter(|name| known.contains(&name.offset));
-    let (from, producers) = snapshots
-        .rev()
-        .find_map(|name| {
-            let bytes = fs::read(directory.join(name.to_string())).ok()?;
-            Some((name.offset, Producers::decode_snapshot(&bytes).ok()?))
-        })
-        .unwrap_or_else(|| (Offset::ZERO, Producers::default()));
-    replay(directory, names, newest, from, producers)
+    snapshots.rev().find_map(|name| {
+        let bytes = fs::read(directory.join(name.to_string())).ok()?;
+        Some((name.offset, Producers::decode_snapshot(&bytes).ok()?))
+    })
 }
 
 /// Adds the batches from an offset up to the end of `newest`.
@@ -142,4 +153,37 @@ fn replay(
         }
     }
     Ok(producers)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::TimestampMs;
+    use crate::log::ActiveSegment;
+
+    #[test]
+    fn a_missing_snapshot_does_not_mean_that_no_remote_transaction_is_open() {
+        let directory = tempfile::tempdir().unwrap();
+        let base = Offset(10);
+        let path = |kind| segment_path(directory.path(), base, kind);
+        let segment = ActiveSegment::empty(base, TimestampMs(0)).segment;
+        let rebuild = |starts_remotely| {
+            snapshot_after(
+                directory.path(),
+                &segment,
+                Offset(20),
+                None,
+                starts_remotely,
+            )
+        };
+        fs::write(path(FileKind::Log), "").unwrap();
+        assert!(rebuild(true).is_err());
+        assert!(rebuild(false).is_ok());
+        fs::write(
+            path(FileKind::Snapshot),
+            Producers::default().encode_snapshot(),
+        )
+        .unwrap();
+        assert!(rebuild(true).is_ok());
+    }
 }

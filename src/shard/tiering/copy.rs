@@ -245,11 +245,12 @@ impl Tiering {
             return Ok(None);
         };
         let (changes, directory) = (hosted.changes(), hosted.directory().to_owned());
+        let starts_remotely = hosted.state.borrow().log().first_base().get() > hosted.log_start();
         let opened = blocking::read(move || {
             let file = DirectFile::open(&segment_path(&directory, base, FileKind::Log))?;
             Ok((
                 file,
-                snapshot_after(&directory, &local, end, remote_snapshot)?,
+                snapshot_after(&directory, &local, end, remote_snapshot, starts_remotely)?,
             ))
         });
         let opened = opened.await;
