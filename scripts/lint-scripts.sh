@@ -17,7 +17,7 @@ checked '*.py' ':!tests' | xargs -r $tools/mypy --strict --allow-untyped-calls -
 checked '*.sh' .ci/run 'packaging/deb/*' | xargs -r shellcheck --external-sources || status=1
 git grep -l '^#!' 'scripts/trials/*.py' 'scripts/measure/*.py' | xargs -I{} $tools/python -B {} --help > /dev/null || status=1
 PYTHONPATH=scripts $tools/python -B -m vs_kafka --help > /dev/null || status=1
-for module in guides released_paths train_pgo; do
+for module in guides train_pgo; do
     PYTHONPATH=scripts $tools/python -B -m "lab.$module" --help > /dev/null || status=1
 done
 exit $status

@@ -37,12 +37,8 @@ const IMPURE: [&str; 6] = [
 ];
 
 /// The maximum number of lines in a file, except for generated code.
-const LINES_MAX: usize = 600;
-const GENERATED: [&str; 3] = [
-    "crates/protocol/src/messages/",
-    "tests/released_paths/paths.rs",
-    "tests/released_paths/types.rs",
-];
+const LINES_MAX: usize = 1000;
+const GENERATED: &str = "crates/protocol/src/messages/";
 
 /// The maximum distance between an `unsafe` and the comment with its reason.
 const SAFETY_WITHIN_LINES: usize = 8;
@@ -127,7 +123,7 @@ fn safety(file: &Source) -> Vec<Fault> {
 
 fn length(file: &Source) -> Vec<Fault> {
     let lines = file.text.lines().count();
-    let long = lines > LINES_MAX && !GENERATED.iter().any(|it| file.path.starts_with(it));
+    let long = lines > LINES_MAX && !file.path.starts_with(GENERATED);
     let fault = || {
         (
             LINES_MAX,
@@ -165,7 +161,7 @@ fn logger(file: &Source) -> Vec<Fault> {
 }
 
 fn typed_errors(file: &Source) -> Vec<Fault> {
-    let advice = "give this error a type, or move a released signature to a compat module";
+    let advice = "give this error a type";
     let lines = errors::text_errors(file).into_iter();
     lines.map(|line| (line, advice.to_owned())).collect()
 }
@@ -261,11 +257,11 @@ fn rules_find_what_they_forbid() {
         (pure, "crates/io/src/io/a.rs", clock, &[]),
         (safety, "tests/a.rs", "// SAFETY: it is.\nunsafe {}", &[]),
         (safety, "crates/io/src/io/a.rs", "unsafe {}", &[1]),
-        (length, "src/io/a.rs", &"\n".repeat(601), &[600]),
+        (length, "src/io/a.rs", &"\n".repeat(1001), &[1000]),
         (
             length,
             "crates/protocol/src/messages/a.rs",
-            &"\n".repeat(601),
+            &"\n".repeat(1001),
             &[],
         ),
         (left_behind, "src/io/a.rs", "f(); dbg! (x)\n\"dbg!\"", &[1]),

@@ -1,1 +1,0 @@
-"""Adds the public Rust paths of releases to the test that compiles them."""
