@@ -1,7 +1,7 @@
 //! The archives beside this file are data directories of each released format, after a clean shutdown and after a kill. From format 3
-//! on, they also have journals, a bucket and a backup.
+//! on, they also have journals, a bucket and a backup. From format 4 on, they have a cluster link's copy.
 //!
-//! A release with a new format adds its own: `KEEP_FORMAT=4 cargo test --test broker the_directory_of_this_build`. `RINGLOG_TEST_BIN`
+//! A release with a new format adds its own: `KEEP_FORMAT=5 cargo test --test broker the_directory_of_this_build`. `RINGLOG_TEST_BIN`
 //! names the binary of an earlier release. No check may depend on the age of the archives.
 
 use std::path::PathBuf;
@@ -14,16 +14,19 @@ use serde_json::{Value, json};
 
 use crate::common::broker::Kind;
 use crate::common::groups::{await_commit, await_coordinator, commit_request, reset_share_group};
+use crate::common::links::Link;
+use crate::common::links::logs::{await_copy, read_committed};
+use crate::common::links::source::write;
 use crate::common::transactions::new_producer;
 use crate::common::wire::{
     Connection, EARLIEST, LATEST, batch, compressed_batch, decode_records, encode_records,
     fetch_request, produce_request, text,
 };
-use crate::common::{Broker, Options, deps, journal, tiered, topics, wait_for, wait_until};
+use crate::common::{Broker, Options, codes, deps, journal, tiered, topics, wait_for, wait_until};
 use crate::released::{LIMIT, ringlog};
 
 /// The format that this build writes.
-const FORMAT: u32 = 3;
+const FORMAT: u32 = 4;
 const ENDS: [&str; 2] = ["stopped", "killed"];
 const KEPT: (&str, &str) = ("retention.ms", "-1");
 const CODECS: [Compression; 5] = [
@@ -66,6 +69,9 @@ fn the_directories_of_all_releases_open_whole() {
             if format >= 3 {
                 check_backup(&broker);
             }
+            if format >= 4 {
+                check_failover(&broker);
+            }
         }
     }
 }
@@ -89,6 +95,7 @@ fn the_directory_of_this_build_opens_whole() {
             broker.restart();
             check(&broker, format);
             check_backup(&broker);
+            check_failover(&broker);
         }
     }
 }
@@ -178,11 +185,33 @@ fn fill(broker: &Broker, format: u32) {
     shows(broker, &register, json!({"id": 1}));
     let saved = json!({"topic": "orders", "records": 2 * BATCHES});
     shows(broker, "backup backup orders", saved);
+    if format >= 4 {
+        copy_from_a_source(broker);
+    }
     connection.create_topic("recent", 1, &[KEPT]);
     assert_eq!(connection.produce("recent", 0, batch(&[b"first"])).0, 0);
     journal::warm_up(broker);
     let last = batch(&[LAST_VALUE.as_bytes()]);
     assert_eq!(connection.produce("recent", 0, last), (0, 1));
+}
+
+/// The link is paused, because its source does not outlive this function.
+fn copy_from_a_source(broker: &Broker) {
+    let source = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
+    source.connect().create_topic("copied", 1, &[KEPT]);
+    write(source.address(), "copied", &["from the source"]);
+    let link = Link::at(broker.address(), "main").create(source.address(), "--topics copied");
+    await_copy(source.address(), broker.address(), "copied");
+    link.apply("pause");
+}
+
+fn check_failover(broker: &Broker) {
+    let refusal = broker.connect().produce("copied", 0, batch(&[b"early"]));
+    assert_eq!(refusal.0, codes::POLICY_VIOLATION);
+    Link::at(broker.address(), "main").apply("failover");
+    let offset = write(broker.address(), "copied", &["promoted"]);
+    let expected = [(0, "from the source".into()), (offset, "promoted".into())];
+    assert_eq!(read_committed(broker.address(), "copied"), expected);
 }
 
 fn schema_command(broker: &Broker, arguments: &str) -> String {
