@@ -127,6 +127,7 @@ brokers=3,protocol=SASL_SSL                                add sasl.mechanism.co
 auth.enabled=true,controllers={c1:9093}                    has its own users
 auth.enabled=true,controllerProtocol=PLAINTEXT             the controllers need SASL too
 auth.enabled=true,serviceMonitor.enabled=true              Prometheus needs a user
+protocol=SASL_SSL,serviceMonitor.enabled=true              Prometheus needs a user
 auth.existingSecret=own                                    no effect without auth.enabled
 tls.issuerRef.name=own                                     no effect without tls.enabled
 rack.enabled=true,settings.broker\.rack=a                  remove it from settings

@@ -112,7 +112,7 @@ serviceMonitor:
   # With tls.enabled, the defaults are https and the chart's CA.
   scheme: ""
   tlsConfig: {}
-  # As in a ServiceMonitor's endpoint. auth.enabled needs basicAuth, for a user that may describe the cluster.
+  # As in a ServiceMonitor's endpoint. SASL needs basicAuth, for a user that may describe the cluster.
   basicAuth: {}
   authorization: {}
 

@@ -17,15 +17,18 @@ from lab import Ringlog
 
 ROOT = Path(__file__).resolve().parents[2]
 PATHS = ["overview", "topics", "topics?sort=-size", "topics?sort=-records", "topic?name=t0", "records?topic=t0", "groups", "letters"]
+HEADERS = {}
 
 
 def seconds(url, body=None):
     began = time.monotonic()
-    urlopen(Request(url, body and json.dumps(body).encode(), {"X-Ringlog-Console": "1"})).read()
+    urlopen(Request(url, body and json.dumps(body).encode(), HEADERS)).read()
     return time.monotonic() - began
 
 
 def measure(admin, topics, partitions):
+    key_url = json.load(urlopen(f"{admin}/api/session"))["key_url"]
+    HEADERS["X-Ringlog-Console"] = urlopen(key_url).read().decode()
     for number in range(topics):
         seconds(f"{admin}/api/topic/create", {"name": f"t{number}", "partitions": partitions})
     for path in PATHS:

@@ -18,7 +18,7 @@ use crate::control::voter::{Home, Voter};
 use crate::io::worker::block_on;
 use crate::io::{checks, supervisor};
 use crate::kraft::Record;
-use crate::metadata::config::{BrokerConfig, ClientCertificates};
+use crate::metadata::config::BrokerConfig;
 use crate::net::listeners::Certificates;
 use crate::node::broker_state::{self, BrokerState};
 use crate::node::ids::fresh_id;
@@ -100,10 +100,8 @@ pub(super) fn warn_if_open(config: &BrokerConfig, listener: &str, address: Socke
 
 /// True if each client of a listener must use SASL or mTLS.
 pub(super) fn authenticates(config: &BrokerConfig, listener: &str) -> bool {
-    config.security(listener).is_some_and(|security| {
-        let certificates = security.tls.as_ref().map(|tls| tls.client_certificates);
-        security.logins.is_some() || certificates == Some(ClientCertificates::Required)
-    })
+    let security = config.security(listener);
+    security.is_some_and(|it| it.requires_authentication())
 }
 
 /// Gives the directories their owner, which must be durable before the metadata log has a file.

@@ -120,7 +120,7 @@ impl Bound {
                     .into_iter()
                     .map(|(socket, _, has_tls)| (socket, has_tls))
                     .collect(),
-                gate: Gate::of_service(name, &listener, image.clone(), audit.clone())
+                gate: Gate::of_service(name, image.clone(), audit.clone())
                     .map_err(|why| BootError::Certificates(why.to_string()))?,
                 connections_max: descriptors / 2,
             };
@@ -141,12 +141,8 @@ impl Bound {
                 started.services.push(new.clone());
                 registry = Some(new);
             } else {
-                let own = listeners
-                    .iter()
-                    .find(|it| it.0 == listener)
-                    .ok_or_else(|| failed(io::ErrorKind::NotFound.into()))?;
                 started.services.push(
-                    Proxy::start(port, own.clone(), image.clone(), registry.clone())
+                    Proxy::start(port, listeners.to_vec(), image.clone(), registry.clone())
                         .map_err(failed)?,
                 );
             }

@@ -30,7 +30,7 @@ fn run_json(cluster: &Cluster, id: i32, line: &str) -> (i32, Value) {
 
 /// The warnings in the console's plan to empty a topic.
 fn emptying_warnings(admin: SocketAddr, topic: &str) -> Value {
-    let console = Http::at(admin).with("x-ringlog-console", "1");
+    let console = Http::console(admin);
     let plan = console.ok("POST /api/topic/empty", json!({"change": {"name": topic}}));
     plan["warnings"].clone()
 }

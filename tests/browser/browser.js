@@ -26,6 +26,7 @@ class Browser {
 
   async open(origin, { CHROMIUM, CONSOLE_PAGE, CONSOLE_SCREENSHOTS }) {
     this.origin = origin;
+    const { key_url: keyUrl } = await (await fetch(`${origin}/api/session`)).json();
     this.screenshots = CONSOLE_SCREENSHOTS;
     this.chromium = await chromium.launch({ executablePath: CHROMIUM, args: FLAGS });
     const permissions = ["clipboard-read", "clipboard-write"];
@@ -45,6 +46,7 @@ class Browser {
       (request) =>
         request.url().startsWith("data:") ||
         request.url().startsWith(`${origin}/`) ||
+        request.url() === keyUrl ||
         fault(`a request for ${request.url()}`),
     );
     await page.addInitScript(axe.source);

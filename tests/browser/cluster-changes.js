@@ -7,7 +7,9 @@ const { setTimeout } = require("node:timers/promises");
 const { Browser } = require("./browser");
 
 async function post(path, body) {
-  const options = { method: "POST", headers: { "X-Ringlog-Console": "1" }, body: JSON.stringify(body) };
+  const session = await (await fetch(`http://${process.env.ADMIN}/api/session`)).json();
+  const key = await (await fetch(session.key_url)).text();
+  const options = { method: "POST", headers: { "X-Ringlog-Console": key }, body: JSON.stringify(body) };
   const answer = await fetch(`http://${process.env.ADMIN}/api/${path}`, options);
   return { status: answer.status, ...(await answer.json()) };
 }

@@ -390,6 +390,7 @@ pub fn ringlog_command(home: &Path, address: SocketAddr, options: &Options) -> C
             .map(|(k, v)| format!("{k}={v}"))
             .collect();
         std::fs::write(&file, lines.join("\n")).expect("a writable directory");
+        super::metrics::open_metrics(&mut command, &lines.join("\n"));
         command.arg("--config").arg(file);
     }
     command

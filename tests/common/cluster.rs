@@ -145,6 +145,8 @@ impl Cluster {
         let mut command = Command::new(ringlog_binary());
         command.current_dir(self.path(id, ""));
         command.args("serve --config server.properties --admin 127.0.0.1:0 --cores 1".split(' '));
+        let settings = fs::read_to_string(self.path(id, "server.properties"));
+        super::metrics::open_metrics(&mut command, &settings.unwrap_or_default());
         let node = self.nodes.get_mut(&id).expect("a node");
         command.envs(node.variables.clone());
         node.process = Some(spawn_logged(&mut command, &node.log));

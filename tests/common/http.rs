@@ -52,6 +52,11 @@ impl Http {
         }
     }
 
+    /// A local user of the console.
+    pub fn console(admin: SocketAddr) -> Http {
+        Http::at(admin).with("x-ringlog-console", &super::metrics::console_key(admin))
+    }
+
     pub fn url(&self) -> String {
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         format!("{scheme}://{}", self.address)

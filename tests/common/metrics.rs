@@ -2,7 +2,10 @@
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::process::Command;
 use std::time::Duration;
+
+use serde_json::Value;
 
 /// One reading of the page.
 #[derive(Clone, Debug)]
@@ -67,12 +70,40 @@ pub fn get(admin: SocketAddr, path: &str) -> String {
     body
 }
 
-/// The status of a page, and its body.
+/// The status of a page, and its body. To the console, it is a local user.
 pub fn answer(admin: SocketAddr, path: &str) -> (u16, String) {
+    match path.starts_with("/api/") {
+        true => answer_with(admin, path, &console_key(admin)),
+        false => answer_with(admin, path, "1"),
+    }
+}
+
+/// The value of the header `X-Ringlog-Console` for a local user.
+pub fn console_key(admin: SocketAddr) -> String {
+    let session = answer_with(admin, "/api/session", "1").1;
+    let session: Value = serde_json::from_str(&session).unwrap_or_default();
+    let Some(url) = session["key_url"].as_str() else {
+        return "1".to_owned();
+    };
+    let address = url.trim_start_matches("http://").trim_end_matches('/');
+    get(address.parse().expect(url), "/")
+}
+
+/// Opens the metrics of a secured node, so that its test needs no credentials to read them. A test of the admin port itself
+/// has a setting for that port.
+pub fn open_metrics(node: &mut Command, settings: &str) {
+    let has = |part: &str| settings.contains(part);
+    if (has("SASL_") || has("ssl.client.auth") || has("authorizer")) && !has("ringlog.admin.") {
+        node.env("RINGLOG_ADMIN_METRICS_PUBLIC", "true");
+    }
+}
+
+fn answer_with(admin: SocketAddr, path: &str, key: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(admin).expect("the admin port listens");
     let limit = Some(Duration::from_secs(30));
     stream.set_read_timeout(limit).expect("a TCP socket");
-    write!(stream, "GET {path} HTTP/1.0\r\nHost: {admin}\r\n\r\n").expect("the admin port reads");
+    let head = format!("Host: {admin}\r\nX-Ringlog-Console: {key}");
+    write!(stream, "GET {path} HTTP/1.0\r\n{head}\r\n\r\n").expect("the admin port reads");
     let mut answer = String::new();
     stream.read_to_string(&mut answer).expect("an answer");
     let (head, body) = answer.split_once("\r\n\r\n").expect("a whole answer");

@@ -22,9 +22,13 @@ impl Visitor<'_> {
         let method = if body.is_some() { "POST" } else { "GET" };
         let body = body.map(|it| it.to_string()).unwrap_or_default();
         let login = BASE64_STANDARD.encode(self.1.unwrap_or_default());
+        let key = match self.1 {
+            Some(_) => "1".to_owned(),
+            None => super::metrics::console_key(admin),
+        };
         let request = format!(
             "{method} /api/{path} HTTP/1.0\r\nHost: {admin}\r\nAuthorization: Basic {login}\r\n\
-             X-Ringlog-Console: 1\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+             X-Ringlog-Console: {key}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
         );
         let answer = match self.1 {

@@ -90,7 +90,7 @@ impl BrokerConfig {
             address: self.metrics_address(REPORTER_LISTENER, "http://")?,
             kind: MetricsPortKind::StrimziReporter { allowlist },
             // Under Strimzi, a failed start halts the rolling update before the other nodes lose their metrics.
-            is_required: !self.text(AGENT_CONFIG).is_empty(),
+            is_required: self.is_under_strimzi(),
         }))
     }
 
@@ -123,7 +123,12 @@ impl BrokerConfig {
 
     /// True if the admin port is secured, and only a default would open the reporter's port.
     fn keeps_metrics_private(&self) -> bool {
-        !self.admin_listener().is_empty() && !self.is_given(REPORTER_LISTENER_ENABLE)
+        let is_secured = self.admin_listener().is_some() || self.authorizer.is_some();
+        is_secured && !self.has_public_metrics() && !self.is_given(REPORTER_LISTENER_ENABLE)
+    }
+
+    pub(super) fn is_under_strimzi(&self) -> bool {
+        !self.text(AGENT_CONFIG).is_empty()
     }
 
     /// A change of `metric.reporters` at run time does not count, because ports open only at the start.
@@ -206,7 +211,6 @@ mod tests {
             ("listeners", "SASL_PLAINTEXT://:1"),
             ("inter.broker.listener.name", "SASL_PLAINTEXT"),
             ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),
-            ("ringlog.admin.listener.name", "SASL_PLAINTEXT"),
         ];
         let check = |pairs: &[(&str, &str)], advice: &str| {
             let (config, warnings) = BrokerConfig::parse(pairs).unwrap();

@@ -80,6 +80,31 @@ pub struct ListenerSecurity {
     pub logins: Option<Logins>,
 }
 
+impl ListenerSecurity {
+    /// True if each client must use SASL or mTLS.
+    pub fn requires_authentication(&self) -> bool {
+        self.logins.is_some() || self.requires_certificates()
+    }
+
+    pub fn requires_certificates(&self) -> bool {
+        let tls = self.tls.as_ref();
+        tls.is_some_and(|it| it.client_certificates == ClientCertificates::Required)
+    }
+
+    /// True if a client can be somebody else than `User:ANONYMOUS`.
+    pub(super) fn identifies_clients(&self) -> bool {
+        let asks = |it: &Tls| it.client_certificates != ClientCertificates::Ignored;
+        self.logins.is_some() || self.tls.as_ref().is_some_and(asks)
+    }
+
+    /// The HTTP ports take no Kerberos tickets.
+    pub fn has_only_kerberos(&self) -> bool {
+        let is_kerberos = |it: &(Mechanism, i64)| it.0 == Mechanism::Gssapi;
+        let logins = self.logins.as_ref();
+        logins.is_some_and(|it| it.mechanisms.iter().all(is_kerberos))
+    }
+}
+
 /// How clients log in.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Logins {

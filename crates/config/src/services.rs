@@ -3,9 +3,6 @@
 use super::broker::BrokerConfig;
 use super::error::ServiceSettingsError;
 use super::listener::Listener;
-use super::security::ListenerSecurity;
-use super::tls::ClientCertificates;
-use crate::sasl::Mechanism;
 use crate::topic_name;
 
 const ADVERTISED_URL: &str = "ringlog.proxy.advertised.url";
@@ -54,9 +51,9 @@ impl BrokerConfig {
         if addresses.is_empty() || self.listeners.is_empty() {
             return Ok(None);
         }
-        let listener = Some(self.text(&of_listener).to_ascii_uppercase())
-            .filter(|it| !it.is_empty())
-            .unwrap_or_else(|| self.strictest_listener());
+        let listener = self.service_listener(service);
+        let listener = listener.unwrap_or(self.text(&of_listener));
+        let listener = listener.to_ascii_uppercase();
         let security = self
             .security(&listener)
             .filter(|_| self.listeners.iter().any(|it| it.name == listener));
@@ -68,43 +65,16 @@ impl BrokerConfig {
         if has("HTTPS") && security.tls.is_none() {
             return Err(ServiceSettingsError::NoCertificate { service, listener });
         }
-        if has("HTTP") && needs_certificates(security) {
+        if has("HTTP") && security.requires_certificates() {
             return Err(ServiceSettingsError::NeedsHttps { service, listener });
         }
-        let is_for_http = |it: &(Mechanism, i64)| it.0 != Mechanism::Gssapi;
-        if security
-            .logins
-            .as_ref()
-            .is_some_and(|it| !it.mechanisms.iter().any(is_for_http))
-        {
+        if security.has_only_kerberos() {
             return Err(ServiceSettingsError::OnlyKerberos { service, listener });
         }
         Ok(Some(ServicePort {
             addresses,
             listener,
         }))
-    }
-
-    /// That of the admin port, or else the first one with the most protection. A service must not open what the listeners protect.
-    fn strictest_listener(&self) -> String {
-        let strictness = |it: &&Listener| {
-            let security = self.security(&it.name);
-            (
-                it.name == self.admin_listener(),
-                security.map(|it| {
-                    (
-                        it.logins.is_some() || needs_certificates(it),
-                        it.tls.is_some(),
-                    )
-                }),
-            )
-        };
-        self.listeners
-            .iter()
-            .rev()
-            .max_by_key(strictness)
-            .map(|it| it.name.clone())
-            .unwrap_or_default()
     }
 
     #[doc(hidden)]
@@ -209,13 +179,6 @@ fn is_origin(text: &str) -> bool {
     text == "*" || parts.is_some_and(|(scheme, host)| is_part(scheme) && is_part(host))
 }
 
-fn needs_certificates(security: &ListenerSecurity) -> bool {
-    security
-        .tls
-        .as_ref()
-        .is_some_and(|it| it.client_certificates == ClientCertificates::Required)
-}
-
 #[test]
 fn a_service_has_the_strictest_listener_unless_one_is_named() {
     let port = |more: &[(&str, &str)]| {
@@ -241,7 +204,7 @@ fn a_service_has_the_strictest_listener_unless_one_is_named() {
     assert_eq!(port(&[http]), Ok(Some("SASL_PLAINTEXT".to_owned())));
     assert_eq!(
         port(&[http, ("ringlog.admin.listener.name", "ssl")]),
-        Ok(Some("SSL".to_owned()))
+        Ok(Some("SASL_PLAINTEXT".to_owned()))
     );
     assert_eq!(
         port(&[http, (named, "plaintext")]),

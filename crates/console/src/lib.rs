@@ -3,7 +3,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | the files of the page | [`files`], [`assets`] |
-//! | who may ask, and who may write | [`visitor`] |
+//! | who may ask, and who may write | [`visitor`], [`local`] |
 //! | parameters, answers and errors | [`http`], [`gaps`] |
 //! | how the console asks the brokers as its visitor | [`login`], [`workers`] |
 //! | the last hour | [`history`], [`lags`] |
@@ -29,6 +29,7 @@ mod lags;
 mod letters;
 mod links;
 mod listing;
+mod local;
 mod login;
 mod matcher;
 mod node;
@@ -48,7 +49,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use axum::Router;
 use axum::http::{HeaderValue, StatusCode};
-use axum::middleware::{from_fn, map_response};
+use axum::middleware::{from_fn_with_state, map_response};
 use axum::response::Response;
 use axum::routing::{get, post};
 use tokio::sync::watch;
@@ -67,6 +68,7 @@ use crate::metadata::ClusterImage;
 use history::History;
 use http::Failure;
 use lags::Lags;
+use local::LocalKey;
 pub use node::HostCheck;
 use workers::Workers;
 
@@ -74,7 +76,7 @@ use workers::Workers;
 const PROTECTION: [(&str, &str); 5] = [
     (
         "content-security-policy",
-        "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+        "default-src 'self'; connect-src 'self' http://127.0.0.1:*; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
     ),
     ("cross-origin-resource-policy", "same-origin"),
     ("referrer-policy", "no-referrer"),
@@ -151,7 +153,10 @@ pub fn routes(pages: Pages, image: watch::Receiver<Arc<ClusterImage>>, check: Ho
         .merge(changes::routes())
         .merge(of_node)
         .fallback(|| async { Failure::new(StatusCode::NOT_FOUND, "This address does not exist.") })
-        .layer(from_fn(visitor::admit))
+        .layer(from_fn_with_state(
+            Arc::new(LocalKey::new()),
+            visitor::admit,
+        ))
         .with_state(console);
     assets::routes()
         .nest("/api", api)

@@ -18,7 +18,7 @@ pub(super) fn route(console: &Console, visitor: &Visitor) -> Result<Route, Failu
              Set ringlog.admin.listener.name to the listener whose users may use the console.",
             )
         })?;
-    let route = Route::of(&visitor.caller, listener, address, visitor.is_local);
+    let route = Route::of(&visitor.caller, listener, address);
     route.map_err(|unfit| {
         Failure::forbidden(unfit.explain(
             "console",
@@ -36,9 +36,9 @@ pub(super) fn listener<'a>(
     let is_open = |it: &ListenerSecurity| it.tls.is_none() && it.logins.is_none();
     let named = settings.admin_listener();
     let mut listeners = console.pages.listeners.iter();
-    let found = listeners.find(|(name, _)| match named.is_empty() {
-        true => settings.security(name).is_none_or(|it| is_open(it)),
-        false => *name == named,
+    let found = listeners.find(|(name, _)| match named {
+        None => settings.security(name).is_none_or(|it| is_open(it)),
+        Some(named) => name == named,
     });
     found.map(|(name, address)| (name.as_str(), *address))
 }

@@ -71,6 +71,7 @@ pub(super) async fn session(State(console): State<Arc<Console>>, visitor: Visito
         "cluster_id": image.cluster_id(),
         "kafka": this.and_then(|this| address(&console, image, this)),
         "user": caller.has_login().then_some(&caller.principal.name),
+        "key_url": visitor.key_port.map(|port| format!("http://127.0.0.1:{port}/")),
         "may_write": visitor.is_trusted,
         "why_not_write": why_not(visitor.may_write()),
         "may_read_records": visitor.is_trusted,

@@ -29,7 +29,7 @@ use crate::limits::{
     CONSOLE_REPLAY_BYTES_MAX, CONSOLE_REPLAY_KEPT_MS, CONSOLE_REPLAY_MEMORY_SHARE,
     CONSOLE_SCAN_BYTES_MAX, CONSOLE_SCAN_MS_MAX, CONSOLE_SCHEMAS_MAX,
 };
-use crate::metadata::config::{BrokerConfig, ClientCertificates};
+use crate::metadata::config::BrokerConfig;
 use crate::protocol::messages::FetchResponse;
 use crate::protocol::records::BatchView;
 
@@ -115,11 +115,9 @@ fn admits_visitors(settings: &BrokerConfig) -> bool {
     let Ok(Some(port)) = settings.service_port("registry") else {
         return false;
     };
-    port.listener == settings.admin_listener()
-        || settings.security(&port.listener).is_some_and(|it| {
-            let certificates = it.tls.as_ref().map(|tls| &tls.client_certificates);
-            it.logins.is_none() && certificates != Some(&ClientCertificates::Required)
-        })
+    let security = settings.security(&port.listener);
+    Some(port.listener.as_str()) == settings.admin_listener()
+        || security.is_some_and(|it| !it.requires_authentication())
 }
 
 impl Source {
@@ -408,7 +406,8 @@ impl Progress {
 #[test]
 fn a_weaker_admin_port_does_not_open_the_registry() {
     for (admin, registry, expected) in [
-        ("", "", false),
+        ("", "", true),
+        ("PLAINTEXT", "", false),
         ("", "PLAINTEXT", true),
         ("", "SSL", false),
         ("PLAINTEXT", "SASL_PLAINTEXT", false),

@@ -1,6 +1,8 @@
 //! The checks that every request of the JSON interface passes: the login, its origin, and the right to write.
 
-use axum::extract::{FromRequestParts, Request};
+use std::sync::Arc;
+
+use axum::extract::{FromRequestParts, Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
@@ -9,14 +11,13 @@ use ringlog_http::gate::{Caller, Denied, challenges};
 use serde_json::json;
 
 use super::http::{Failure, Json};
+use super::local::LocalKey;
 use crate::access::{CLUSTER, Operation, ResourceType};
 use crate::protocol::ApiKey;
 
-/// Writes need this header. A browser lets another site send it only if the server agrees, and this one never does.
+/// Writes need this header. A browser lets another site send it only if the server agrees, and this one never does. A local
+/// visitor puts the [`LocalKey`] into it.
 const OF_THE_CONSOLE: &str = "x-ringlog-console";
-
-/// The headers by which a proxy shows that the peer's address is its own.
-const OF_PROXIES: [&str; 3] = ["forwarded", "x-forwarded-for", "x-real-ip"];
 
 /// The client of a request that has passed [`admit`].
 #[derive(Clone)]
@@ -24,20 +25,24 @@ pub(super) struct Visitor {
     pub caller: Caller,
     /// True if the visitor has logged in, or is on the broker's host. Others neither write nor see records.
     pub is_trusted: bool,
-    /// True if the visitor is on the broker's host, and no proxy is in between.
-    pub is_local: bool,
+    /// The port with the [`LocalKey`], if the visitor may be local, and would gain by proving it.
+    pub key_port: Option<u16>,
 }
 
 impl Visitor {
     /// Refuses a visitor who is not trusted. `what` continues the sentence "you cannot".
     pub(super) fn may(&self, what: &str) -> Result<(), Failure> {
-        match self.is_trusted {
-            true => Ok(()),
-            false => Err(Failure::forbidden(format!(
-                "Without authentication, you can {what} only from the broker's own host. \
-                 Set ringlog.admin.listener.name to a listener that requires authentication."
-            ))),
+        if self.is_trusted {
+            return Ok(());
         }
+        let of_tunnel = self.key_port.map(|port| {
+            format!("There, open the console as localhost. With a tunnel, also forward port {port}, and reload the page. ")
+        });
+        Err(Failure::forbidden(format!(
+            "Without authentication, you can {what} only from the broker's own host. {}For other users, add a listener with \
+             SASL, or name one in ringlog.admin.listener.name.",
+            of_tunnel.unwrap_or_default()
+        )))
     }
 
     pub(super) fn may_write(&self) -> Result<(), Failure> {
@@ -75,6 +80,7 @@ impl<S: Sync> FromRequestParts<S> for Visitor {
 
 /// The layer around all handlers. Every method but GET and HEAD counts as a write.
 pub(super) async fn admit(
+    State(key): State<Arc<LocalKey>>,
     caller: Result<Caller, Denied>,
     mut request: Request,
     next: Next,
@@ -88,7 +94,9 @@ pub(super) async fn admit(
         }
         Err(denied) => return Failure::from(denied).into_response(),
     };
-    match check(caller, request.headers(), !request.method().is_safe()) {
+    let (headers, is_write) = (request.headers(), !request.method().is_safe());
+    let checked = check(caller, &key, headers, is_write).await;
+    match checked {
         Ok(visitor) => {
             request.extensions_mut().insert(visitor);
             next.run(request).await
@@ -97,7 +105,12 @@ pub(super) async fn admit(
     }
 }
 
-fn check(caller: Caller, headers: &HeaderMap, is_write: bool) -> Result<Visitor, Failure> {
+async fn check(
+    mut caller: Caller,
+    key: &LocalKey,
+    headers: &HeaderMap,
+    is_write: bool,
+) -> Result<Visitor, Failure> {
     let site = headers.get("sec-fetch-site");
     let is_foreign = site.is_some_and(|site| site != "same-origin" && site != "none");
     if is_foreign || (is_write && !headers.contains_key(OF_THE_CONSOLE)) {
@@ -110,11 +123,14 @@ fn check(caller: Caller, headers: &HeaderMap, is_write: bool) -> Result<Visitor,
             "Without authentication, open the console by an IP address, by localhost, or by a host of advertised.listeners.",
         ));
     }
-    let is_forwarded = OF_PROXIES.iter().any(|name| headers.contains_key(*name));
-    let is_local = caller.host().is_loopback() && !is_forwarded;
+    let is_loopback = caller.host().is_loopback();
+    caller.is_local = is_loopback && headers.get(OF_THE_CONSOLE).is_some_and(|it| key.is(it));
+    let needs_key = is_loopback
+        && !caller.is_local
+        && (!caller.has_login() || caller.access(ApiKey::Metadata).depends_on_host());
     let visitor = Visitor {
-        is_trusted: is_local || caller.has_login(),
-        is_local,
+        is_trusted: caller.is_local || caller.has_login(),
+        key_port: if needs_key { key.port().await } else { None },
         caller,
     };
     if is_write {

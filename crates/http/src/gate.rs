@@ -1,20 +1,18 @@
-//! Authentication and authorization of HTTP requests. Each port uses the certificate and the users of one Kafka listener. For the
-//! admin port, `ringlog.admin.listener.name` names that listener.
+//! Authentication and authorization of HTTP requests. Each port uses the certificate and the users of one Kafka listener, by default
+//! of the strictest.
 //!
 //! A handler takes a [`Caller`] as an argument, and calls [`Caller::authorize`].
 
 mod error;
-mod fixed;
 
 use std::fmt::Display;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use axum::extract::{FromRequestParts, Request};
+use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use ringlog_security::audit::{Audit, Decisions};
 use ringlog_security::tls::{TlsConfigError, build_server_config};
@@ -33,7 +31,7 @@ use crate::certificates::{Rules, subject};
 use crate::io::tls::faults::explained;
 use crate::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
 use crate::metadata::ClusterImage;
-use crate::metadata::config::{BrokerConfig, ClientCertificates, Logins, Tls};
+use crate::metadata::config::{BrokerConfig, ListenerSecurity, Logins, Tls};
 use crate::protocol::ApiKey;
 use crate::provider;
 use crate::sasl::client::Account;
@@ -41,18 +39,18 @@ use crate::sasl::http::{Authorization, Basic, token_account};
 use crate::sasl::{Mechanism, is_equal_secret};
 use error::CredentialError;
 
-/// The name of the port in the audit log. The names of listeners are in upper case.
-const ADMIN: &str = "admin";
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Port {
+    Admin,
+    Service(&'static str),
+    Fixed(&'static str),
+}
 
 /// The security settings of one port.
 pub struct Gate {
-    /// The name of the port.
-    name: &'static str,
-    /// The listener whose protection it has. It is empty if the port is open.
-    listener: String,
+    port: Port,
     image: watch::Receiver<Arc<ClusterImage>>,
-    /// `None` if the port has no TLS.
-    certificate: Option<Arc<Certificate>>,
+    certificate: Arc<Certificate>,
     /// Only one password is checked at a time, because that uses a whole core.
     derivations: Arc<Semaphore>,
     last_logged: Mutex<Option<Instant>>,
@@ -60,7 +58,8 @@ pub struct Gate {
 }
 
 struct Certificate {
-    config: Mutex<Arc<ServerConfig>>,
+    /// `None` while the port has no TLS.
+    config: Mutex<Option<Arc<ServerConfig>>>,
     /// The time of the last reading of the files. It is locked during the next one.
     read_at: Arc<tokio::sync::Mutex<Instant>>,
 }
@@ -94,6 +93,8 @@ pub struct Caller {
     pub principal: Arc<Principal>,
     /// The password or the token, as the listener takes it.
     pub account: Option<Account>,
+    /// True if the caller has proven to be on this host. A loopback address is no proof, because a reverse proxy has one too.
+    pub is_local: bool,
     origin: Origin,
     /// The cluster's state at the time of the request.
     pub image: Arc<ClusterImage>,
@@ -119,84 +120,102 @@ pub fn announce(config: &BrokerConfig, mut address: SocketAddr) {
     }
     let has_tls = config.admin_security().is_some_and(|it| it.tls.is_some());
     let scheme = if has_tls { "https" } else { "http" };
-    tracing::info!(target: "ringlog::control::gate", "the console is at {scheme}://{address}");
+    let listener = config.admin_listener();
+    tracing::info!(target: "ringlog::control::gate", listener, "the console is at {scheme}://{address}");
 }
 
-/// The reason why the port is not safe at this address, in one line.
+/// What is wrong with the port at this address, in one line.
 fn warning(config: &BrokerConfig, address: SocketAddr) -> Option<String> {
     let security = config.admin_security();
-    let tls = security.and_then(|it| it.tls.as_ref());
-    let has_login = security.is_some_and(|it| it.logins.is_some())
-        || tls.is_some_and(|tls| tls.client_certificates == ClientCertificates::Required);
-    let danger = match (tls.is_some(), has_login) {
-        _ if address.ip().to_canonical().is_loopback() => return None,
-        (true, true) => return None,
-        (false, true) => {
-            "has no TLS, so anyone on the network can read the passwords and tokens that are sent to it"
-        }
-        (_, false) => {
-            "has no authentication, so everyone who reaches it can read the metrics, and the console's topics, groups and settings"
-        }
+    let has = |quality: fn(&ListenerSecurity) -> bool| security.is_some_and(quality);
+    let danger = if has(ListenerSecurity::has_only_kerberos) {
+        "takes no Kerberos tickets, so nobody can use the console, and the metrics need ringlog.admin.metrics.public=true: add \
+         SCRAM to a listener"
+    } else if address.ip().to_canonical().is_loopback() {
+        return None;
+    } else if !has(ListenerSecurity::requires_authentication) {
+        "has no authentication, so everyone who reaches it can read what User:ANONYMOUS may see of the metrics, topics, groups \
+         and settings: use a listener with SASL_SSL"
+    } else if !has(|it| it.tls.is_some()) {
+        "has no TLS, so anyone on the network can read the passwords and tokens that are sent to it: use a listener with SASL_SSL"
+    } else {
+        return None;
     };
-    Some(format!(
-        "the admin port {address} {danger}: set ringlog.admin.listener.name to a listener with SASL_SSL"
-    ))
+    Some(format!("the admin port {address} {danger}"))
 }
 
 impl Gate {
-    /// The gate of the admin port.
-    #[doc(hidden)]
     pub fn of_admin_port(
         image: watch::Receiver<Arc<ClusterImage>>,
         audit: Option<Arc<Audit>>,
     ) -> Result<Gate, TlsConfigError> {
-        let listener = image.borrow().settings().admin_listener();
-        Gate::of_service(ADMIN, &listener, image, audit)
+        Gate::of_port(Port::Admin, image, audit)
     }
 
-    /// The gate of another port, which has the protection of this listener. Its sockets decide on TLS.
-    #[doc(hidden)]
+    /// The gate of the `registry` or the `proxy`. Its sockets decide on TLS.
     pub fn of_service(
         name: &'static str,
-        listener: &str,
         image: watch::Receiver<Arc<ClusterImage>>,
         audit: Option<Arc<Audit>>,
     ) -> Result<Gate, TlsConfigError> {
-        let tls = tls_of(&image.borrow(), listener);
-        let config = tls.as_ref().map(build_server_config).transpose()?;
-        let certificate = config.map(|config| Certificate {
-            config: Mutex::new(Arc::new(config)),
+        Gate::of_port(Port::Service(name), image, audit)
+    }
+
+    /// A gate without users or ACLs, whose TLS settings never change. Everyone who completes the handshake is admitted.
+    pub fn with_fixed_tls(name: &'static str, tls: Option<ServerConfig>) -> Gate {
+        let image = watch::channel(Arc::new(ClusterImage::empty(Arc::default()))).1;
+        Gate::new(Port::Fixed(name), tls, image, None)
+    }
+
+    fn of_port(
+        port: Port,
+        image: watch::Receiver<Arc<ClusterImage>>,
+        audit: Option<Arc<Audit>>,
+    ) -> Result<Gate, TlsConfigError> {
+        let tls = port.tls(image.borrow().settings());
+        let tls = tls.as_ref().map(build_server_config).transpose()?;
+        Ok(Gate::new(port, tls, image, audit))
+    }
+
+    fn new(
+        port: Port,
+        tls: Option<ServerConfig>,
+        image: watch::Receiver<Arc<ClusterImage>>,
+        audit: Option<Arc<Audit>>,
+    ) -> Gate {
+        let certificate = Certificate {
+            config: Mutex::new(tls.map(Arc::new)),
             read_at: Arc::new(Instant::now().into()),
-        });
-        Ok(Gate {
-            name,
-            listener: listener.to_owned(),
+        };
+        Gate {
+            port,
             image,
-            certificate: certificate.map(Arc::new),
+            certificate: Arc::new(certificate),
             derivations: Arc::new(Semaphore::new(1)),
             last_logged: Mutex::default(),
             audit,
-        })
+        }
     }
 
     /// The settings for a new connection with TLS. The files are read again if that is due, and if the disk is quick.
     pub async fn tls(&self) -> Option<Arc<ServerConfig>> {
-        let certificate = self.certificate.as_ref()?;
+        let certificate = &self.certificate;
+        let is_missing = lock(&certificate.config).is_none();
         if let Ok(mut read_at) = certificate.read_at.clone().try_lock_owned()
-            && read_at.elapsed() >= Duration::from_millis(CERTIFICATE_CHECK_MS)
-            && let Some(tls) = tls_of(&self.image(), &self.listener)
+            && (is_missing || read_at.elapsed() >= Duration::from_millis(CERTIFICATE_CHECK_MS))
+            && let Some(tls) = self.port.tls(self.image().settings())
         {
             let certificate = certificate.clone();
             let reading = spawn_blocking(move || {
                 // The listener has the same files, and reports their defects.
                 if let Ok(new) = build_server_config(&tls) {
-                    *lock(&certificate.config) = Arc::new(new);
+                    *lock(&certificate.config) = Some(Arc::new(new));
                 }
                 *read_at = Instant::now();
             });
             let _ = timeout(Duration::from_millis(ADMIN_RELOAD_MS_MAX), reading).await;
         }
-        Some(lock(&certificate.config).clone())
+        lock(&certificate.config).clone()
     }
 
     pub(crate) fn image(&self) -> Arc<ClusterImage> {
@@ -262,13 +281,36 @@ impl Gate {
         let pause = Duration::from_millis(ADMIN_REFUSAL_LOG_MS_MIN);
         if last.is_none_or(|last| last.elapsed() >= pause) {
             *last = Some(Instant::now());
-            tracing::info!(target: "ringlog::control::gate", %host, "authentication on the {} port failed: {why}", self.name);
+            tracing::info!(target: "ringlog::control::gate", %host, "authentication on the {} port failed: {why}", self.port.name());
         }
     }
 }
 
-fn tls_of(image: &ClusterImage, listener: &str) -> Option<Tls> {
-    image.settings().security(listener)?.tls.clone()
+impl Port {
+    /// Its name in the audit log. The names of listeners are in upper case.
+    fn name(self) -> &'static str {
+        match self {
+            Port::Admin => "admin",
+            Port::Service(name) | Port::Fixed(name) => name,
+        }
+    }
+
+    /// The listener whose protection the port has. A change of the settings can make another listener the strictest.
+    fn listener(self, config: &BrokerConfig) -> Option<&str> {
+        match self {
+            Port::Admin => config.admin_listener(),
+            Port::Service(name) => config.service_listener(name),
+            Port::Fixed(_) => None,
+        }
+    }
+
+    fn security(self, config: &BrokerConfig) -> Option<&Arc<ListenerSecurity>> {
+        config.security(self.listener(config)?)
+    }
+
+    fn tls(self, config: &BrokerConfig) -> Option<Tls> {
+        self.security(config)?.tls.clone()
+    }
 }
 
 impl Origin {
@@ -290,14 +332,14 @@ impl Origin {
     }
 
     async fn login(&self, headers: &HeaderMap, image: &Arc<ClusterImage>) -> Result<Login, Denied> {
-        let Some(security) = image.settings().security(&self.gate.listener) else {
+        let Some(security) = self.gate.port.security(image.settings()) else {
             return Ok((Principal::anonymous(), None));
         };
-        if security.tls.is_some() && !self.is_encrypted && self.gate.name == ADMIN {
+        if security.tls.is_some() && !self.is_encrypted && self.gate.port == Port::Admin {
             return Err(Denied::Unencrypted);
         }
         let Some(logins) = &security.logins else {
-            return self.certified(security.tls.as_ref());
+            return self.certified(security);
         };
         let has_password =
             |it: &(Mechanism, i64)| matches!(it.0, Mechanism::Plain | Mechanism::Scram(_));
@@ -355,8 +397,13 @@ impl Origin {
     }
 
     /// The user of the client's certificate, as on a listener with SSL.
-    fn certified(&self, tls: Option<&Tls>) -> Result<Login, Denied> {
-        let (Some(tls), Some(certificate)) = (tls, &self.certificate) else {
+    fn certified(&self, security: &ListenerSecurity) -> Result<Login, Denied> {
+        let (Some(tls), Some(certificate)) = (&security.tls, &self.certificate) else {
+            // The handshake may have had older settings.
+            if security.requires_certificates() {
+                let why = "this port requires a client certificate".to_owned();
+                return Err(Denied::Forbidden(why));
+            }
             return Ok((Principal::anonymous(), None));
         };
         // As on a listener, the rules are those at the start of the connection.
@@ -392,7 +439,7 @@ impl Origin {
             principal,
             host: self.address.ip().to_canonical().to_string(),
             port: self.address.port(),
-            listener: self.gate.name.into(),
+            listener: self.gate.port.name().into(),
             client_id: None,
         }
     }
@@ -409,16 +456,32 @@ impl<S: Sync> FromRequestParts<S> for Caller {
 impl Caller {
     /// Checks the login of a request.
     pub(crate) async fn of(request: &Parts) -> Result<Caller, Denied> {
-        let origin = request.extensions.get::<Origin>().cloned();
-        let origin = origin.expect("the server adds it to each request");
-        let image = origin.gate.image();
-        let (principal, account) = origin.login(&request.headers, &image).await?;
+        let caller = Caller::anonymous(request);
+        let login = caller.origin.login(&request.headers, &caller.image);
+        let (principal, account) = login.await?;
         Ok(Caller {
             principal: Arc::new(principal),
             account,
-            origin,
-            image,
+            ..caller
         })
+    }
+
+    /// For a page that needs no login.
+    pub(crate) fn anonymous(request: &Parts) -> Caller {
+        let origin = request.extensions.get::<Origin>().cloned();
+        let origin = origin.expect("the server adds it to each request");
+        Caller {
+            principal: Arc::new(Principal::anonymous()),
+            account: None,
+            is_local: false,
+            image: origin.gate.image(),
+            origin,
+        }
+    }
+
+    /// The listener whose users the port had at the time of the request.
+    pub fn listener(&self) -> Option<&str> {
+        self.origin.gate.port.listener(self.image.settings())
     }
 
     /// Puts something that the caller did into the audit log.
@@ -443,12 +506,8 @@ impl Caller {
         self.origin.address.ip().to_canonical()
     }
 
-    /// Checks the permission for pages about the whole broker. They are open unless the port has the protection of a
-    /// listener.
+    /// Checks the permission for pages about the whole broker.
     pub fn describes_cluster(&self) -> Result<(), Denied> {
-        if self.image.settings().admin_security().is_none() {
-            return Ok(());
-        }
         let api = ApiKey::DescribeCluster;
         self.authorize(api, Operation::Describe, ResourceType::Cluster, CLUSTER)
     }
@@ -459,6 +518,12 @@ impl Caller {
         let authorizer = image.settings().authorizer.as_ref();
         let host = self.origin.address.ip();
         let mut client = authorizer.map(|it| Client::new(it, image.acls(), principal, host));
+        if let Some(client) = &mut client
+            && self.host().is_loopback()
+            && !self.is_local
+        {
+            client.doubt_host();
+        }
         if let (Some(client), Some(audit)) = (&mut client, &self.origin.gate.audit) {
             client.watch(Box::new(Decisions {
                 audit: audit.clone(),
@@ -486,16 +551,6 @@ impl Caller {
             ))
         })
     }
-}
-
-/// A layer for pages about the whole broker.
-pub async fn describes_cluster(
-    caller: Caller,
-    request: Request,
-    next: Next,
-) -> Result<Response, Denied> {
-    caller.describes_cluster()?;
-    Ok(next.run(request).await)
 }
 
 impl IntoResponse for Denied {
@@ -535,27 +590,6 @@ pub fn challenges(passwords: bool, tokens: bool) -> HeaderMap {
     headers
 }
 
-/// Released signatures, whose errors are text.
-mod compat {
-    use super::{Arc, Audit, ClusterImage, Display, Gate, Origin, Principal, watch};
-
-    impl Origin {
-        /// Puts a login into the audit log, or the reason why it has failed.
-        pub fn audit_login(&self, mechanism: &str, login: Result<&Principal, &String>) {
-            self.record_login(mechanism, login.map_err(|why| why as &dyn Display));
-        }
-    }
-
-    impl Gate {
-        pub fn new(
-            image: watch::Receiver<Arc<ClusterImage>>,
-            audit: Option<Arc<Audit>>,
-        ) -> Result<Gate, String> {
-            Gate::of_admin_port(image, audit).map_err(|why| why.to_string())
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -565,7 +599,7 @@ mod tests {
         for (listener, address, expected) in [
             ("", "127.0.0.1:1", None),
             ("", "[::1]:1", None),
-            ("", "0.0.0.0:1", Some("has no authentication")),
+            ("", "0.0.0.0:1", None),
             ("ssl", "10.0.0.1:1", Some("has no authentication")),
             ("SASL_PLAINTEXT", "[::]:1", Some("has no TLS")),
             ("SASL_SSL", "0.0.0.0:1", None),

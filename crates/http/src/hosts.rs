@@ -3,11 +3,26 @@
 use std::net::IpAddr;
 
 use axum::http::uri::Authority;
-use axum::http::{HeaderMap, header};
+use axum::http::{HeaderMap, Uri, header};
 
 use super::gate::Caller;
 
+pub(crate) const FOREIGN_HOST: &str = "Without authentication, a browser must address this port by an IP address, a host name \
+                                       without dots, or a host in advertised.listeners";
+
 impl Caller {
+    /// True if a stranger's page may have sent the request. Clients other than browsers may use any name for the port.
+    pub(crate) fn may_be_rebound(&self, headers: &HeaderMap) -> bool {
+        let advertised = self.image.settings().proxy_advertised_url();
+        let advertised = advertised.and_then(|it| it.parse::<Uri>().ok());
+        // No stranger has a name without a dot, such as that of a container.
+        let is_own = |host: &str| {
+            let names = advertised.as_ref().and_then(Uri::host);
+            !host.contains('.') || names.is_some_and(|it| it.eq_ignore_ascii_case(host))
+        };
+        is_of_browser(headers) && !self.has_login() && !self.names_own_host(headers, &is_own)
+    }
+
     /// False if the header `Host` has a name that a stranger's DNS server may have pointed at this port. A browser would let that
     /// stranger's page use the port (DNS rebinding).
     #[doc(hidden)]
@@ -19,6 +34,15 @@ impl Caller {
             is_own(host) || names().any(|it| it.host.eq_ignore_ascii_case(host))
         })
     }
+}
+
+/// A page can remove none of these. PowerShell calls itself Mozilla, too, and Node names a language.
+pub(crate) fn is_of_browser(headers: &HeaderMap) -> bool {
+    let has = |name: &str| headers.contains_key(name);
+    let agent = headers.get(header::USER_AGENT);
+    has("origin")
+        || has("sec-fetch-site")
+        || has("accept-language") && agent.is_some_and(|it| it.as_bytes().starts_with(b"Mozilla/"))
 }
 
 fn is_own_host(header: &str, is_own: &dyn Fn(&str) -> bool) -> bool {

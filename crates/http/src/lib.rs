@@ -6,7 +6,7 @@
 //! | the keys and tokens of an OAuth identity provider | [`provider`] |
 //! | objects from the Kubernetes API server | [`kubernetes`] |
 //! | connections, TLS and connection limits | [`server`] |
-//! | authentication and authorization of a request | [`gate`], [`hosts`] |
+//! | authentication and authorization of a request | [`gate`], [`hosts`], [`scrape`] |
 //! | how a service reaches the brokers with its caller's credentials | [`route`] |
 //! | the requests and errors of the registry and the proxy | [`rest`], [`fault`] |
 #![doc(hidden)]
@@ -22,6 +22,7 @@ pub mod limits;
 pub mod provider;
 pub mod rest;
 pub mod route;
+pub mod scrape;
 pub mod server;
 
 use ringlog_auth::{access, certificates, sasl};

@@ -53,27 +53,17 @@ impl Unfit {
 }
 
 impl Route {
-    /// `address` is the socket of the listener. If the caller `is_local`, it is on this host, and nothing is in between.
-    pub fn of(
-        caller: &Caller,
-        listener: &str,
-        address: SocketAddr,
-        is_local: bool,
-    ) -> Result<Route, Unfit> {
+    /// `address` is the socket of the listener.
+    pub fn of(caller: &Caller, listener: &str, address: SocketAddr) -> Result<Route, Unfit> {
         if has_only_certificate(caller) {
             return Err(Unfit::Certificate);
         }
-        Route::of_any(caller, listener, address, is_local)
+        Route::of_any(caller, listener, address)
     }
 
-    fn of_any(
-        caller: &Caller,
-        listener: &str,
-        mut address: SocketAddr,
-        is_local: bool,
-    ) -> Result<Route, Unfit> {
+    fn of_any(caller: &Caller, listener: &str, mut address: SocketAddr) -> Result<Route, Unfit> {
         let settings = caller.image.settings();
-        if !is_local && caller.access(ApiKey::Metadata).depends_on_host() {
+        if !caller.is_local && caller.access(ApiKey::Metadata).depends_on_host() {
             return Err(Unfit::Hosts(caller.principal.to_string()));
         }
         if address.ip().is_unspecified() {
@@ -102,17 +92,12 @@ impl Route {
 
 impl ProxyRoute {
     /// Like [`Route::of`], but impersonates a caller with a certificate if `ringlog.proxy.principals` is set.
-    pub fn of(
-        caller: &Caller,
-        listener: &str,
-        address: SocketAddr,
-        is_local: bool,
-    ) -> Result<ProxyRoute, Unfit> {
+    pub fn of(caller: &Caller, listener: &str, address: SocketAddr) -> Result<ProxyRoute, Unfit> {
         let impersonated = has_only_certificate(caller).then(|| caller.principal.name.clone());
         if impersonated.is_some() && caller.image.settings().proxy_principals().next().is_none() {
             return Err(Unfit::Certificate);
         }
-        let route = Route::of_any(caller, listener, address, is_local)?;
+        let route = Route::of_any(caller, listener, address)?;
         Ok(ProxyRoute {
             route,
             impersonated,

@@ -54,6 +54,9 @@ pub const ADMIN_HEAD_BYTES_MAX: usize = 2 * LOGIN_REQUEST_BYTES_MAX;
 #[doc(hidden)]
 pub const METRICS_PORT_CONNECTIONS_MAX: usize = 16;
 
+/// The connections of the port with the console's key. A browser needs one, for a moment.
+pub const CONSOLE_KEY_CONNECTIONS_MAX: usize = 8;
+
 /// The file descriptors of a metrics port: its connections, its socket, and its runtime's file descriptors.
 #[doc(hidden)]
 pub const METRICS_PORT_DESCRIPTORS: u64 = METRICS_PORT_CONNECTIONS_MAX as u64 + 8;

@@ -77,12 +77,11 @@ pub(crate) fn connect(route: &ProxyRoute) -> Result<Cluster, ClientError> {
 
 impl Proxy {
     pub(crate) fn route(&self, caller: &Caller) -> Result<ProxyRoute> {
-        let route = ProxyRoute::of(
-            caller,
-            &self.listener.0,
-            self.listener.1,
-            caller.host().is_loopback(),
-        );
+        let mut listeners = self.listeners.iter();
+        let own = listeners.find(|it| Some(it.0.as_str()) == caller.listener());
+        let (listener, address) =
+            own.ok_or_else(|| Fault::new(fault::FORBIDDEN, "The proxy has no listener"))?;
+        let route = ProxyRoute::of(caller, listener, *address);
         route.map_err(|unfit| {
             let why = match unfit {
                 Unfit::Certificate => "The proxy serves callers with client certificates only if ringlog.proxy.principals names the principals of the brokers' own certificates".to_owned(),

@@ -43,8 +43,8 @@ use ringlog_http::rest::{Budget, Port, Server};
 pub struct Proxy {
     server: Arc<Server>,
     budget: Arc<Budget>,
-    /// The name and the socket of the listener at which it logs in as its callers.
-    listener: (String, SocketAddr),
+    /// The name and the socket of each listener. It logs in as its callers at the one whose users they are.
+    listeners: Vec<(String, SocketAddr)>,
     image: watch::Receiver<Arc<ClusterImage>>,
     /// Formats with a schema need the registry of this node.
     registry: Option<Arc<Registry>>,
@@ -59,7 +59,7 @@ pub struct Proxy {
 impl Proxy {
     pub fn start(
         port: Port,
-        listener: (String, SocketAddr),
+        listeners: Vec<(String, SocketAddr)>,
         image: watch::Receiver<Arc<ClusterImage>>,
         registry: Option<Arc<Registry>>,
     ) -> io::Result<Arc<Proxy>> {
@@ -69,7 +69,7 @@ impl Proxy {
         let proxy = Arc::new(Proxy {
             server: server.clone(),
             budget,
-            listener,
+            listeners,
             image,
             registry,
             threads: Pool::new("proxy-work", THREADS)?,

@@ -1,5 +1,6 @@
 //! Reads the admin pages of a running Ringlog broker, also on a port with TLS and logins.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use ringlog_http::health;
 use ringlog_http::provider;
 use ringlog_security::tls::build_client_config;
 
-use crate::metadata::config::{PeerSecurity, PeerTls};
+use crate::metadata::config::{Listener, PeerSecurity, PeerTls};
 
 /// A broker with a core that hangs answers within six seconds.
 const TIME_LIMIT: Duration = Duration::from_secs(15);
@@ -40,21 +41,36 @@ pub struct Admin {
     pub address: String,
     /// False if the address is the default.
     pub is_named: bool,
+    /// The name by which the user knows the broker.
+    server_host: String,
     security: PeerSecurity,
 }
 
 impl AdminArgs {
     /// The default is on the host of the first server. Commas separate the servers.
     pub fn beside(&self, servers: &str, security: PeerSecurity) -> Admin {
-        let first = servers.split(',').next().unwrap_or_default().trim();
-        let host = first.rsplit_once(':').map_or(first, |(host, _)| host);
-        let default = || format!("{host}:{DEFAULT_PORT}");
+        self.on(first_host(servers), servers, security)
+    }
+
+    /// For a command that runs on the broker's host.
+    pub fn local(&self, servers: &str, security: PeerSecurity) -> Admin {
+        self.on("127.0.0.1", servers, security)
+    }
+
+    fn on(&self, default_host: &str, servers: &str, security: PeerSecurity) -> Admin {
+        let default = || format!("{default_host}:{DEFAULT_PORT}");
         Admin {
             address: self.admin.clone().unwrap_or_else(default),
             is_named: self.admin.is_some(),
+            server_host: first_host(servers).to_owned(),
             security,
         }
     }
+}
+
+fn first_host(servers: &str) -> &str {
+    let first = servers.split(',').next().unwrap_or_default().trim();
+    first.rsplit_once(':').map_or(first, |(host, _)| host)
 }
 
 /// The reasons why the page is missing.
@@ -79,8 +95,14 @@ impl Admin {
     pub fn metrics(&self) -> Result<String, AdminError> {
         let login = authorization(&self.security);
         let (tls, account) = (self.security.tls.as_ref(), login.as_deref());
-        let get = |tls, account| {
-            let response = self.get("/metrics", TIME_LIMIT, tls, account)?;
+        let get = |tls: Option<&PeerTls>, account| {
+            let get_as = |name: &str| self.get(name, "/metrics", TIME_LIMIT, tls, account);
+            // The port shows the certificate of a listener, which rarely names the loopback address.
+            let response = match tls.is_some() && self.is_on_this_host() {
+                true => get_as(&format!("{}:{DEFAULT_PORT}", self.server_host))
+                    .or_else(|_| get_as(&self.address))?,
+                false => get_as(&self.address)?,
+            };
             let page = String::from_utf8_lossy(response.body()).into_owned();
             Ok::<_, AdminError>((response.status().as_u16(), page))
         };
@@ -88,8 +110,8 @@ impl Admin {
             (401 | 403, _) if tls.is_some() => get(tls, account)?,
             // Unlike SCRAM, HTTP shows the password to whoever has the port.
             (401, _) if account.is_some() && !self.is_named => {
-                let why = "the port requires a password but does not use TLS, so the password would be sent in plain text: set ringlog.admin.listener.name \
-                           to a listener with TLS. To send the password anyway, specify the port with --admin. Do that only on a trusted network";
+                let why = "the port requires a password but does not use TLS, so the password would be sent in plain text: give the listener \
+                           TLS. To send the password anyway, specify the port with --admin. Do that only on a trusted network";
                 return Err(self.failed(why));
             }
             (401, _) if account.is_some() => get(None, account)?,
@@ -112,7 +134,13 @@ impl Admin {
     }
 
     pub(crate) fn readiness(&self) -> Result<Readiness, AdminError> {
-        let response = self.get("/health/ready", HEALTH_TIME_LIMIT, None, None)?;
+        let response = self.get(
+            &self.address,
+            "/health/ready",
+            HEALTH_TIME_LIMIT,
+            None,
+            None,
+        )?;
         match response.status().as_u16() {
             200 => Ok(Readiness::Ready),
             503 if response.body() == health::FENCED_BODY => Ok(Readiness::Fenced),
@@ -121,9 +149,16 @@ impl Admin {
         }
     }
 
-    /// The time limit applies to each read.
+    /// The image's variable has the address on which the broker listens, which is 0.0.0.0.
+    fn is_on_this_host(&self) -> bool {
+        let address = self.address.parse::<SocketAddr>();
+        Listener::names_loopback(&self.address) || address.is_ok_and(|it| it.ip().is_unspecified())
+    }
+
+    /// The certificate must be valid for the host of `name`. The time limit applies to each read.
     fn get(
         &self,
+        name: &str,
         path: &str,
         limit: Duration,
         tls: Option<&PeerTls>,
@@ -137,7 +172,7 @@ impl Admin {
         let socket = ringlog_client::open(&self.address, to_connect)
             .map_err(|why| AdminError::Absent(why.into()))?;
         let exchange = || {
-            let mut request = client::get(&self.address, path)?;
+            let mut request = client::get(name, path)?;
             if let Some(value) = authorization {
                 let value = value.parse().map_err(HttpError::invalid)?;
                 request.headers_mut().insert(header::AUTHORIZATION, value);

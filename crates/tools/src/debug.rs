@@ -144,7 +144,7 @@ fn write_bundle(args: &BundleArgs, now: &str, file: &mut File) -> io::Result<()>
 fn metrics(args: &BundleArgs) -> io::Result<String> {
     let security = args.command_config.as_deref().map(login::load).transpose();
     let security = security.map_err(io::Error::other)?.unwrap_or_default();
-    let admin = args.admin.beside("127.0.0.1", security);
+    let admin = args.admin.local(&args.server, security);
     admin.metrics().map_err(io::Error::other)
 }
 

@@ -61,10 +61,12 @@
 {{- if not (include "ringlog.controllerProtocol" . | hasPrefix "SASL") -}}
 {{- fail "with auth.enabled, the controllers need SASL too: remove controllerProtocol" -}}
 {{- end -}}
-{{- $monitor := .Values.serviceMonitor -}}
-{{- if and $monitor.enabled (not $monitor.basicAuth) (not $monitor.authorization) -}}
-{{- fail "with auth.enabled, Prometheus needs a user: set serviceMonitor.basicAuth, as in docs/reference/helm.md" -}}
 {{- end -}}
+{{- $monitor := .Values.serviceMonitor -}}
+{{- $isPublic := get $settings "ringlog.admin.metrics.public" | toString | lower | eq "true" -}}
+{{- $isNamed := and (not (.Values.auth).enabled) (get $settings "ringlog.admin.listener.name") -}}
+{{- if and $monitor.enabled (include "ringlog.protocol" . | hasPrefix "SASL") (not (or $monitor.basicAuth $monitor.authorization $isPublic $isNamed)) -}}
+{{- fail "with SASL, Prometheus needs a user: set serviceMonitor.basicAuth or open the metrics, as in docs/reference/helm.md" -}}
 {{- end -}}
 {{- $tls := .Values.tls | default dict -}}
 {{- if and (not $tls.enabled) (or $tls.issuerRef $tls.existingSecret) -}}

@@ -305,7 +305,7 @@ fn a_drain_that_fails_in_the_console_says_that_the_broker_stays_cordoned() {
         let said = cluster.run(1, "topic set orders segment.ms=86400000").1;
         said.contains("TOPIC_AUTHORIZATION_FAILED")
     });
-    let console = Http::at(cluster.admin(1)).with("x-ringlog-console", "1");
+    let console = Http::console(cluster.admin(1));
     let route = "POST /api/cluster/reassign";
     let change = json!({"goal": {"drain": 1}, "throttle": "1MB"});
     let plan = console.ok(route, json!({"change": change}));

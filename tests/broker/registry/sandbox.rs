@@ -142,7 +142,7 @@ fn such_a_schema_in_the_topic_fails_only_its_uses() {
     wait_until("the schema", PATIENCE, || {
         registry.get("/subjects") == json!(["t-value"])
     });
-    let shown = Http::at(broker.admin()).get("/api/records?topic=t");
+    let shown = Http::console(broker.admin()).get("/api/records?topic=t");
     assert!(shown.is_object(), "{shown}");
     broker.await_log(&["rejected a schema", OVER_LIMIT]);
     let small = protobuf("message A {}");

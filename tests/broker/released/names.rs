@@ -217,7 +217,8 @@ fn serves(broker: &Broker, route: &str) -> bool {
     let admin = broker.admin();
     let mut stream = TcpStream::connect(admin).expect("the admin port listens");
     stream.set_read_timeout(Some(LIMIT)).expect("a TCP socket");
-    let head = format!("Host: {admin}\r\nX-Ringlog-Console: 1");
+    let key = metrics::console_key(admin);
+    let head = format!("Host: {admin}\r\nX-Ringlog-Console: {key}");
     write!(
         stream,
         "{route} HTTP/1.0\r\n{head}\r\nContent-Length: 0\r\n\r\n"

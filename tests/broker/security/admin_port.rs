@@ -27,6 +27,10 @@ fn top_the_bundle_and_bench_log_in() {
     let top = format!("top --interval 1 --admin {admin}");
     let screen = run(home, &server, ADMIN, &top);
     assert!(screen.contains("fdatasync"), "{screen}");
+    // The image has such an address in RINGLOG_ADMIN, and no certificate names it.
+    let top = format!("top --interval 1 --admin 0.0.0.0:{}", admin.port());
+    let screen = run(home, &server, ADMIN, &top);
+    assert!(screen.contains("fdatasync"), "{screen}");
 
     let command = |line: String| {
         let mut command = Command::new(ringlog_binary());

@@ -7,6 +7,7 @@ mod changes;
 mod clients;
 mod files;
 mod generated;
+mod http_ports;
 mod kubernetes;
 mod renewal;
 mod rights;

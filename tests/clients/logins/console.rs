@@ -117,6 +117,6 @@ fn the_console_never_borrows_the_brokers_certificate() {
 }
 
 #[test]
-fn an_open_port_does_not_open_a_protected_listener() {
-    run(with_logins(), "without_listener", "");
+fn a_protected_listener_closes_the_console() {
+    run(with_logins(), "without_login", "");
 }

@@ -16,6 +16,8 @@ from confluent_kafka import Consumer, Producer, TopicPartition, admin
 CERTIFICATES = os.environ["CERTIFICATES"]
 KAFKA = {"bootstrap.servers": os.environ["BOOTSTRAP"]}
 HOUR = 3_600_000
+# The headers of a visitor who lacks the key of local users.
+REMOTE = {"X-Ringlog-Console": "1"}
 
 
 class Visitor:
@@ -30,6 +32,12 @@ class Visitor:
             if certificate:
                 context.load_cert_chain(f"{CERTIFICATES}/{certificate}")
             self.connection = http.client.HTTPSConnection(os.environ["ADMIN"], context=context)
+        elif not headers:
+            self.prove_local()
+
+    def prove_local(self):
+        with urllib.request.urlopen(self.get("session")["key_url"]) as answer:
+            self.headers["X-Ringlog-Console"] = answer.read().decode()
 
     def send(self, method, path, body=None):
         headers = {name: value for name, value in self.headers.items() if value}
@@ -269,10 +277,10 @@ def strangers():
     me = Visitor()
     me.post("topic/create", name="orders")
     for headers in [{"X-Ringlog-Console": None}, {"Sec-Fetch-Site": "same-site"}, {"Host": "evil.example"}]:
-        Visitor(headers).post("topic/delete", 403, name="orders")
+        Visitor({**me.headers, **headers}).post("topic/delete", 403, name="orders")
     for headers in [{"Sec-Fetch-Site": "cross-site"}, {"Host": "evil.example:9644"}]:
         Visitor(headers).get("topics", 403)
-    far = Visitor({"X-Forwarded-For": "127.0.0.1"})
+    far = Visitor(REMOTE)
     assert (far.get("session")["may_write"], far.get("topics")["total"]) == (False, 1)
     assert "ringlog.admin.listener.name" in far.post("topic/delete", 403, name="orders")
     far.get("records", 403, topic="orders")
@@ -328,7 +336,7 @@ def logins():
     allow("User:bob", "DESCRIBE", "tuned")
     allow("User:bob", "DESCRIBE_CONFIGS", "tuned")
     allow("Group:ops", "WRITE", "secret")
-    bob = logged_in("bob:builder", **{"X-Forwarded-For": "10.0.0.1", "Host": "broker.example"})
+    bob = logged_in("bob:builder", Host="broker.example")
     listed = [(it["name"], it["records"], it["size"], it["cleanup"]) for it in bob.get("topics")["topics"]]
     assert listed == [("open", 1, None, None), ("tuned", 1, None, "delete")], listed
     assert bob.get("records", topic="open")["records"][0]["value"]["text"] == "open"
@@ -454,8 +462,9 @@ def without_cluster():
     refuses_cluster(Visitor(encrypted=True, certificate="client.pem"), "client certificate")
 
 
-def without_listener():
-    refuses_cluster(Visitor(), "ringlog.admin.listener.name")
+def without_login():
+    for path in ("session", "overview", "topics"):
+        Visitor(REMOTE).get(path, 401)
 
 
 if __name__ == "__main__":

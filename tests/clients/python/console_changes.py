@@ -5,7 +5,7 @@ import os
 import sys
 
 from confluent_kafka import Consumer, TopicPartition
-from console_api import AS_ADMIN, KAFKA, Operator, Visitor, logged_in, produce, stored, wait_for
+from console_api import AS_ADMIN, KAFKA, REMOTE, Operator, Visitor, logged_in, produce, stored, wait_for
 
 PASSWORD = "a-password-that-appears-nowhere"
 USER = {"type": "record", "name": "User", "fields": [{"name": "name", "type": "string"}, {"name": "age", "type": "int"}]}
@@ -239,6 +239,7 @@ def refusals(root):
     # With ACLs that name a host, the console leaves the decision to the brokers alone.
     operator.allow("User:bob", "DESCRIBE", "other", host="127.0.0.1")
     bob = logged_in("bob:builder")
+    bob.prove_local()
     for path, change, _ in changes:
         if not path.startswith(("schema", "cluster", "quota")):
             bob.post(path, 403, change=change, confirm=plan(bob, path, **change)["confirm"])
@@ -369,7 +370,7 @@ def decoded_records():
     [record] = me.get("records", topic="split", key="4711", text='"x"')["records"]
     assert [(record[it]["schema"], record[it]["text"]) for it in ("key", "value")] == [(1, "4711"), (1, '"x"')], record
 
-    read_only = Visitor({"X-Forwarded-For": "10.0.0.1"})
+    read_only = Visitor(REMOTE)
     for path, change in every_change(1):
         assert "ringlog.admin.listener.name" in read_only.post(path, 403, change=change, confirm="[]")
 

@@ -38,7 +38,7 @@ pub(crate) type Rules = BTreeMap<i8, Patterns<Hosts>>;
 /// The permissions of a principal for some resources, by its host.
 #[derive(Clone, Default, Debug)]
 pub struct Hosts {
-    all: Rights,
+    pub(super) all: Rights,
     addresses: BTreeMap<String, Rights>,
     ranges: BTreeMap<String, (Range, Rights)>,
 }

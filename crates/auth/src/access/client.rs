@@ -33,6 +33,8 @@ pub struct Client {
     address: IpAddr,
     /// The address as ACLs have it.
     host: String,
+    /// True if the address may be that of a proxy.
+    is_host_doubtful: bool,
     is_super_user: bool,
     opens_unprotected: bool,
     acls: Acls,
@@ -59,6 +61,7 @@ impl Client {
         Client {
             address,
             host: java_text(address),
+            is_host_doubtful: false,
             is_super_user,
             opens_unprotected: authorizer.opens_unprotected,
             rules,
@@ -67,6 +70,11 @@ impl Client {
             denied: Mutex::default(),
             principal,
         }
+    }
+
+    /// From now on, an ACL that names the client's host can only deny.
+    pub fn doubt_host(&mut self) {
+        self.is_host_doubtful = true;
     }
 
     /// Reports all further decisions to a witness.
@@ -160,7 +168,11 @@ impl Client {
     }
 
     fn at_host(&self, hosts: &Hosts) -> Rights {
-        hosts.rights(self.address, &self.host)
+        let mut rights = hosts.rights(self.address, &self.host);
+        if self.is_host_doubtful {
+            rights.allowed = hosts.all.allowed;
+        }
+        rights
     }
 }
 

@@ -232,8 +232,10 @@ table! {
         string "prometheus.metrics.reporter.listener" = "http://:8080", internal;
         /// Whether the port of Strimzi's metrics reporter is opened: true or false. With any other value, the port stays closed and the node logs a warning.
         string "prometheus.metrics.reporter.listener.enable" = "true", internal;
-        /// The listener whose TLS and authentication settings apply to the admin port. By default, the port requires no authentication.
+        /// The listener whose TLS and authentication settings apply to the admin port. By default, it is the strictest listener that authenticates clients.
         string "ringlog.admin.listener.name";
+        /// Serves /metrics on the admin port to everyone, without TLS, authentication or ACLs. The metrics contain the names of topics, groups and users.
+        boolean "ringlog.admin.metrics.public" = "false";
         /// Whether clients see the broker as one node, or each core as a separate node with its own port.
         string "ringlog.advertise" = "broker", one_of(&["broker", "per-core"]);
         /// The event types to write to the audit log: login, denial, change, read and write.

@@ -1,7 +1,7 @@
 //! The admin port: /metrics, the pages under /health, and the console. It has its own thread, and its connections are limited
 //! in number and duration, so that neither a hanging disk nor idle clients block a health probe.
 //!
-//! The health pages are for everyone, with and without TLS. The [`gate`] protects all others.
+//! The health pages are for everyone, with and without TLS. The [`Gate`] protects all others.
 
 use std::io;
 use std::net::SocketAddr;
@@ -17,9 +17,9 @@ use axum::middleware::from_fn;
 use axum::response::IntoResponse;
 use axum::routing::get;
 use hyper_util::service::TowerToHyperService;
-use ringlog_http::gate::{self, Gate};
-use ringlog_http::health;
+use ringlog_http::gate::Gate;
 use ringlog_http::server::{self, ConnectionLimits, HttpServer, TlsMode};
+use ringlog_http::{health, scrape};
 use ringlog_security::audit::Audit;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
@@ -174,15 +174,15 @@ pub(crate) fn runtime() -> io::Result<Runtime> {
 fn routes(pages: Pages) -> Router {
     Router::new()
         .route("/metrics", get(metrics))
-        .route_layer(from_fn(gate::describes_cluster))
+        .route_layer(from_fn(scrape::admit))
         .route("/health/live", get(|| async { LIVE }))
         .route("/health/ready", get(ready))
         .route("/health/cluster", get(in_cluster))
         .with_state(pages)
 }
 
-/// Never returns.
-async fn listen(
+/// Serves a port on the current runtime, and never returns.
+pub async fn listen(
     listener: TcpListener,
     router: Router,
     gate: Arc<Gate>,

@@ -1,11 +1,11 @@
 //! A page of any site can make a browser send requests to a port that only the browser reaches. Other clients are not affected.
 
-use hyper::Uri;
 use hyper::http::request::Parts;
 use percent_encoding::percent_decode_str;
 
 use super::cors::Permission;
 use crate::gate::Caller;
+use crate::hosts::{FOREIGN_HOST, is_of_browser};
 use crate::route::has_only_certificate;
 
 /// The reason to refuse a request.
@@ -14,7 +14,7 @@ pub(super) fn objection(
     caller: &Caller,
     (service, page): (&str, Permission),
 ) -> Option<String> {
-    if !is_of_browser(head) || page == Permission::Listed {
+    if !is_of_browser(&head.headers) || page == Permission::Listed {
         return None;
     }
     if page == Permission::Public {
@@ -29,23 +29,13 @@ pub(super) fn objection(
             format!("With * in ringlog.{service}.cors.origins, a page must send each POST and each poll with a JSON Content-Type")
         });
     }
-    let advertised = caller.image.settings().proxy_advertised_url();
-    let advertised = advertised.and_then(|it| it.parse::<Uri>().ok());
-    // No stranger has a name without a dot, such as that of a container.
-    let is_own = |host: &str| {
-        let names = advertised.as_ref().and_then(Uri::host);
-        !host.contains('.') || names.is_some_and(|it| it.eq_ignore_ascii_case(host))
-    };
     if is_from_other_site(head) {
         Some(format!(
             "Cross-origin pages may use this port only if their origin is in ringlog.{service}.cors.origins. Other pages \
              must send each POST and each poll with a JSON Content-Type"
         ))
-    } else if !caller.has_login() && !caller.names_own_host(&head.headers, &is_own) {
-        Some(
-            "Without authentication, a browser must address this port by an IP address, a host name without dots, or a \
-             host in advertised.listeners".to_owned(),
-        )
+    } else if caller.may_be_rebound(&head.headers) {
+        Some(FOREIGN_HOST.to_owned())
     } else {
         None
     }
@@ -55,15 +45,6 @@ fn header<'a>(head: &'a Parts, name: &str) -> Option<&'a str> {
     head.headers
         .get(name)
         .map(|it| it.to_str().unwrap_or_default())
-}
-
-/// A page can remove none of these. PowerShell calls itself Mozilla, too, and Node names a language.
-fn is_of_browser(head: &Parts) -> bool {
-    let has = |name| header(head, name).is_some();
-    has("origin")
-        || has("sec-fetch-site")
-        || has("accept-language")
-            && header(head, "user-agent").is_some_and(|it| it.starts_with("Mozilla/"))
 }
 
 fn is_poll(head: &Parts) -> bool {

@@ -1,6 +1,7 @@
 // Requests to the broker that has served this page. docs/reference/console.md describes them.
 
 const READ_MS_MAX = 60_000;
+const KEY_MS_MAX = 10_000;
 
 /** The answer of /api/session. `readOnly` is the reason why nothing may be changed, or null. */
 export const session = {};
@@ -8,16 +9,29 @@ export const session = {};
 /** Announces "done" after each write, so that all views read their data again. */
 export const writes = new EventTarget();
 
+/** The proof that this browser is on the broker's host. It is valid until the broker restarts. */
+let key = null;
+
 /** Reads who the user is. A token is kept until the tab closes. The browser itself asks for passwords. */
 export async function openSession(token) {
   if (token) sessionStorage.setItem("token", token);
   try {
-    const answer = await get("session");
+    let answer = await get("session");
+    if (await fetchKey(answer.key_url)) answer = await get("session");
     Object.assign(session, answer, { readOnly: answer.may_write ? null : answer.why_not_write });
   } catch (error) {
     if (error.status === 401) sessionStorage.removeItem("token");
     throw error;
   }
+}
+
+/** True if there is a new key. Behind a reverse proxy, its port is out of reach. */
+async function fetchKey(url) {
+  if (!url || !/^(localhost|127\.[\d.]+|\[::1\])$/.test(location.hostname)) return false;
+  const response = await fetch(url, { signal: AbortSignal.timeout(KEY_MS_MAX) }).catch(() => null);
+  if (!response?.ok) return false;
+  key = await response.text();
+  return true;
 }
 
 export function get(path, signal) {
@@ -44,8 +58,25 @@ function post(path, body, ifLost) {
 }
 
 async function request(path, options, ifLost) {
+  const shown = key;
+  try {
+    return await exchange(path, options, ifLost);
+  } catch (error) {
+    if (error.status !== 403 || !shown || path === "session") throw error;
+    // After a restart, the broker rejects the old key before it does anything.
+    await openSession();
+    if (key === shown) throw error;
+    return exchange(path, options, ifLost);
+  }
+}
+
+async function exchange(path, options, ifLost) {
   const token = sessionStorage.getItem("token");
-  const headers = { ...options.headers, ...(token && { Authorization: `Bearer ${token}` }) };
+  const headers = {
+    ...options.headers,
+    ...(key && { "X-Ringlog-Console": key }),
+    ...(token && { Authorization: `Bearer ${token}` }),
+  };
   // Without the name and password that the page's address may have: fetch refuses those.
   const url = new URL(`api/${path}`, location.origin + location.pathname);
   const response = await fetch(url, { ...options, headers }).catch(() => null);

@@ -12,10 +12,12 @@ use std::sync::{Arc, Mutex, OnceLock};
 use axum::Router;
 use axum::extract::State;
 use axum::http::HeaderMap;
+use axum::middleware::from_fn;
 use axum::response::{Html, IntoResponse};
 use axum::routing::get;
 use prometheus_client::registry::Registry;
 use ringlog_http::gate::Gate;
+use ringlog_http::scrape;
 use ringlog_http::server::TlsMode;
 
 use super::exposition::{self, Format, OfProcess};
@@ -87,9 +89,10 @@ impl MetricsPorts {
 
 fn routes(port: Port) -> Router {
     Router::new()
+        .route("/metrics", get(metrics))
+        .route_layer(from_fn(scrape::admit))
         .route("/", get(|| async { Html(INDEX) }))
         .route("/-/healthy", get(|| async { HEALTHY }))
-        .route("/metrics", get(metrics))
         .with_state(Arc::new(port))
 }
 
