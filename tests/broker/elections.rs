@@ -1,16 +1,21 @@
 //! Who leads a partition after crashes, and after disks were missing, lost or rolled back.
 
 use std::fs;
+use std::thread::sleep;
+use std::time::Duration;
 
 use serde_json::Value;
 
 use kafka_protocol::messages::update_features_request::{FeatureUpdateKey, UpdateFeaturesRequest};
 
-use crate::common::cluster::{Cluster, LIMIT};
-use crate::common::codes::TOPIC_RESOURCE;
+use crate::common::broker::free_address;
+use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
+use crate::common::codes::{CORRUPT_MESSAGE, TOPIC_RESOURCE};
 use crate::common::files::copy_dir;
+use crate::common::metrics::Page;
 use crate::common::topics::ask_to_move;
 use crate::common::wait_until;
+use crate::common::wire::{Connection, batch};
 
 const REPLICA_NOT_AVAILABLE: i16 = 9;
 const ACCEPT_LOSS: &str = "ringlog cluster elect --unclean";
@@ -254,4 +259,172 @@ fn a_disk_that_was_rolled_back_does_not_lead() {
     cluster.swap(1, "data", "snapshot");
     cluster.start(&[1]);
     cluster.await_records(1, "alone", 20);
+}
+
+/// Longer than an election waits for a broker if the topic allows unclean elections.
+const LATE: Duration = Duration::from_secs(7);
+
+/// Copies the directory `data` of a running node to `snapshot`, as it is at one moment.
+pub fn take_snapshot(cluster: &Cluster, id: i32) {
+    cluster.signal(id, "STOP");
+    let is_frozen = |task: std::io::Result<fs::DirEntry>| {
+        let status = task.and_then(|it| fs::read_to_string(it.path().join("status")));
+        status.is_ok_and(|it| it.contains("(stopped)"))
+    };
+    wait_until("a frozen process", LIMIT, || {
+        let tasks = fs::read_dir(format!("/proc/{}/task", cluster.pid(id)));
+        tasks.expect("the node runs").all(is_frozen)
+    });
+    copy_dir(&cluster.path(id, "data"), &cluster.path(id, "snapshot"));
+    cluster.signal(id, "CONT");
+}
+
+#[test]
+fn restored_replicas_wait_for_the_newest_one() {
+    let mut cluster = Cluster::with_controller(3);
+    let topics = [("lenient", "1"), ("strict", "2")];
+    for (topic, min_in_sync) in topics {
+        cluster.create(topic, [1, 2, 3], min_in_sync);
+        cluster.write(1, topic, 5);
+    }
+    // The snapshots of all brokers are taken one after the other.
+    for id in 1..=3 {
+        for (topic, _) in topics {
+            cluster.write(1, topic, 10);
+            cluster.await_isr(1, topic, 3);
+        }
+        take_snapshot(&cluster, id);
+    }
+    cluster.kill(&[CONTROLLER, 1, 2, 3]);
+    (1..=3).for_each(|id| cluster.swap(id, "data", "snapshot"));
+    cluster.start(&[CONTROLLER, 1, 2]);
+    sleep(LATE);
+    for (topic, _) in topics {
+        cluster.assert_offline(1, topic);
+    }
+    let (code, status) = cluster.run(1, "status");
+    let parts = ["2 partitions wait for broker 3", ACCEPT_LOSS];
+    assert!(
+        code == 1 && parts.iter().all(|it| status.contains(it)),
+        "{status}"
+    );
+    cluster.start(&[3]);
+    for (topic, _) in topics {
+        cluster.await_isr(1, topic, 3);
+        cluster.await_records(1, topic, 35);
+    }
+}
+
+#[test]
+fn a_restored_replica_waits_although_it_was_the_last_in_sync() {
+    let mut cluster = Cluster::with_controller(2);
+    let topics = ["awaited", "given-up"];
+    for topic in topics {
+        cluster.create(topic, [1, 2], "1");
+        cluster.write(1, topic, 5);
+    }
+    take_snapshot(&cluster, 1);
+    for topic in topics {
+        cluster.write(1, topic, 50);
+    }
+    cluster.kill(&[2]);
+    topics.iter().for_each(|it| cluster.await_isr(1, it, 1));
+    cluster.kill(&[1]);
+    cluster.swap(1, "data", "snapshot");
+    cluster.start(&[1]);
+    cluster.assert_offline(1, "awaited");
+    let (code, said) = cluster.run(1, "cluster elect given-up --unclean --yes");
+    assert_eq!(code, 0, "{said}");
+    cluster.start(&[2]);
+    for (topic, records) in topics.into_iter().zip([55, 5]) {
+        cluster.await_isr(1, topic, 2);
+        cluster.await_records(1, topic, records);
+    }
+}
+
+#[test]
+fn a_gap_is_copied_although_no_broker_led_at_the_start() {
+    let mut cluster = Cluster::with_controller_and(2, "log.segment.bytes=1048576");
+    let topics = ["copied", "lost"];
+    for topic in topics {
+        cluster.create(topic, [1, 2], "1");
+        // Each record gets a segment.
+        for offset in 0..4 {
+            let written = (cluster.connect(1)).produce(topic, 0, batch(&[&[7; 600_000]]));
+            assert_eq!(written, (0, offset));
+        }
+    }
+    cluster.stop(2);
+    cluster.stop(1);
+    let file = |topic, extension| format!("data/{topic}-0/00000000000000000001.{extension}");
+    for (id, topic) in [(1, "copied"), (1, "lost"), (2, "lost")] {
+        for extension in ["log", "index", "timeindex"] {
+            fs::remove_file(cluster.path(id, &file(topic, extension))).expect("our files");
+        }
+    }
+    let first_offset = |cluster: &Cluster, topic| {
+        let leader = cluster.await_leader(1, topic);
+        let (error, records) = cluster.connect(leader).fetch(topic, 0, 1);
+        records.first().map(|it| it.offset).ok_or(error)
+    };
+    cluster.start(&[1]);
+    for topic in topics {
+        wait_until("an error for the gap", LIMIT, || {
+            let first = first_offset(&cluster, topic);
+            assert!(first.is_err(), "{topic} skips to {first:?}");
+            first == Err(CORRUPT_MESSAGE)
+        });
+    }
+
+    cluster.await_log(1, &file("lost", "gap"));
+    cluster.stop(1);
+    for id in [1, 2] {
+        fs::write(cluster.path(id, &file("lost", "gap")), "").expect("writable");
+    }
+    cluster.start(&[1, 2]);
+    cluster.await_log(1, "may be elected again");
+    topics.iter().for_each(|it| cluster.await_isr(1, it, 2));
+    cluster.stop(2);
+    wait_until(
+        "the copied record, and the one after the gap",
+        LIMIT,
+        || topics.map(|it| first_offset(&cluster, it)) == [Ok(1), Ok(2)],
+    );
+}
+
+#[test]
+fn the_survivor_of_a_quorum_keeps_its_replicas_on_a_new_address() {
+    let mut cluster = Cluster::combined("log.dirs=data");
+    cluster.create("t", [1, 2, 3], "1");
+    cluster.write(3, "t", 20);
+    await_level_metadata(&cluster, 3);
+    cluster.kill(&[1, 2]);
+    cluster.await_log(3, "the controllers have no leader");
+    cluster.stop(3);
+    let (address, controller) = (free_address(), free_address());
+    cluster.configure(
+        3,
+        &format!("listeners=PLAINTEXT://{address},CONTROLLER://{controller}"),
+    );
+    cluster.configure(
+        3,
+        &format!("controller.quorum.bootstrap.servers={controller}"),
+    );
+    let (code, said) = cluster.run(3, "quorum recover --config server.properties --yes");
+    assert!(code == 0 && said.contains("that answers: 0"), "{said}");
+    cluster.start(&[3]);
+    wait_until("the survivor to lead", LIMIT, || {
+        Connection::open(address).metadata("t").topics[0].partitions[0]
+            .leader_id
+            .0
+            == 3
+    });
+}
+
+/// Waits until a node's controller has all that the others have committed.
+pub fn await_level_metadata(cluster: &Cluster, id: i32) {
+    let committed = |id| Page::read(cluster.admin(id)).total("ringlog_quorum_committed_offset");
+    wait_until("a controller to have all metadata", LIMIT, || {
+        (1..=3).all(|other| committed(other) <= committed(id))
+    });
 }

@@ -104,6 +104,9 @@ defects! {
     RolledBackReplicasLead: "A broker does not notice that a data directory is older than its last start.";
     CrashedReplicasWait: "After a crash of all brokers, replicas with synced files are not elected.";
     ElectionsIgnoreLogEnds: "An election after a crash takes the first replica, not the most complete log.";
+    AbsentReplicasTimeOut: "An election after a crash waits only a few seconds for the replicas whose brokers are down.";
+    OnlyInSyncReplicasAreAwaited: "An election after a crash does not wait for the replicas that had left the ISR.";
+    GapsNeedALeader: "A segment that has vanished with all its files counts as lost only if another broker leads at the start.";
     LocalGoesUnchecked: "A local segment is deleted without a check that its copy is still in the store.";
     UnknownTopicsAreDeleted: "The remote segments of a topic that the metadata does not know are deleted.";
     UnrecordedUploadsAreDeleted: "An upload without a manifest is deleted although no record says that it was abandoned.";

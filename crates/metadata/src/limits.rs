@@ -205,11 +205,11 @@ pub const REREAD_ACCOUNTS_MAX: usize = 256;
 /// The listeners, the features and the data directories of one node's registration, each. Decisions compare them in pairs.
 pub(crate) const REGISTERED_ITEMS_MAX: usize = 1_000;
 
-/// How long an election that compares logs waits for a replica whose broker is down or still starting. That is enough for nodes
-/// that start together, and adds little to an outage if one stays away.
+/// How long an election after a crash waits for a replica whose broker is down, if the topic allows unclean elections. That is
+/// enough for nodes that start together, and adds little to an outage if one stays away.
 pub(crate) const ABSENT_REPLICA_WAIT_MS: i64 = 5_000;
 
-/// The same for a starting broker with the only other complete replica. It is known to come, but may have much to recover.
+/// The same for a broker that is starting. It is known to come, but may have much to recover.
 pub(crate) const STARTING_REPLICA_WAIT_MS: i64 = 30_000;
 
 /// How long it waits for the report of an active broker, which normally precedes the next heartbeat. Earlier releases send none.

@@ -4,11 +4,12 @@
 //! segment does, unless a deletion was interrupted. Such a segment stays part of the log, without bytes and damaged as a whole. So
 //! readers get an error instead of the records after it, the log start does not move, and a replica copies it again.
 //!
-//! A segment that has vanished with its indexes leaves only hints. They count if a leader can settle the matter: a wrong suspicion
-//! then costs a copy, and nobody is refused records.
+//! A segment that has vanished with its indexes leaves only hints. They count if another replica may have the records, even if its
+//! broker is down. A wrong suspicion then costs a copy. If no replica has the records, the operator accepts the gap with a file.
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::Job;
@@ -18,6 +19,9 @@ use super::segment::{Opened, modified};
 use crate::base::{Now, Offset};
 use crate::log::Segment;
 use crate::log::files::FileKind;
+
+/// The extension of the file that accepts a gap. It has the name of the segment that would begin there.
+const ACCEPTED_GAP: &str = "gap";
 
 /// The lost segments before the newest one, by base offset. `has_others` is true if the partition has other replicas.
 pub(super) fn find(
@@ -124,7 +128,7 @@ pub(super) fn before_first(job: &Job, directory: &Directory<'_>, now: Now) -> Op
     }
     let epochs = directory.leader_epochs()?;
     let start = epochs.entries().first()?.start_offset.max(job.log_start);
-    (start < first).then(|| vanished(job, start, first, now))?
+    (start < first).then(|| vanished(job, directory, start..first, now))?
 }
 
 /// The segments between a sealed one and the next, if they have vanished: a log that was never compacted has no gaps.
@@ -140,23 +144,30 @@ pub(super) fn after(
         return None;
     }
     let end = opened.indexed_end(directory, sealed.base_offset)?;
-    (end < next_base).then(|| vanished(job, end, next_base, now))?
+    (end < next_base).then(|| vanished(job, directory, end..next_base, now))?
 }
 
 /// The lost segment for these offsets, if they can be copied. Their age is unknown, so retention counts from now.
-fn vanished(job: &Job, from: Offset, to: Offset, now: Now) -> Option<Segment> {
+fn vanished(job: &Job, directory: &Directory<'_>, gap: Range<Offset>, now: Now) -> Option<Segment> {
+    let file = directory.file(gap.start, FileKind::Log);
+    let acceptance = file.with_extension(ACCEPTED_GAP);
+    if acceptance.exists() {
+        return None;
+    }
     let directory = job.directory.display();
     if !job.can_copy {
         tracing::warn!(
-            %directory, from_offset = %from, to_offset = %to,
-            "no segment has these offsets, and no other broker is the leader to copy them from: consumers skip them. If files were \
-             lost, restore them with the broker stopped"
+            %directory, from_offset = %gap.start, to_offset = %gap.end,
+            "no segment has these offsets, and there is no other replica to copy them from: consumers skip them. If files were lost, \
+             restore them with the broker stopped"
         );
         return None;
     }
     tracing::error!(
-        %directory, from_offset = %from, to_offset = %to,
-        "no segment has these offsets: this replica cannot become the leader until it has copied them from its leader"
+        %directory, from_offset = %gap.start, to_offset = %gap.end,
+        "no segment has these offsets: requests for them get CORRUPT_MESSAGE until they are copied from another replica. If no replica \
+         has them, accept the loss: create the empty file {} and restart the broker. {LOST_MARKERS}",
+        acceptance.display()
     );
-    Some(Segment::empty(from, now.wall))
+    Some(Segment::empty(gap.start, now.wall))
 }

@@ -120,7 +120,7 @@ struct Job {
     moves_to: Option<TopicId>,
     /// The partition has replicas on other brokers.
     has_others: bool,
-    /// One of them leads now, and this replica can step aside to copy records from it.
+    /// This replica can step aside to copy records from them, now or when they return.
     can_copy: bool,
     producer_room: ProducerRoom,
 }
@@ -351,8 +351,10 @@ impl Recovery<'_> {
             compacted: log_dir.checkpoints.compacted(&topic.name, index),
             moves_to: None,
             has_others: info.replicas.len() > 1,
-            can_copy: info.is_led_by_another(self.image.settings().node_id)
-                && self.image.names_directories(),
+            can_copy: info.replicas.len() > 1
+                && self.image.names_directories()
+                && (!has(Defect::GapsNeedALeader)
+                    || info.is_led_by_another(self.image.settings().node_id)),
         })
     }
 

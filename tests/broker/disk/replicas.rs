@@ -53,11 +53,11 @@ fn a_replica_does_not_lead_after_it_was_moved_without_its_journal() {
     let mut cluster = Cluster::with_controller(2);
     cluster.create("t", [1, 2], "2");
     cluster.write(1, "t", 10);
-    cluster.stop(2);
     cluster.stop(1);
     cluster.configure(1, "log.dirs=data,other");
     cluster.start(&[1]);
-    cluster.await_leader(1, "t");
+    cluster.await_isr(1, "t", 2);
+    cluster.stop(2);
     cluster.start(&[2]);
     crash_both_replicas(&mut cluster);
     cluster.swap(1, "data/t-0", "other/t-0");

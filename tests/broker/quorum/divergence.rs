@@ -6,6 +6,7 @@ use super::{
 };
 use crate::common::cluster::{CONTROLLER, Cluster};
 use crate::common::files::copy_dir;
+use crate::elections::{await_level_metadata, take_snapshot};
 
 const DIVERGED: &str = "the metadata has diverged";
 
@@ -78,4 +79,37 @@ fn the_survivor_stops_beside_restored_voters_and_can_recover_the_cluster() {
     await_voters(&cluster, 1, &[1, 3]);
     cluster.run(3, "cluster elect --unclean --yes");
     cluster.await_records(1, "t", 20);
+}
+
+/// The steps of "Restore all nodes from snapshots" in docs/reference/incidents.md.
+#[test]
+fn snapshots_with_different_metadata_recover_if_the_newest_starts_first() {
+    let (mut cluster, _) = combined_nodes(3, bootstrap_servers);
+    start_voters(&mut cluster, &[1, 2, 3]);
+    await_voters(&cluster, 1, &[1, 2, 3]);
+    cluster.create("t", [1, 2, 3], "1");
+    cluster.write(1, "t", 5);
+    take_snapshot(&cluster, 1);
+    take_snapshot(&cluster, 2);
+    cluster.write(1, "t", 50);
+    cluster.await_isr(1, "t", 3);
+    await_stored_position(&cluster, 3);
+    await_level_metadata(&cluster, 3);
+    take_snapshot(&cluster, 3);
+    cluster.kill(&[1, 2, 3]);
+    (1..=3).for_each(|id| cluster.swap(id, "data", "snapshot"));
+    let metadata_end = |id: &i32| {
+        let said = cluster
+            .run(*id, "quorum recover --config server.properties")
+            .1;
+        let words = said.split_once("up to offset ").expect(&said).1;
+        let words = Vec::from_iter(words.split(' '));
+        [words[3], words[0]].map(|it| it.parse::<i64>().expect("an epoch and an offset"))
+    };
+    assert_eq!([3, 1, 2].into_iter().max_by_key(metadata_end), Some(3));
+    cluster.start(&[3, 1]);
+    cluster.start(&[2]);
+    cluster.await_isr(1, "t", 3);
+    cluster.await_records(1, "t", 55);
+    assert_eq!(cluster.await_leader(1, "marker"), 3);
 }

@@ -160,8 +160,19 @@ impl Health {
                 .into_iter()
                 .filter_map(|(state, words)| told(self.count(state), words)),
         );
+        failures.extend(self.tell_awaited());
         failures.extend(self.tell_disks(Disk::is_full, "is full"));
         failures
+    }
+
+    /// Names the brokers that are down, and may have the newest records of partitions without a leader.
+    fn tell_awaited(&self) -> impl Iterator<Item = String> {
+        self.down.iter().filter_map(|broker| {
+            let waits = |it: &Partition| it.leader < 0 && it.replicas.contains(broker);
+            let waiting = self.partitions().filter(|it| waits(it.1)).count();
+            let words = format!("wait for broker {broker}");
+            told(waiting, &words).filter(|_| self.awaits_election)
+        })
     }
 
     /// The reasons why the next failure may stop it.

@@ -33,8 +33,10 @@ struct Session {
     is_reachable: bool,
     /// True once the broker, or a new process of it, has called this controller.
     has_called: bool,
-    /// True if a new process has taken over the broker's directory and address, and waits to be registered.
+    /// True if a new process has taken over the directory and address of the crashed broker, and waits to be registered.
     is_replaced: bool,
+    /// True if a new process with the broker's directory has called from another address. It may be a copy.
+    has_moved: bool,
     /// True from the end of its connection until its next heartbeat.
     has_disconnected: bool,
     /// The time at which its port has refused a connection, until it is fenced.
@@ -53,6 +55,7 @@ impl Session {
             is_reachable: false,
             has_called: false,
             is_replaced: false,
+            has_moved: false,
             has_disconnected: false,
             refused: None,
         }
@@ -152,17 +155,19 @@ impl Sessions {
         // A data directory has a lock, so the process that has the old one's directory and address has outlived it. A copy of
         // the directory has another address.
         let (known, told) = (old.end_points.iter(), asked.listeners.iter());
-        let is_heir = old.log_dirs.iter().any(|it| asked.log_dirs.contains(it))
-            && BTreeSet::from_iter(known.map(|it| (&*it.host, it.port)))
-                == BTreeSet::from_iter(told.map(|it| (it.host, it.port)));
-        if !is_heir || session.connection.is_some() {
+        let has_directory = old.log_dirs.iter().any(|it| asked.log_dirs.contains(it));
+        let has_address = BTreeSet::from_iter(known.map(|it| (&*it.host, it.port)))
+            == BTreeSet::from_iter(told.map(|it| (it.host, it.port)));
+        session.has_moved |= has_directory && !has_address;
+        if !has_directory || !has_address || session.connection.is_some() {
             return false;
         }
         session.renew(office.now.mono);
-        session.is_replaced = true;
+        // After a clean shutdown, a broker must outlast the crashed ones in the ISRs, because its replicas need no comparison.
+        let has_crashed = old.broker_epoch != asked.previous_broker_epoch;
+        session.is_replaced = has_crashed;
         // Brokers that return without having been fenced leave the ISRs. One that stays away must have left before them, or the
         // partitions would wait for it. But it may have more than crashed brokers that do not sync.
-        let has_crashed = old.broker_epoch != asked.previous_broker_epoch;
         let syncs = || {
             let mut topics = office.head.topics();
             is_own_incarnation(asked.incarnation_id)
@@ -329,7 +334,12 @@ impl Sessions {
             session.grace_ms = (session.grace_ms + lost_ms).min(SESSION_GRACE_MS_MAX);
         }
         self.fence_refusing(office)?;
-        let expired = self.all.iter().filter(|it| it.1.end() < office.now.mono);
+        // A broker that returns on another address must leave the ISRs after those that stay away.
+        let is_any_away = self.all.values().any(|it| !it.has_called && !it.has_moved);
+        let has_expired = |it: &Session| {
+            it.end() < office.now.mono && !(it.has_moved && !it.has_called && is_any_away)
+        };
+        let expired = self.all.iter().filter(|it| has_expired(it.1));
         let expired = Vec::from_iter(expired.map(|it| *it.0));
         if expired.is_empty() {
             return Ok(());

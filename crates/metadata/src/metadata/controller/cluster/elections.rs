@@ -1,9 +1,9 @@
 //! Elections that compare the logs of replicas. Ringlog's brokers report where their replicas of leaderless partitions end.
 //!
 //! **After a crash**, a replica that had all committed records still has them if they were synced. The metadata lists such
-//! replicas as last known eligible leaders. One of them is proof enough for a clean election, but a disk may have been rolled back
-//! unnoticed. So the election waits briefly for the others, and takes the most complete log. Any other replica wins only if its log
-//! continues that one.
+//! replicas as last known eligible leaders. But a snapshot of a running disk looks exactly like that disk after a crash, and any
+//! number of them may have been restored. So the election waits for every replica that may be intact, and takes the most complete
+//! log of those listed. Any other replica wins only if its log continues that one.
 //!
 //! **An unclean election** takes the most complete log, too. Only an operator's request elects a replica that has lost its files.
 
@@ -20,13 +20,14 @@ use crate::limits::{
 };
 use crate::log::Durability;
 use crate::metadata::controller::ApiError;
-use crate::metadata::directories::LOST;
+use crate::metadata::directories::{LOST, UNASSIGNED};
 use crate::metadata::image::ClusterImage;
 use crate::metadata::log_end::{LogEnd, most_complete};
+use crate::metadata::membership::records_starts;
 use crate::metadata::topic::{PartitionInfo, Topic};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::RinglogLogEndsRequest;
-use crate::protocol::messages::ringlog_log_ends::ReplicaLogEnd;
+use crate::protocol::messages::ringlog_log_ends::{ReplicaEpoch, ReplicaLogEnd};
 
 /// What the active controller knows for these elections. Brokers repeat their reports, so none of it is stored.
 #[derive(Default)]
@@ -64,6 +65,8 @@ struct Leaderless<'a> {
     id: TopicPartition,
     /// In the order of the replicas.
     candidates: Vec<Candidate<'a>>,
+    /// The replicas that may be intact, and cannot be compared or elected yet.
+    awaited: Vec<NodeId>,
 }
 
 impl Elections {
@@ -194,36 +197,55 @@ impl Elections {
             return None;
         }
         let change = decider.change(topic, id.partition.get())?;
-        let candidates = info.replicas.iter().filter_map(|node| {
-            let broker_epoch = image.active_epoch(*node)?;
-            let report = self.reports.get(node);
-            let report = report.filter(|it| it.broker_epoch == broker_epoch);
+        let standing = info.standing.as_deref()?;
+        let (mut candidates, mut awaited) = (Vec::new(), Vec::new());
+        for node in info.replicas.iter().copied() {
+            let Some(registration) = image.registration(node) else {
+                continue;
+            };
+            let directory = info.reported_directory(node).unwrap_or(UNASSIGNED);
+            // A replica that reports a lost directory returns by itself if it can.
+            let has_left = directory == LOST;
+            let has_files = has_left || is_online(image, node, directory);
+            if image.active_epoch(node).is_none() {
+                // Kafka's brokers report no logs, so only an eligible one settles anything.
+                let may_help = is_ringlog(&node) || standing.eligible.contains(&node.get());
+                awaited.extend((has_files && may_help).then_some(node));
+                continue;
+            }
+            let report = self.reports.get(&node);
+            let report = report.filter(|it| it.broker_epoch == registration.broker_epoch);
             let report = report.and_then(|it| it.replicas.get(&id));
             let report = report.filter(|it| it.leader_epoch == info.leader_epoch.get());
             let is_incomplete = !change.may_lead(node.get());
-            // A replica that reports a lost directory returns by itself if it can.
-            let has_left = info.reported_directory(*node) == Some(LOST);
-            let is_usable = report.map_or(is_ringlog(node) || !is_incomplete, |it| {
-                it.end_offset >= 0 && is_online(image, *node, it.directory)
+            let is_usable = report.map_or(is_ringlog(&node) || !is_incomplete, |it| {
+                it.end_offset >= 0 && is_online(image, node, it.directory)
             });
-            (is_usable && !has_left).then_some(Candidate {
+            let is_awaited = match report {
+                Some(report) => has_left && is_usable && !report.is_damaged,
+                // The releases that record their starts also report their logs.
+                None => has_files && records_starts(registration.incarnation_id),
+            };
+            awaited.extend(is_awaited.then_some(node));
+            candidates.extend((is_usable && !has_left).then_some(Candidate {
                 broker: node.get(),
                 report,
                 is_incomplete,
-            })
-        });
+            }));
+        }
         Some(Leaderless {
             decider,
             topic,
             info,
             id,
-            candidates: candidates.collect(),
+            candidates,
+            awaited,
         })
     }
 }
 
 impl Leaderless<'_> {
-    /// The next leader, and how long the election waits for better knowledge.
+    /// The next leader, and how long the election waits for better knowledge. `None` if only news can end the wait.
     fn automatic_choice(&self, has_session: impl Fn(NodeId) -> bool) -> Option<(Elected, i64)> {
         let image = self.decider.image;
         let standing = self.info.standing.as_deref()?;
@@ -244,37 +266,35 @@ impl Leaderless<'_> {
         // As in Kafka, the last leader returns once no replica is known to be better.
         let last_leader = last_known.first().filter(|_| standing.eligible.is_empty());
         let last_leader = online.iter().find(|it| Some(&it.broker) == last_leader);
-        let elected = match last_leader {
-            _ if !proven.is_empty() => {
-                best_continuation(&online, best_reported(&proven)?).elected(false)
-            }
-            Some(last) => best_continuation(&online, *last).elected(true),
-            None if self.decider.choice(self.topic) == Choice::Unclean => {
-                best_candidate(&online)?.elected(true)
-            }
-            None => return None,
+        let trusted = best_reported(&proven).or(last_leader.copied());
+        let leader = match trusted {
+            Some(trusted) => best_continuation(&online, trusted),
+            None => best_candidate(&online)?,
         };
-        let is_starting = |node: &NodeId| {
+        let is_awaited = |node: &NodeId| {
+            let was_complete = last_known.iter().chain(&standing.eligible);
+            !has(Defect::OnlyInSyncReplicasAreAwaited)
+                || was_complete.copied().any(|it| it == node.get())
+        };
+        let is_settled = trusted.is_some()
+            && (!self.awaited.iter().any(is_awaited) || has(Defect::AbsentReplicasTimeOut))
+            && !online.iter().any(|it| is_far_ahead(it, &leader));
+        if !is_settled && self.decider.choice(self.topic) != Choice::Unclean {
+            return None;
+        }
+        let is_one_starting = self.awaited.iter().any(|node| {
             has_session(*node) && image.registration(*node).is_some_and(|it| it.fenced)
-        };
-        let follows_crash = !proven.is_empty() || last_leader.is_some();
-        let complete = last_known
-            .iter()
-            .chain(&standing.eligible)
-            .copied()
-            .map(NodeId);
-        let awaited = complete.filter(|it| follows_crash && image.active_epoch(*it).is_none());
-        let awaited = Vec::from_iter(awaited);
-        let wait_ms = if proven.len() < 2 && awaited.iter().any(is_starting) {
+        });
+        let wait_ms = if trusted.is_some() && is_one_starting {
             STARTING_REPLICA_WAIT_MS
         } else if self.unreported().is_some() {
             LOG_END_WAIT_MS
-        } else if !awaited.is_empty() || self.info.replicas.iter().any(is_starting) {
+        } else if is_one_starting || trusted.is_some() && !self.awaited.is_empty() {
             ABSENT_REPLICA_WAIT_MS
         } else {
             0
         };
-        Some((elected, wait_ms))
+        Some((leader.elected(proven.is_empty()), wait_ms))
     }
 
     /// A Ringlog broker whose report is missing. Earlier releases send none.
@@ -341,6 +361,17 @@ fn contains(log: &ReplicaLogEnd, prefix: &ReplicaLogEnd) -> bool {
     let is_whole = log.epochs.len() < REPORTED_EPOCHS_MAX || prefix.end_offset == 0;
     log.end_offset >= prefix.end_offset
         && covering.map_or(is_whole, |it| it.epoch == prefix.last_epoch)
+}
+
+/// True if a log goes so far beyond another one that its report cannot show whether it continues that log.
+fn is_far_ahead(candidate: &Candidate<'_>, other: &Candidate<'_>) -> bool {
+    let logs = candidate.report.zip(other.report);
+    logs.is_some_and(|(log, prefix)| {
+        let is_beyond = |it: &ReplicaEpoch| it.start_offset >= prefix.end_offset;
+        log.last_epoch > prefix.last_epoch
+            && log.epochs.len() >= REPORTED_EPOCHS_MAX
+            && log.epochs.iter().all(is_beyond)
+    })
 }
 
 /// The candidate with the most complete log, reported or not. An unknown log beats an empty one. Otherwise the order of the replicas decides between it and
