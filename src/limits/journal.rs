@@ -97,4 +97,10 @@ pub(crate) const JOURNAL_WRITE_BACK_MS: i64 = 5_000;
 /// The age at which a file gets its checkpoint, however little it holds.
 pub(crate) const JOURNAL_AGE_MS_MAX: i64 = 60_000;
 
+/// The time after which the old records in a free file are overwritten with zeros. A busy journal reuses the file sooner.
+pub(crate) const JOURNAL_ERASE_DELAY_MS: i64 = 10_000;
+
+/// The size of each write of such zeros. Acknowledgements may have to wait behind it.
+pub(crate) const JOURNAL_ERASE_STEP_BYTES: u32 = if IS_SIMULATED { 16 << 10 } else { 128 << 10 };
+
 const _: () = assert!(4 * JOURNAL_ENTRY_BYTES_MAX < JOURNAL_FILE_BYTES);

@@ -65,6 +65,32 @@ fn check(broker: &Broker, partitions: i32, numbers: Range<usize>) {
 }
 
 #[test]
+fn the_records_of_a_deleted_topic_leave_the_journal() {
+    let options = Options::default().set("log.segment.delete.delay.ms", 0);
+    let Some((mut broker, mut connection)) = start(options.one_shard(), 1) else {
+        return;
+    };
+    produce(&mut connection, 1, -1, 0..100);
+    let data_dir = broker.data_dir();
+    let has_records = || {
+        let contents = files(&data_dir).into_iter().map(|it| fs::read(it).unwrap());
+        contents
+            .into_iter()
+            .any(|it| String::from_utf8_lossy(&it).contains("record "))
+    };
+    assert!(has_records());
+    assert_eq!(topics::delete(&mut connection, "t"), 0);
+    wait_until("the erasure", LIMIT, || {
+        std::thread::sleep(Duration::from_millis(500));
+        !has_records()
+    });
+    connection.create_topic("t", 1, &[]);
+    produce(&mut connection, 1, -1, 0..100);
+    broker.kill_and_restart();
+    check(&broker, 1, 0..100);
+}
+
+#[test]
 fn partitions_share_their_writes_and_lose_nothing_in_a_kill() {
     let Some((mut broker, mut connection)) = start(Options::default(), 100) else {
         return;

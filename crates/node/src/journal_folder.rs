@@ -13,7 +13,7 @@ pub mod fuzz;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Mutex, MutexGuard};
 
 use crate::base::{PartitionIndex, TopicPartition, lock};
@@ -42,8 +42,6 @@ pub struct JournalFolder {
     data_dir: PathBuf,
     /// Held during each change of `meta.properties`. True after a failed replacement, which a power cut may still undo.
     changing: Mutex<bool>,
-    /// True if the last sync of [`release`](Self::release) has failed. It changes only while `changing` is held.
-    has_failed_sync: AtomicBool,
     /// The names of the files that wait in [`add`](Self::add).
     queued: Mutex<BTreeSet<String>>,
     /// The size of the files that the running shards have created and not removed.
@@ -65,7 +63,6 @@ impl JournalFolder {
         JournalFolder {
             data_dir: data_dir.to_owned(),
             changing: Mutex::default(),
-            has_failed_sync: AtomicBool::default(),
             queued: Mutex::default(),
             bytes: AtomicU64::default(),
             reclaimed_bytes: AtomicU64::default(),
@@ -128,12 +125,11 @@ impl JournalFolder {
         let is_released = |name: &str| files.iter().any(|file| file.ends_with(name));
         let lines = needed_in(&text).filter(|(_, name)| is_released(name));
         let mut positions: Vec<usize> = lines.map(|(at, _)| at).collect();
-        if self.has_failed_sync.load(Ordering::Relaxed) {
-            // A failed sync leaves the pages clean. Reads show the released lines, but the next sync would not write them.
-            positions.extend(text.match_indices(RELEASED).map(|(at, _)| at));
-        }
-        // An earlier call may have ended before its sync.
-        if positions.is_empty() && !text.contains(RELEASED) {
+        // A failed sync, also one of an earlier process, leaves the pages clean. Reads then show released lines that the disk lacks,
+        // and that the next sync would not write.
+        let released = text.match_indices(RELEASED).map(|(at, _)| at);
+        positions.extend(released);
+        if positions.is_empty() {
             return Ok(());
         }
         // A torn write leaves a comment, too.
@@ -142,10 +138,7 @@ impl JournalFolder {
             let write = || file.write_all_at(RELEASED.as_bytes(), at as u64);
             with_spare(&meta, SpareShare::All, write)?;
         }
-        let synced = file.sync_data();
-        self.has_failed_sync
-            .store(synced.is_err(), Ordering::Relaxed);
-        synced
+        file.sync_data()
     }
 
     /// Removes a file of the folder, durably.

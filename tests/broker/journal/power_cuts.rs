@@ -1,13 +1,14 @@
 //! Cuts the power while the journal has records of many partitions.
 
 use std::collections::HashSet;
+use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
 use kafka_protocol::messages::{FetchRequest, FetchResponse, ProduceRequest};
 
-use crate::common::broker::Kind;
+use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::journal::{files, warm_up};
 use crate::common::mount::{self, broker_on};
 use crate::common::wire::{
@@ -46,6 +47,24 @@ fn no_file_is_removed_while_the_list_of_files_is_not_durable() {
     broker.await_log(&["cannot create a file for the journal"]);
     broker.kill();
     assert_eq!(files(&broker.data_dir()).len(), 1);
+}
+
+/// After a failed sync of an earlier process, only the page cache may say that the files are no longer needed.
+#[test]
+fn a_replay_writes_the_release_of_a_file_again_before_it_removes_the_file() {
+    let Some((mut broker, _)) = super::start(Options::default().one_shard(), 1) else {
+        return;
+    };
+    broker.kill();
+    let (home, data_dir) = (tempfile::tempdir().unwrap(), broker.data_dir());
+    let (meta, before) = (data_dir.join("meta.properties"), files(&data_dir));
+    let text = std::fs::read_to_string(&meta).unwrap();
+    std::fs::write(&meta, text.replace("# Needed", "# Former")).unwrap();
+    let library = deps::preload_library("tests/broker/journal/failing_writes.c", home.path());
+    let mut replay = Command::new(ringlog_binary());
+    replay.args(["log", "replay", "--data-dir"]).arg(&data_dir);
+    replay.env("LD_PRELOAD", library).output().unwrap();
+    assert_eq!(files(&data_dir), before);
 }
 
 /// `RINGLOG_POWER_CUTS` sets the number of cuts.

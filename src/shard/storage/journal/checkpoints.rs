@@ -4,12 +4,14 @@
 //! which then become free without another sync. Acknowledgements wait for this only if the journal is full.
 
 use std::io;
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use super::Journal;
+use super::erasure::{Residue, erase};
 use super::files::{Files, Free, Member, State, Used, renew};
 use super::stagger::DiskShare;
 use crate::base::MonoMs;
@@ -100,6 +102,7 @@ impl Journal {
                 .await;
             if write_back.take_if(|at| *at <= clock::mono()).is_some() {
                 self.write_back(&storage, &disk).await;
+                self.erase_free(&storage, &disk).await;
                 self.end_old_laps();
             }
             self.run_due(&storage, &disk).await;
@@ -107,7 +110,7 @@ impl Journal {
                 self.remove_free().await;
                 self.resume_if_empty();
             }
-            if write_back.is_none() && !self.files.borrow().used.is_empty() {
+            if write_back.is_none() && self.files.borrow().has_records() {
                 write_back = Some(clock::mono().plus_ms(JOURNAL_WRITE_BACK_MS));
             }
         }
@@ -165,7 +168,7 @@ impl Journal {
     }
 
     /// The number of the lap that has to end next.
-    fn next_checkpoint(&self) -> Option<u64> {
+    pub(super) fn next_checkpoint(&self) -> Option<u64> {
         let files = self.files.borrow();
         let oldest = files.used.iter().find(|it| it.state == State::Closed)?;
         let is_full = |used: &&Used| used.state != State::Open;
@@ -185,16 +188,17 @@ impl Journal {
             let at = files.used.iter().position(|it| it.number == number);
             at.expect("only a checkpoint ends a lap")
         };
-        let (file, members) = {
+        let (file, members, residue) = {
             let used = &self.files.borrow().used[place()];
             let members: Vec<_> = used.members.values().cloned().collect();
-            (used.file.clone(), members)
+            let residue = Residue::after(used.residue, used.began, used.end, clock::mono());
+            (used.file.clone(), members, residue)
         };
         self.sync_segments(storage, number, &members).await;
         let is_needed = members.iter().any(|it| it.need() != Need::Nothing);
         let freed = match is_needed {
             true => None,
-            false => self.free(storage, disk, file).await.ok(),
+            false => self.free(storage, disk, file, residue).await.ok(),
         };
         let at = place();
         let mut files = self.files.borrow_mut();
@@ -237,10 +241,18 @@ impl Journal {
         storage: &Storage,
         disk: &DiskRing,
         file: Arc<SegmentFile>,
+        (residue, overdue): (Residue, Range<u32>),
     ) -> io::Result<Option<Free>> {
         if !self.is_ending.get() {
-            match renew(disk, &file, &storage.pool).await {
-                Ok(lap) => return Ok(Some(Free { file, lap })),
+            let (renewed, residue) = (renew(disk, &file, &storage.pool).await, Some(residue));
+            let renewed = match renewed {
+                Ok(lap) => erase(disk, &file, &storage.pool, overdue, || true)
+                    .await
+                    .map(|_| lap),
+                failed => failed,
+            };
+            match renewed {
+                Ok(lap) => return Ok(Some(Free { file, lap, residue })),
                 Err(error) => self.fail(&error),
             }
         }

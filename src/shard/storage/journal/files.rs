@@ -12,6 +12,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::contention::Contention;
+use super::erasure::Residue;
 use super::{Journal, space};
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::chunk::ChunkPool;
@@ -37,6 +38,8 @@ pub(super) struct Files {
     /// The number of files that were created.
     pub created: usize,
     pub is_growing: bool,
+    /// True while a free file is being erased. It is not in the list then.
+    pub is_erasing: bool,
     /// The number of laps that have begun.
     laps: u64,
 }
@@ -46,6 +49,7 @@ pub(super) struct Files {
 pub(super) struct Free {
     pub file: Arc<SegmentFile>,
     pub lap: Lap,
+    pub residue: Option<Residue>,
 }
 
 pub(super) struct Used {
@@ -57,6 +61,7 @@ pub(super) struct Used {
     /// The position of the next block.
     pub end: u32,
     pub durable_end: u32,
+    pub residue: Option<Residue>,
     pub state: State,
     /// The partitions with entries.
     pub members: BTreeMap<TopicPartition, Member>,
@@ -103,7 +108,7 @@ impl Files {
 
     /// Opens a free file. False if there is none.
     pub(super) fn begin_lap(&mut self) -> bool {
-        let Some(Free { file, lap }) = self.free.pop() else {
+        let Some(Free { file, lap, residue }) = self.free.pop() else {
             return false;
         };
         self.used.push_back(Used {
@@ -113,6 +118,7 @@ impl Files {
             began: clock::now().mono,
             end: PAGE_BYTES as u32,
             durable_end: PAGE_BYTES as u32,
+            residue,
             state: State::Open,
             members: BTreeMap::new(),
         });
@@ -133,7 +139,8 @@ impl Files {
     }
 
     pub(super) fn is_closed(&self) -> bool {
-        self.free.is_empty() && !self.is_growing && !self.is_ending_laps_below(u64::MAX)
+        let is_busy = self.is_growing || self.is_erasing;
+        self.free.is_empty() && !is_busy && !self.is_ending_laps_below(u64::MAX)
     }
 }
 
@@ -209,7 +216,11 @@ async fn create(journal: &Journal, name: String, pool: &Arc<ChunkPool>) -> io::R
             files::rename(&fresh, &path)?;
             let file = Arc::new(SegmentFile::open_for_append(&path)?);
             log_dir.journal_folder.add(&path)?;
-            Ok(Free { file, lap })
+            Ok(Free {
+                file,
+                lap,
+                residue: None,
+            })
         });
         // A replay removes what is left.
         placed.inspect_err(|_| {

@@ -6,6 +6,7 @@
 //! | when they are written | [`pace`] |
 //! | how segments get the records, and files become free | [`checkpoints`] |
 //! | the states of its files, and how they are made | [`files`] |
+//! | how old records leave its files | [`erasure`] |
 //! | when it returns its disk space | [`space`] |
 //! | which appends become entries | [`write_plan`](crate::log::write_plan) |
 //! | what changes when many shards share a slow disk | [`contention`] |
@@ -18,6 +19,7 @@
 
 mod checkpoints;
 mod contention;
+mod erasure;
 mod files;
 mod pace;
 mod rounds;

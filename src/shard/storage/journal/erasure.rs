@@ -1,0 +1,130 @@
+//! Overwrites the records of earlier laps, so that deleted records do not stay on the disk.
+//!
+//! The journal does not track deletions, retention or compaction. Instead, no record stays for more than a few minutes. A busy journal
+//! overwrites its files anyway, so zeros are needed only in a file that stays free, and after the end of a lap that was shorter than an
+//! earlier one.
+
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::Journal;
+use super::files::{Files, Free};
+use crate::base::MonoMs;
+use crate::io::chunk::ChunkPool;
+use crate::io::clock;
+use crate::io::disk::DiskRing;
+use crate::io::segment_file::SegmentFile;
+use crate::limits::{
+    JOURNAL_AGE_MS_MAX, JOURNAL_ERASE_DELAY_MS, JOURNAL_ERASE_STEP_BYTES, PAGE_BYTES,
+};
+use crate::shard::storage::Storage;
+
+/// The blocks that earlier laps have left in a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Residue {
+    end: u32,
+    /// None of them was written before this time.
+    since: MonoMs,
+    /// The time of the file's last checkpoint.
+    freed: MonoMs,
+}
+
+impl Residue {
+    /// The residue after a lap, and the part of the earlier residue that has to be erased right away.
+    pub(super) fn after(
+        earlier: Option<Residue>,
+        began: MonoMs,
+        end: u32,
+        freed: MonoMs,
+    ) -> (Residue, Range<u32>) {
+        let own = Residue {
+            end,
+            since: began,
+            freed,
+        };
+        match earlier.filter(|it| it.end > end) {
+            Some(old) if old.since.plus_ms(JOURNAL_AGE_MS_MAX) <= freed => (own, end..old.end),
+            Some(old) => (Residue { freed, ..old }, end..end),
+            None => (own, end..end),
+        }
+    }
+}
+
+impl Files {
+    pub(super) fn has_records(&self) -> bool {
+        !self.used.is_empty() || self.free.iter().any(|it| it.residue.is_some())
+    }
+
+    /// Takes out a file that has been free for a while, with its residue.
+    fn begin_erasure(&mut self, now: MonoMs) -> Option<(Free, Residue)> {
+        let is_due = |it: &Residue| it.freed.plus_ms(JOURNAL_ERASE_DELAY_MS) <= now;
+        let mut free = self.free.iter().enumerate();
+        let (at, residue) = free.find_map(|(at, it)| Some((at, it.residue.filter(is_due)?)))?;
+        self.is_erasing = true;
+        Some((self.free.remove(at), residue))
+    }
+}
+
+impl Journal {
+    /// Erases the files that stay free. It stops for a checkpoint, because a truncation or a shutdown may be waiting for that.
+    pub(super) async fn erase_free(&self, storage: &Storage, disk: &DiskRing) {
+        let has_time = || !self.is_ending.get() && self.next_checkpoint().is_none();
+        while has_time() {
+            let due = self.files.borrow_mut().begin_erasure(clock::mono());
+            let Some((mut free, residue)) = due else {
+                return;
+            };
+            let blocks = PAGE_BYTES as u32..residue.end;
+            match erase(disk, &free.file, &storage.pool, blocks, has_time).await {
+                Ok(end) => free.residue = end.map(|end| Residue { end, ..residue }),
+                Err(error) => self.fail(&error),
+            }
+            {
+                let mut files = self.files.borrow_mut();
+                files.is_erasing = false;
+                files.free.insert(0, free);
+            }
+            self.progress.notify();
+        }
+    }
+}
+
+/// Writes zeros to whole pages, from the last one back, while it `has_time`. Returns the end of the rest, if there is one.
+pub(super) async fn erase(
+    disk: &DiskRing,
+    file: &Arc<SegmentFile>,
+    pool: &Arc<ChunkPool>,
+    range: Range<u32>,
+    has_time: impl Fn() -> bool,
+) -> io::Result<Option<u32>> {
+    let mut end = range.end;
+    while end > range.start && has_time() {
+        let len = JOURNAL_ERASE_STEP_BYTES.min(end - range.start);
+        end -= len;
+        disk.submit_write(file, pool.pages_of(&vec![0; len as usize]), end.into());
+        disk.completion().await?;
+    }
+    // Otherwise the next durable block would have to wait for these pages.
+    if end < range.end {
+        disk.submit_fdatasync(file);
+        disk.completion().await?;
+    }
+    Ok((end > range.start).then_some(end))
+}
+
+#[test]
+fn what_shorter_laps_leave_is_erased_once_it_is_old() {
+    let (first, overdue) = Residue::after(None, MonoMs(0), 900, MonoMs(10));
+    assert!(first.end == 900 && overdue.is_empty());
+    let (second, overdue) = Residue::after(Some(first), MonoMs(10), 500, MonoMs(20));
+    assert!((second.end, second.since) == (900, MonoMs(0)) && overdue.is_empty());
+    let late = MonoMs(0).plus_ms(JOURNAL_AGE_MS_MAX);
+    let (third, overdue) = Residue::after(Some(second), MonoMs(20), 300, late);
+    assert_eq!(
+        (third.end, third.since, overdue),
+        (300, MonoMs(20), 300..900)
+    );
+    let (longer, overdue) = Residue::after(Some(second), MonoMs(20), 950, late);
+    assert!((longer.end, longer.since) == (950, MonoMs(20)) && overdue.is_empty());
+}
