@@ -22,8 +22,8 @@ use super::workers::{Brokers, Outcome, Reply};
 use crate::admin::surveyor::Findings;
 use crate::base::CollectMap;
 use crate::limits::{CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP};
-use crate::metadata::ClusterImage;
 use crate::metadata::config::link;
+use crate::metadata::{ClusterImage, topic_name};
 
 /// The groups that the list of topics names for each, and that one topic names.
 const GROUPS_IN_LIST: usize = 3;
@@ -335,7 +335,28 @@ pub(super) struct Deletion {
     id: Option<String>,
 }
 
+/// Rejects an action that would destroy the records of a topic that the cluster itself depends on.
+pub(crate) fn protect_own_topic(
+    brokers: &Brokers,
+    name: &str,
+    action: &str,
+) -> Result<(), Failure> {
+    let settings = brokers.visitor.caller.image.settings();
+    let audit = settings.audit_settings().ok().flatten();
+    if topic_name::is_internal(name)
+        || name == topic_name::REMOTE_LOG_METADATA
+        || name == settings.registry().topic
+        || audit.and_then(|it| it.topic).as_deref() == Some(name)
+    {
+        return Err(Failure::wrong(format!(
+            "The console does not {action} {name}, because the cluster stores its state, its schemas or its audit log there."
+        )));
+    }
+    Ok(())
+}
+
 pub(super) async fn delete(brokers: Brokers, Body(asked): Body<Deletion>) -> Reply {
+    protect_own_topic(&brokers, &asked.name, "delete")?;
     let work = move |cluster: &mut Cluster| {
         let Some(id) = &asked.id else {
             topics::remove(cluster, &asked.name)?;

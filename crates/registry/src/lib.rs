@@ -9,6 +9,7 @@
 //! | the answer to each request, and the records that it writes | [`api`] |
 //! | the work on schemas, and the child processes that do it | [`job`], `sandbox` |
 //! | how nodes read and write the topic together | [`log`] |
+//! | what a broker remembers without the topic | [`notes`] |
 //! | the way of a request | [`service`] |
 //! | what `ringlog check` reports about a topic | `inspection` |
 //! | the check of produced records | [`validation`] |
@@ -29,6 +30,7 @@ mod job;
 pub mod limits;
 mod log;
 pub mod names;
+mod notes;
 mod record;
 #[doc(hidden)]
 pub mod sandbox;

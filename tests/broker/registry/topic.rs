@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::groups::{await_coordinator, classic_join};
 use crate::common::history::now_ms;
+use crate::common::http::Http;
 use crate::common::wire::{Connection, LATEST, text};
 use crate::common::{Broker, Options, quotas, topics, wait_until};
 
@@ -255,20 +256,33 @@ fn changes_go_to_the_writer_of_other_registries_until_the_last_has_left() {
 
 #[test]
 fn a_deleted_topic_is_not_made_again_by_a_change() {
-    let broker = Broker::start(Options::default().with_registry());
+    let mut broker = Broker::start(Options::default().with_registry());
     assert_eq!(broker.registry().register("a", r#""int""#), 1);
     assert_eq!(topics::delete(&mut broker.connect(), TOPIC), 0);
     broker.await_log(&["the registry's topic was deleted"]);
-    let message = broker.registry().refused(
-        "POST /subjects/b/versions",
-        json!({"schema": r#""long""#}),
-        50001,
-    );
-    assert!(message.contains("restore it"), "{message}");
+    for _ in 0..2 {
+        let message = broker.registry().refused(
+            "POST /subjects/b/versions",
+            json!({"schema": r#""long""#}),
+            50001,
+        );
+        assert!(message.contains("restore it"), "{message}");
+        broker.kill_and_restart();
+    }
     broker
         .connect()
         .create_topic(TOPIC, 1, &[("cleanup.policy", "compact")]);
     assert_eq!(broker.registry().register("b", r#""long""#), 2);
+}
+
+#[test]
+fn the_console_does_not_delete_the_topic() {
+    let broker = Broker::start(Options::default().with_registry());
+    assert_eq!(broker.registry().register("a", r#""int""#), 1);
+    let console = Http::at(broker.admin()).with("x-ringlog-console", "1");
+    let (status, _) = console.call("POST /api/topic/delete", json!({"name": TOPIC}));
+    assert_eq!(status, 400);
+    assert_eq!(broker.registry().get("/subjects"), json!(["a"]));
 }
 
 #[test]

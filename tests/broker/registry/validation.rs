@@ -12,9 +12,10 @@ use crate::common::broker::Kind;
 use crate::common::history::now_ms;
 use crate::common::transactions::{begin_transaction, new_producer};
 use crate::common::wire::{Connection, LATEST, batch, produce_request, produce_to_all, text};
-use crate::common::{Broker, Options, PATIENCE, wait_until};
+use crate::common::{Broker, Options, PATIENCE, topics, wait_until};
 use crate::released::ringlog;
 
+const REQUEST_TIMED_OUT: i16 = 7;
 const INVALID_RECORD: i16 = 87;
 
 /// A string of Avro with the id 1, the same cut short, and one with another id.
@@ -353,6 +354,46 @@ fn the_first_produce_after_a_restart_is_validated() {
         assert_eq!(connection.produce("t", 0, batch(&[GOOD])), (0, offset));
         assert_eq!(connection.produce("free", 0, batch(&[CUT])), (0, offset));
     }
+}
+
+/// Without its rule, `t` accepts nothing, and the topic `free` is not affected.
+fn assert_only_validated_topic_is_closed(broker: &Broker) {
+    let mut connection = broker.connect();
+    for value in [CUT, GOOD] {
+        let answer = answer(
+            &mut connection,
+            &produce_request("t", 0, -1, batch(&[value])),
+        );
+        assert_eq!(answer.error_code, REQUEST_TIMED_OUT);
+    }
+    assert_eq!(connection.produce("free", 0, batch(&[CUT])).0, 0);
+}
+
+#[test]
+fn a_start_without_a_leader_for_the_rules_closes_only_validated_topics() {
+    let (mut broker, mut connection) = start("STRICT");
+    connection.create_topic("free", 1, &[]);
+    broker.terminate("TERM");
+    let segment = broker.data_dir().join(format!("_schemas-0/{:020}.log", 0));
+    let away = broker.data_dir().with_file_name("segment");
+    std::fs::rename(&segment, &away).unwrap();
+    broker.restart();
+    assert_only_validated_topic_is_closed(&broker);
+    broker.terminate("TERM");
+    std::fs::rename(&away, &segment).unwrap();
+    broker.restart();
+    assert_eq!(broker.connect().produce("t", 0, batch(&[GOOD])), (0, 0));
+}
+
+#[test]
+fn deleting_the_rules_with_their_topic_closes_only_validated_topics() {
+    let (mut broker, mut connection) = start("STRICT");
+    connection.create_topic("free", 1, &[]);
+    assert_eq!(topics::delete(&mut connection, "_schemas"), 0);
+    broker.await_log(&["the registry's topic was deleted"]);
+    assert_only_validated_topic_is_closed(&broker);
+    broker.kill_and_restart();
+    assert_only_validated_topic_is_closed(&broker);
 }
 
 #[test]

@@ -179,7 +179,9 @@ def schemas(me):
     produce("_schemas", [stored(":.test:typed-key", 1, 7, '{"type": "int", "logicalType": "date"}')])
     assert shown()[0] == ("avro", '"1970-02-12"')
     # Nothing remains of an earlier topic with that name, although the new one has the same offsets.
-    me.post("topic/delete", name="_schemas")
+    assert "does not delete" in me.post("topic/delete", 400, name="_schemas")
+    operator = admin.AdminClient(KAFKA)
+    operator.delete_topics(["_schemas"])["_schemas"].result()
     me.post("topic/create", name="_schemas", partitions=1)
     produce("_schemas", [stored(f"s{n:03}", 1, 100 + n, '"int"') for n in range(600)])
     assert shown()[0][0] == "hex"

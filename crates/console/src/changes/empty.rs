@@ -18,10 +18,11 @@ use crate::access::{Operation, ResourceType};
 use crate::gaps;
 use crate::http::{Body, Failure};
 use crate::limits::{CONSOLE_EMPTIED_PARTITIONS_MAX, CONSOLE_GROUPS_MAX, CONSOLE_GROUPS_PER_STEP};
-use crate::metadata::{ClusterImage, topic_name};
+use crate::metadata::ClusterImage;
 use crate::protocol::ApiKey;
 use crate::protocol::messages::MetadataResponse;
 use crate::tools::commands::views::{Cell, Table};
+use crate::topics::protect_own_topic;
 use crate::workers::{Brokers, Outcome, Reply};
 
 /// The groups that a warning names.
@@ -50,21 +51,7 @@ pub(super) async fn empty(brokers: Brokers, Body(request): Body<Request<Emptying
         Operation::Delete,
         (ResourceType::Topic, &name),
     )?;
-    let settings = brokers.visitor.caller.image.settings();
-    let audit_topic = settings
-        .audit_settings()
-        .ok()
-        .flatten()
-        .and_then(|it| it.topic);
-    if topic_name::is_internal(&name)
-        || name == topic_name::REMOTE_LOG_METADATA
-        || name == settings.registry().topic
-        || audit_topic.as_ref() == Some(&name)
-    {
-        return Err(Failure::wrong(format!(
-            "The console does not empty {name}, because the cluster stores its state, its schemas or its audit log there."
-        )));
-    }
+    protect_own_topic(&brokers, &name, "empty")?;
     let image = brokers.visitor.caller.image.clone();
     let work = move |cluster: &mut Cluster| {
         let topic = cluster.topic(&name)?;

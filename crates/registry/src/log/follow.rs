@@ -24,12 +24,12 @@ use crate::protocol::ErrorCode;
 use crate::protocol::messages::FetchResponse;
 use crate::protocol::messages::fetch::PartitionData;
 use crate::protocol::records::{BatchView, Batches};
-use crate::state::{Ignored, State};
+use crate::state::Ignored;
 
 type Outcome<T = ()> = Result<T, ClientError>;
 
-/// Sees the state after each change, before any request does.
-pub(crate) type Watcher = Box<dyn FnMut(&State) + Send>;
+/// Sees the mirror after each change, before any request does.
+pub(crate) type Watcher = Box<dyn FnMut(&Mirror) + Send>;
 
 /// A reading of the whole topic. Its result lacks a deletion if compaction removes the tombstone after the value was read.
 struct Reading {
@@ -174,7 +174,7 @@ impl Follower {
             tracing::warn!(
                 target: "ringlog::registry", topic, %why,
                 "the registry cannot read its topic: it serves schemas and validates records using only the schemas that it has \
-                 already read, and rejects changes"
+                 already read, and rejects changes. If it has read nothing, it rejects the records of all topics that may be validated"
             );
         }
         thread::sleep(RETRY_PAUSE * if is_long { 5 } else { 1 });
@@ -232,7 +232,7 @@ impl Follower {
                     .progress
                     .send_modify(|it| it.has_lost_topic = true);
             }
-            mirror.state.keep_ids_of(&old.state);
+            mirror.state.keep_ids(&old.state.highest_ids());
             mirror.state.config_changes += old.state.config_changes + 1;
             std::mem::replace(old, mirror)
         });
@@ -244,7 +244,8 @@ impl Follower {
             let versions = former.state.counts().1;
             tracing::error!(
                 target: "ringlog::registry", topic = self.log.name, versions,
-                "the registry's topic was deleted, together with its schemas and validation rules: restore it from a backup"
+                "the registry's topic was deleted, together with its schemas and validation rules: restore it from a backup. Until it \
+                 exists again, validated topics reject all records"
             );
         }
         self.is_current = true;
@@ -324,7 +325,7 @@ impl Follower {
         );
         drop(steady);
         let mirror = log.glance();
-        (self.watcher)(&mirror.state);
+        (self.watcher)(&mirror);
         log.progress
             .send_modify(|it| it.position = Some(mirror.position));
         result

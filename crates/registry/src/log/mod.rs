@@ -24,6 +24,7 @@ use crate::fault::{self, Fault, Result};
 use crate::limits::{CATCH_UP_MAX, RETRY_PAUSE};
 use crate::metadata::ClusterImage;
 use crate::node::services::Door;
+use crate::notes::Notes;
 use crate::state::State;
 use brokers::Brokers;
 use witnesses::Witnesses;
@@ -60,6 +61,11 @@ pub(crate) struct Position {
 }
 
 impl Mirror {
+    /// `None` if the topic does not exist, or has not been read yet.
+    pub(crate) fn topic(&self) -> Option<TopicId> {
+        self.position.topic
+    }
+
     /// `None` if the write is not in the topic. False if it is, but another record has claimed its id before.
     pub(crate) fn receipt(&self, write: WriteId) -> Option<bool> {
         self.receipts
@@ -76,7 +82,7 @@ pub(crate) struct Progress {
     pub position: Option<Position>,
     /// Since when the topic cannot be read, and why.
     pub trouble: Option<(Instant, String)>,
-    /// True once this node has seen a topic with schemas go.
+    /// True if a missing topic is a lost one: this node has seen it go with its schemas, or knew it before its start.
     has_lost_topic: bool,
 }
 
@@ -103,7 +109,13 @@ impl Log {
         name: String,
         image: watch::Receiver<Arc<ClusterImage>>,
         door: &Door,
+        notes: Option<&Notes>,
     ) -> io::Result<Log> {
+        let (mut mirror, mut progress) = (Mirror::default(), Progress::default());
+        if let Some(notes) = notes {
+            mirror.state.keep_ids(&notes.highest_ids);
+            progress.has_lost_topic = !notes.highest_ids.is_empty() || !notes.validated.is_empty();
+        }
         let audit = image.borrow().settings().audit_settings().ok().flatten();
         let brokers = || Brokers::new(door.clone(), image.clone());
         Ok(Log {
@@ -112,8 +124,8 @@ impl Log {
                 .chain(audit.and_then(|it| it.topic))
                 .collect(),
             name,
-            progress: watch::Sender::default(),
-            mirror: RwLock::default(),
+            progress: watch::Sender::new(progress),
+            mirror: RwLock::new(mirror),
             steady: RwLock::default(),
             end: tokio::sync::Mutex::default(),
             for_ends: Mutex::new((brokers(), Witnesses::new(brokers()))),

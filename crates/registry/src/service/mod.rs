@@ -5,6 +5,7 @@ mod change;
 mod decide;
 mod turns;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Instant;
@@ -26,6 +27,7 @@ use crate::log::{Log, Mirror};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::AuditKind;
 use crate::node::services::{Door, Figure, Service, Validator};
+use crate::notes::{NoteFiles, Notes};
 use crate::protocol::ApiKey;
 use crate::schemas::wire::SchemaName;
 use crate::schemas::{self, Schema};
@@ -70,8 +72,10 @@ impl Registry {
         shards: usize,
     ) -> io::Result<Arc<Registry>> {
         let settings = image.borrow().settings().registry();
+        let mut note_files = NoteFiles::new(&image.borrow().settings().log_dirs);
+        let notes = note_files.read(&settings.topic);
         let (log, server) = (
-            Arc::new(Log::new(settings.topic, image, &door)?),
+            Arc::new(Log::new(settings.topic, image, &door, notes.as_ref())?),
             Server::start("registry")?,
         );
         let parsed = Arc::<Parsed>::default();
@@ -80,12 +84,24 @@ impl Registry {
             server.clone(),
             parsed.clone(),
             shards,
+            notes,
         )?);
-        let (watching, mut seen) = (validation.clone(), None);
-        let watcher = move |state: &State| {
+        let (watching, name, mut seen) = (validation.clone(), log.name.clone(), None);
+        let mut validated = BTreeSet::new();
+        let watcher = move |mirror: &Mirror| {
+            let Some(topic_id) = mirror.topic() else {
+                return watching.adopt_missing_topic();
+            };
+            let state = &mirror.state;
             if seen.replace(state.config_changes) != Some(state.config_changes) {
-                watching.adopt(state);
+                validated = watching.adopt(state);
             }
+            note_files.store(Notes {
+                topic: name.clone(),
+                topic_id: topic_id.to_string(),
+                highest_ids: state.highest_ids(),
+                validated: validated.clone(),
+            });
         };
         log.follow(door, Box::new(watcher))?;
         let registry = Arc::new(Registry {

@@ -388,11 +388,22 @@ impl State {
     }
 
     /// An id that a former copy of the topic had is not given again, even if its record is lost.
-    pub(crate) fn keep_ids_of(&mut self, former: &State) {
-        for (name, context) in &former.contexts {
-            let highest_id = &mut self.contexts.entry(name.clone()).or_default().highest_id;
-            *highest_id = context.highest_id.max(*highest_id);
+    pub(crate) fn keep_ids(&mut self, highest_ids: &BTreeMap<String, i32>) {
+        for (context, id) in highest_ids {
+            let highest_id = &mut self
+                .contexts
+                .entry(context.as_str().into())
+                .or_default()
+                .highest_id;
+            *highest_id = (*id).max(*highest_id);
         }
+    }
+
+    /// The highest id of each context that has had one.
+    pub(crate) fn highest_ids(&self) -> BTreeMap<String, i32> {
+        let used = self.contexts.iter().filter(|it| it.1.highest_id > 0);
+        used.map(|(name, it)| (name.to_string(), it.highest_id))
+            .collect()
     }
 
     /// True if the record with this key is ignored, and covers no version.

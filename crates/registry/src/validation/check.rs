@@ -35,6 +35,8 @@ pub(super) struct Findings {
 
 pub(super) struct Check<'a> {
     pub log: &'a Log,
+    /// False if the batch's topic is known to have no rule, even without the registry's topic.
+    pub may_have_rule: bool,
     pub parsed: &'a Parsed,
     pub findings: &'a mut Findings,
     /// The producer's permissions decide how much an error may tell, but never whether a record is accepted.
@@ -64,10 +66,16 @@ impl Check<'_> {
         topic: &str,
         bytes: &[u8],
     ) -> Result<Option<BatchError>, Paused> {
-        let (begun, rules) = (
-            Instant::now(),
-            Rule::all_of(&self.log.glance().state, topic),
-        );
+        let (begun, mirror) = (Instant::now(), self.log.glance());
+        if mirror.topic().is_none() && self.may_have_rule {
+            let why = format!(
+                "The broker cannot validate the records, because the registry's topic {} is missing or cannot be read.",
+                self.log.name
+            );
+            return Ok(Some(refusal(ErrorCode::RequestTimedOut, why)));
+        }
+        let rules = Rule::all_of(&mirror.state, topic);
+        drop(mirror);
         let mut rules = Vec::from_iter(rules.into_iter().map(|rule| (rule, None)));
         // The log refuses a damaged batch with Kafka's error.
         let batch = BatchView::first(bytes).ok();

@@ -3,7 +3,7 @@
 mod check;
 mod rule;
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -20,6 +20,7 @@ use crate::limits::{CATCH_UP_MAX, LOAD_WAIT_MAX, VALIDATION_TURN};
 use crate::log::Log;
 use crate::names;
 use crate::node::services::{Figure, Submission, Validated, Validator, Verdicts};
+use crate::notes::Notes;
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::sources::Parsed;
 use crate::state::State;
@@ -31,6 +32,8 @@ pub(crate) struct Validation {
     parsed: Arc<Parsed>,
     threads: Pool,
     topics: Mutex<Validated>,
+    /// What this broker knew when it last ran.
+    notes: Option<Notes>,
     changes: AtomicU64,
     refused: AtomicU64,
     last_warning: Mutex<Option<Instant>>,
@@ -42,6 +45,7 @@ impl Validation {
         server: Arc<Server>,
         parsed: Arc<Parsed>,
         shards: usize,
+        notes: Option<Notes>,
     ) -> io::Result<Validation> {
         let (threads, topics) = (
             Pool::new("registry-check", shards)?,
@@ -53,14 +57,15 @@ impl Validation {
             parsed,
             threads,
             topics,
+            notes,
             changes: AtomicU64::new(1),
             refused: AtomicU64::new(0),
             last_warning: Mutex::default(),
         })
     }
 
-    /// Tells the shards which topics have a rule.
-    pub(crate) fn adopt(&self, state: &State) {
+    /// Tells the shards which topics have a rule, and returns them.
+    pub(crate) fn adopt(&self, state: &State) -> BTreeSet<String> {
         let with_rule = state
             .configs()
             .filter(|it| state.validation(it.0).is_some())
@@ -80,6 +85,29 @@ impl Validation {
             let others = before.difference(&topics).count() - 1;
             tracing::info!(target: "ringlog::registry", %topic, others, "the records of a topic are no longer validated");
         }
+        topics.iter().map(|it| it.to_string()).collect()
+    }
+
+    /// The registry's topic does not exist. The topics that had a rule in it stay validated, and so reject all records.
+    pub(crate) fn adopt_missing_topic(&self) {
+        self.fall_back_to(self.notes.iter().flat_map(|it| &it.validated));
+    }
+
+    /// Has no effect if the validated topics are known.
+    fn fall_back_to<'t>(&self, validated: impl Iterator<Item = &'t String>) {
+        let mut topics = lock(&self.topics);
+        if matches!(*topics, Validated::Only(_)) {
+            return;
+        }
+        let validated: HashSet<Box<str>> = validated.map(|it| it.as_str().into()).collect();
+        if !validated.is_empty() {
+            tracing::error!(
+                target: "ringlog::registry", topic = self.log.name, validated_topics = validated.len(),
+                "the registry's topic is missing or cannot be read: validated topics reject all records until it is back"
+            );
+        }
+        *topics = Validated::Only(Arc::new(validated));
+        self.changes.fetch_add(1, Ordering::Release);
     }
 
     pub(crate) fn figures(&self) -> [Figure; 1] {
@@ -90,25 +118,22 @@ impl Validation {
         )]
     }
 
-    /// Until the topic is read, any topic may have a rule. But if it cannot be read, the others must not stop with it.
-    async fn await_rules(&self, since: Instant) -> bool {
+    /// Until the topic is read, any topic may have a rule. If it cannot be read, the notes about it tell which topics have none.
+    async fn await_rules(&self, since: Instant) {
         let (mut progress, limit) = (
             self.log.progress.subscribe(),
             LOAD_WAIT_MAX.saturating_sub(since.elapsed()),
         );
-        if timeout(limit, progress.wait_for(|it| it.position.is_some()))
+        let is_read = timeout(limit, progress.wait_for(|it| it.position.is_some()))
             .await
-            .is_ok()
+            .is_ok();
+        let topic_id = (self.log.image().topic(&self.log.name)).map(|it| it.id.to_string());
+        let is_about_topic = |it: &&Notes| Some(&it.topic_id) == topic_id.as_ref();
+        if let Some(notes) = self.notes.as_ref().filter(is_about_topic)
+            && !is_read
         {
-            return true;
+            self.fall_back_to(notes.validated.iter());
         }
-        let mut topics = lock(&self.topics);
-        if matches!(*topics, Validated::AllBut(_)) {
-            tracing::error!(target: "ringlog::registry", topic = self.log.name, "no records are validated until the registry has read its topic");
-            *topics = Validated::Only(Arc::default());
-            self.changes.fetch_add(1, Ordering::Release);
-        }
-        false
     }
 
     /// Each turn is a job of its own, so a request with many batches queues behind those of other clients.
@@ -121,7 +146,9 @@ impl Validation {
     fn take_turn(self: Arc<Self>, mut case: Case) {
         let turn_end = Instant::now() + VALIDATION_TURN;
         while let Some((topic, batch)) = case.submission.batches.get(case.verdicts.len()) {
+            let may_have_rule = lock(&self.topics).has(topic);
             let mut check = Check {
+                may_have_rule: may_have_rule && can_be_validated(topic, &self.log.own_topics),
                 log: &self.log,
                 parsed: &self.parsed,
                 findings: &mut case.findings,
@@ -206,11 +233,8 @@ impl Validator for Validation {
         }
         let since = Instant::now();
         self.server.clone().spawn(Box::pin(async move {
-            if self.await_rules(since).await {
-                self.queue(case);
-            } else {
-                (case.reply)(vec![None; case.submission.batches.len()]);
-            }
+            self.await_rules(since).await;
+            self.queue(case);
         }));
     }
 }
