@@ -2,6 +2,7 @@
 
 mod internal;
 mod replay;
+mod txn_indexes;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -14,6 +15,7 @@ use ringlog_client::values::date;
 use serde_json::{Value, json};
 use thiserror::Error;
 
+use self::txn_indexes::TxnIndexCheck;
 use super::{ServeArgs, serve};
 use crate::base::text::{escaped, escaped_json, escaped_lines};
 use crate::base::{Offset, TimestampMs};
@@ -147,8 +149,13 @@ fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
     let (mut bar, mut done) = (Bar::new(segments.iter().map(size).sum()), 0);
     // The exit code is about all segments, even if nobody reads the output.
     let mut written = Ok(());
+    let mut txn_indexes = TxnIndexCheck::default();
     for path in &segments {
-        let recovered = read(path, |position, _| bar.show(done + u64::from(position)))?;
+        txn_indexes.begin(path);
+        let recovered = read(path, |position, batch| {
+            txn_indexes.note(batch);
+            bar.show(done + u64::from(position));
+        })?;
         done += size(path);
         *is_damaged |= recovered.cut.is_some();
         bar.erase();
@@ -156,6 +163,17 @@ fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
             true => terminal::print_json(verdict(path, &recovered)),
             false => terminal::print_line(format!("{}: {}", path.display(), conclude(&recovered))),
         });
+        let index = path.with_extension("txnindex");
+        let fault = txn_indexes
+            .end(path, &recovered)
+            .map_err(|why| LogFileError::Io {
+                path: index.clone(),
+                why,
+            })?;
+        if let Some(why) = fault {
+            *is_damaged = true;
+            written = written.and_then(|()| print_txn_index(&index, &recovered, &why, logs.json));
+        }
     }
     // The metadata log has no such files beside its segments.
     for path in partitions
@@ -168,6 +186,15 @@ fn verify(logs: &Logs, is_damaged: &mut bool) -> Result<(), LogFileError> {
         }
     }
     Ok(written?)
+}
+
+fn print_txn_index(file: &Path, segment: &Recovered, why: &str, as_json: bool) -> io::Result<()> {
+    if !as_json {
+        return terminal::print_line(format!("{}: DAMAGED: {why}", file.display()));
+    }
+    let mut object = verdict(file, segment);
+    object["damage"] = json!({ "position": 0, "reason": why, "intact_batches_follow": true });
+    terminal::print_json(object)
 }
 
 fn print_missing(lost: &Missing, as_json: bool) -> io::Result<()> {

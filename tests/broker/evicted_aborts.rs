@@ -1,6 +1,9 @@
 //! Aborted transactions of sealed segments are only in their files, and still hide their records from every kind of reader.
 
+use std::fs;
 use std::ops::Range;
+use std::path::PathBuf;
+use std::process::Command;
 
 use bytes::Bytes;
 use kafka_protocol::messages::share_fetch_request::{FetchPartition, FetchTopic};
@@ -11,9 +14,9 @@ use kafka_protocol::messages::{GroupId, ShareFetchRequest, TopicName, TxnOffsetC
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
 
-use crate::common::broker::Kind;
+use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::codes::{KAFKA_STORAGE_ERROR, TOPIC_RESOURCE};
-use crate::common::files::{compacted, overwrite, segments};
+use crate::common::files::{compacted, overwrite, segments, with_extension};
 use crate::common::groups::{
     await_commit, await_coordinator, await_offset, commit_request, share_join,
 };
@@ -99,27 +102,103 @@ fn a_file_that_is_damaged_later_causes_an_error_until_it_is_rebuilt() {
         assert_eq!(connection.fetch_tiered(0, false).error_code, 0);
         broker.await_log(&["0000.txnindex", "restart the broker"]);
         broker.kill_and_restart();
-        assert!(!file.with_extension("txnindex.rebuild").exists());
         assert_committed(&broker, 0..15);
     }
 }
 
-#[test]
-fn one_failed_read_has_all_lost_files_of_the_partition_rebuilt() {
-    let (mut broker, mut connection) = start(options(), &[]);
-    for (producers, numbers) in [(0..20, 0..11), (20..40, 11..21), (40..41, 21..31)] {
+/// Aborts in two sealed segments and in the newest one, and the numbers 0 to 24. Returns the three indexes.
+fn with_three_indexes(options: Options) -> (Broker, [PathBuf; 3]) {
+    let (mut broker, mut connection) = start(options, &[]);
+    for (producers, numbers) in [(0..20, 0..11), (20..22, 11..21), (22..24, 21..25)] {
         abort(&mut connection, producers);
         connection.write_numbers(numbers);
     }
-    for segment in &segments(&broker.data_dir().join("t-0"))[..3] {
-        std::fs::write(segment.with_extension("txnindex"), []).expect("a file of ours");
+    broker.terminate("TERM");
+    let indexes = with_extension(&broker.data_dir().join("t-0"), "txnindex");
+    (broker, indexes.try_into().expect("three indexes"))
+}
+
+fn is_verified(broker: &Broker) -> bool {
+    let mut verify = Command::new(ringlog_binary());
+    verify.args(["log", "verify"]).arg(broker.data_dir());
+    verify.output().expect("the binary starts").status.success()
+}
+
+/// Leaves the directory as Kafka or an earlier release would have written it.
+fn remove_checksums(broker: &Broker) {
+    let _ = fs::remove_file(broker.data_dir().join("t-0/abort-checksums"));
+}
+
+#[test]
+fn a_start_rebuilds_every_wrong_index() {
+    let damages: [fn(&[PathBuf; 3]); 4] = [
+        |all| all.iter().for_each(|it| overwrite(it, 9, &[77])),
+        |all| {
+            all.iter()
+                .for_each(|it| fs::write(it, &fs::read(it).unwrap()[..34]).unwrap())
+        },
+        |all| all.iter().for_each(|it| fs::remove_file(it).unwrap()),
+        |[first, second, _]| fs::rename(second, first).unwrap(),
+    ];
+    let (mut broker, indexes) = with_three_indexes(options());
+    let contents = || indexes.each_ref().map(|it| fs::read(it).ok());
+    let intact = contents();
+    for has_checksums in [true, false] {
+        for damage in damages {
+            assert!(is_verified(&broker));
+            damage(&indexes);
+            if !has_checksums {
+                remove_checksums(&broker);
+            }
+            let is_noticed = !is_verified(&broker);
+            broker.restart();
+            assert_committed(&broker, 0..25);
+            broker.terminate("TERM");
+            assert!(is_noticed && contents() == intact);
+        }
     }
-    assert_eq!(
-        connection.fetch_tiered(0, true).error_code,
-        KAFKA_STORAGE_ERROR
-    );
-    broker.stop_and_restart();
-    assert_committed(&broker, 0..31);
+    // After a crash, segments are scanned.
+    broker.restart();
+    broker.kill();
+    damages[0](&indexes);
+    fs::remove_file(indexes[1].with_extension("index")).unwrap();
+    broker.restart();
+    assert_committed(&broker, 0..25);
+}
+
+#[test]
+fn a_start_reads_a_segment_only_until_its_index_has_a_checksum() {
+    let (mut broker, _) = with_three_indexes(options());
+    let checksums = broker.data_dir().join("t-0/abort-checksums");
+    let written = fs::read(&checksums).unwrap();
+    // Each segment that a start reads adds an entry.
+    for _ in 0..2 {
+        broker.restart();
+        broker.stop_and_restart();
+        broker.terminate("TERM");
+        assert_eq!(fs::read(&checksums).unwrap(), written);
+        remove_checksums(&broker);
+    }
+}
+
+#[test]
+fn the_scrub_rebuilds_a_wrong_index() {
+    let options = options()
+        .set("ringlog.scrub.interval.ms", 1)
+        .set("ringlog.scrub.max.bytes.per.second", 32 << 20);
+    let (mut broker, indexes) = with_three_indexes(options);
+    let sealed = || [0, 1].map(|it| fs::read(&indexes[it]).ok());
+    let intact = sealed();
+    broker.restart();
+    for has_checksums in [true, false] {
+        if !has_checksums {
+            remove_checksums(&broker);
+        }
+        overwrite(&indexes[0], 9, &[77]);
+        fs::remove_file(&indexes[1]).unwrap();
+        wait_until("the scrub", PATIENCE, || sealed() == intact);
+        assert_committed(&broker, 0..25);
+    }
 }
 
 #[test]

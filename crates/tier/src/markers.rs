@@ -26,11 +26,11 @@ impl SeenAbort {
 
 /// The first batch of each transaction, until its marker.
 #[derive(Default)]
-pub(crate) struct OpenTransactions(BTreeMap<ProducerId, Offset>);
+pub struct OpenTransactions(BTreeMap<ProducerId, Offset>);
 
 impl OpenTransactions {
     /// Takes the next batch, which may abort earlier ones.
-    pub(crate) fn note(&mut self, batch: &BatchView<'_>) -> Option<SeenAbort> {
+    pub fn note(&mut self, batch: &BatchView<'_>) -> Option<SeenAbort> {
         let header = batch.header();
         let producer = header.producer_id;
         if !header.attributes.is_control() {

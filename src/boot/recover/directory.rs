@@ -11,12 +11,13 @@ use crate::base::{Offset, TopicId};
 use crate::io::files::{self, replace};
 use crate::io::fs::remove_file;
 use crate::log::files::{
-    FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA, REBUILD_SUFFIX,
-    RECOVERY_POINT, WAYPOINTS, format_partition_metadata, format_recovery_point,
+    ABORT_CHECKSUMS, FRESH_SUFFIX, FileKind, FileName, LEADER_EPOCHS, PARTITION_METADATA,
+    REBUILD_SUFFIX, RECOVERY_POINT, WAYPOINTS, format_partition_metadata, format_recovery_point,
     parse_leader_epochs, parse_partition_metadata, parse_recovery_point,
 };
 use crate::log::transactions::{AbortedTxn, decode_aborted, encode_aborted};
 use crate::log::{LeaderEpochs, Producers, Segment};
+use crate::shard::storage::txn_indexes;
 
 /// The names of the files in a partition's directory.
 #[derive(Debug)]
@@ -32,8 +33,8 @@ pub(super) struct Directory<'a> {
     pub lost: BTreeMap<Offset, Segment>,
     /// Base offsets of segments with a file of aborted transactions.
     pub txn_indexes: BTreeSet<Offset>,
-    /// The segments whose `.txnindex` was found damaged, each with the file that says so.
-    pub rebuilds: BTreeMap<Offset, PathBuf>,
+    /// True if a file shows that the partition has had transactions.
+    pub has_transactions: bool,
     pub is_half_compacted: bool,
     /// The files that a crash has kept from being removed.
     leftovers: Vec<PathBuf>,
@@ -44,6 +45,20 @@ pub(super) struct TxnIndex {
     pub entries: Vec<AbortedTxn>,
     /// True if they are sorted, and none was skipped.
     pub is_regular: bool,
+}
+
+impl TxnIndex {
+    pub(super) fn decode(base: Offset, bytes: &[u8]) -> TxnIndex {
+        let mut entries = Vec::from_iter(decode_aborted(bytes));
+        let count = entries.len();
+        // The zeros that a power cut can leave look like a transaction without records, or like one of an older segment.
+        entries.retain(|it| it.first_offset < it.last_offset && base <= it.last_offset);
+        let is_sorted = entries.is_sorted_by(|a, b| a.last_offset < b.last_offset);
+        TxnIndex {
+            is_regular: is_sorted && entries.len() == count,
+            entries,
+        }
+    }
 }
 
 impl<'a> Directory<'a> {
@@ -75,7 +90,7 @@ impl<'a> Directory<'a> {
             indexes: BTreeSet::new(),
             lost: BTreeMap::new(),
             txn_indexes: BTreeSet::new(),
-            rebuilds: BTreeMap::new(),
+            has_transactions: false,
             is_half_compacted: false,
             leftovers: Vec::new(),
         };
@@ -90,11 +105,10 @@ impl<'a> Directory<'a> {
                 Some(file) => directory.note(file),
                 None if name.ends_with(FRESH_SUFFIX) => directory.leftovers.push(entry.path()),
                 None if name.ends_with(REBUILD_SUFFIX) => {
-                    let index = name.strip_suffix(REBUILD_SUFFIX).and_then(FileName::parse);
-                    directory
-                        .rebuilds
-                        .extend(index.map(|it| (it.offset, entry.path())));
+                    directory.has_transactions = true;
+                    directory.leftovers.push(entry.path());
                 }
+                None if name == ABORT_CHECKSUMS => directory.has_transactions = true,
                 None => directory.is_half_compacted |= compaction::is_interrupted(&name),
             }
         }
@@ -112,12 +126,8 @@ impl<'a> Directory<'a> {
             }
             directory.leftovers.push(path.join(file.to_string()));
         }
+        directory.has_transactions |= !directory.txn_indexes.is_empty();
         Ok(directory)
-    }
-
-    /// True for the base offset of any segment but the newest.
-    fn is_older(&self, base: &Offset) -> bool {
-        self.segments.contains(base) && self.segments.last() != Some(base)
     }
 
     fn note(&mut self, file: FileName) {
@@ -208,19 +218,11 @@ impl<'a> Directory<'a> {
         sound.next().unwrap_or_else(nothing)
     }
 
-    /// The producers at the beginning of a segment, if its snapshot shows them.
-    pub(super) fn producers_at(&self, base: Offset) -> Option<Producers> {
-        if base == Offset::ZERO {
-            return Some(Producers::default());
-        }
-        Producers::decode_snapshot(&fs::read(self.file(base, FileKind::Snapshot)).ok()?).ok()
-    }
-
-    /// The aborted transactions of the newest segment and of lost ones, by the offset of their marker.
-    pub(super) fn unsealed_aborts(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
+    /// The aborted transactions of lost segments, by the offset of their marker.
+    pub(super) fn lost_aborts(&self) -> io::Result<BTreeMap<Offset, AbortedTxn>> {
         let mut all = BTreeMap::new();
         for base in &self.txn_indexes {
-            if !self.is_older(base) && !self.is_orphan(base) {
+            if !self.segments.contains(base) && !self.is_orphan(base) {
                 let entries = self.txn_index(*base)?.entries.into_iter();
                 all.extend(entries.map(|txn| (txn.last_offset, txn)));
             }
@@ -229,16 +231,7 @@ impl<'a> Directory<'a> {
     }
 
     pub(super) fn txn_index(&self, base: Offset) -> io::Result<TxnIndex> {
-        let bytes = fs::read(self.file(base, FileKind::TxnIndex))?;
-        let mut entries = Vec::from_iter(decode_aborted(&bytes));
-        let count = entries.len();
-        // The zeros that a power cut can leave look like a transaction without records, or like one of an older segment.
-        entries.retain(|it| it.first_offset < it.last_offset && base <= it.last_offset);
-        let is_sorted = entries.is_sorted_by(|a, b| a.last_offset < b.last_offset);
-        Ok(TxnIndex {
-            is_regular: is_sorted && entries.len() == count,
-            entries,
-        })
+        txn_indexes::stored(self.path, base).map(|bytes| TxnIndex::decode(base, &bytes))
     }
 
     /// Writes the aborted transactions of a segment, unless its file has them.
@@ -249,11 +242,7 @@ impl<'a> Directory<'a> {
     ) -> io::Result<()> {
         let path = self.file(base, FileKind::TxnIndex);
         let bytes = encode_aborted(aborted);
-        let known = match self.txn_indexes.contains(&base) {
-            true => fs::read(&path)?,
-            false => Vec::new(),
-        };
-        match known == bytes {
+        match txn_indexes::stored(self.path, base)? == bytes {
             true => Ok(()),
             false => replace(&path, &bytes),
         }
@@ -269,8 +258,6 @@ impl<'a> Directory<'a> {
     /// snapshots inside segments, which earlier shutdowns have written. Keeps the newest one, and those at the ends of
     /// segments.
     pub(super) fn remove_unused(&self) {
-        // Recovery has carried out these requests, or their segments are no longer sealed ones.
-        self.rebuilds.values().for_each(|it| remove_leftover(it));
         let newest = self.usable_snapshots().next_back();
         let is_used = |offset: &Offset| Some(offset) == newest || self.segments.contains(offset);
         for offset in self.snapshots.iter().filter(|offset| !is_used(offset)) {

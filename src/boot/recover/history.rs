@@ -8,12 +8,14 @@ use super::directory::{Directory, TxnIndex};
 use super::producer_room::ProducerRoom;
 use crate::base::Offset;
 use crate::limits::REPLAYED_PRODUCERS_MAX;
+use crate::log::abort_checksums::AbortChecksums;
 use crate::log::evicted_aborts::EvictedAborts;
 use crate::log::transactions::AbortedTxn;
 use crate::log::waypoints::Waypoint;
 use crate::log::{LeaderEpochs, Producers};
 use crate::protocol::records::BatchHeader;
 use crate::shard::hosted::aborts::should_evict;
+use crate::shard::storage::txn_indexes;
 
 pub(super) struct History {
     pub epochs: LeaderEpochs,
@@ -26,13 +28,17 @@ pub(super) struct History {
     pub aborted: BTreeMap<Offset, AbortedTxn>,
     /// The aborted transactions that stay in their files instead.
     pub evicted: EvictedAborts,
+    /// `None` if neither a file nor a producer shows a transaction. Such a log is not searched for aborts, because the first start
+    /// after Kafka would have to read all its segments. The scrub checks it instead.
+    pub checksums: Option<AbortChecksums>,
 }
 
 impl History {
-    /// The state that the files of a directory have. The aborts of older segments follow one file at a time, to bound the memory.
+    /// The state that the files of a directory have. The aborts of its segments follow one file at a time, to bound the memory.
     pub(super) fn stored(directory: &Directory<'_>, mut room: ProducerRoom) -> io::Result<History> {
         let epochs = directory.leader_epochs();
         let (snapshot, mut producers) = directory.producers();
+        let has_transactions = directory.has_transactions || producers.has_markers();
         room.admit_stored(&mut producers);
         Ok(History {
             epochs_known: epochs.is_some(),
@@ -40,18 +46,14 @@ impl History {
             producers,
             room,
             snapshot,
-            aborted: directory.unsealed_aborts()?,
+            aborted: directory.lost_aborts()?,
             evicted: EvictedAborts::default(),
+            checksums: has_transactions.then(|| txn_indexes::checksums(directory.path)),
         })
     }
 
-    /// Adds the `.txnindex` of a segment that ends at `end`. An entry beyond that never replaces a later segment's entry.
-    pub(super) fn load_aborts(&mut self, index: &TxnIndex, end: Offset) {
-        for txn in &index.entries {
-            if txn.last_offset < end || !self.aborted.contains_key(&txn.last_offset) {
-                self.aborted.insert(txn.last_offset, *txn);
-            }
-        }
+    pub(super) fn add_aborts(&mut self, aborted: impl IntoIterator<Item = AbortedTxn>) {
+        (self.aborted).extend(aborted.into_iter().map(|txn| (txn.last_offset, txn)));
     }
 
     /// Leaves the aborts of a sealed segment in its `.txnindex`. Returns false if that is small or irregular.

@@ -164,14 +164,9 @@ impl<'a> Work<'a> {
             return Ok(());
         }
         let opened = self.open(base)?;
-        let sealed = self.sealed(&opened, base, next_base);
-        let is_final = sealed.is_some() && !self.history.lacks(next_base);
-        if !self.directory.rebuilds.contains_key(&base) {
-            self.read_aborts(base..next_base, is_final)?;
-        } else if let Some(segment) = &sealed {
-            self.rebuild_aborts(&opened, segment, next_base)?;
-        }
-        if let Some(segment) = sealed {
+        if let Some(segment) = self.sealed(&opened, base, next_base) {
+            let is_final = !self.history.lacks(next_base);
+            self.read_aborts(&opened, &segment, next_base, is_final)?;
             if self.history.lacks(next_base) {
                 walk(&opened, &segment, |header, bytes| {
                     self.history.note(header, bytes)
@@ -181,9 +176,7 @@ impl<'a> Work<'a> {
                     self.store_aborts(base..next_base)?;
                 }
             }
-            if !is_final || self.directory.rebuilds.contains_key(&base) {
-                self.evict_aborts(base..next_base);
-            }
+            self.evict_aborts(base..next_base);
             self.closed.push(segment);
             let sealed = (&opened, &segment);
             if let Some(lost) = lost::after(self.job, self.directory, sealed, next_base, now) {
@@ -196,11 +189,13 @@ impl<'a> Work<'a> {
             let checked = opened.check_length(self.directory, base..next_base);
             checked.map_err(|why| Refusal::io(opened.file.path(), why))?;
         }
+        self.inherit_aborts(base..next_base)?;
         let sound = self.scan(opened, base, None)?;
         if !may_have_gaps || u64::from(sound.active.segment.size_bytes) != sound.opened.len {
             check_end(&sound, next_base)?;
         }
         self.close(&sound)?;
+        self.store_checksum(&sound.active.segment, next_base);
         self.evict_aborts(base..next_base);
         Ok(())
     }
@@ -234,6 +229,7 @@ impl<'a> Work<'a> {
             // For damage, the scan below knows the better remedy.
             && (!self.history.lacks(end) || walk(&opened, &active.segment, |_, _| {}).is_ok())
         {
+            self.read_aborts(&opened, &active.segment, end, false)?;
             if self.history.lacks(end) {
                 walk(&opened, &active.segment, |header, bytes| {
                     self.history.note(header, bytes)
@@ -252,10 +248,7 @@ impl<'a> Work<'a> {
                 lacks_aborts: false,
             });
         }
-        // An interrupted shutdown may have torn the `.txnindex`, so that an entry names another producer. The scan finds all true ones.
-        if base == Offset::ZERO || self.directory.snapshots.contains(&base) {
-            self.history.aborted.retain(|marker, _| *marker < base);
-        }
+        self.inherit_aborts(base..Offset(i64::MAX))?;
         // If the files of a clean shutdown do not fit, an operator may have asked for this scan. The waypoints would undo it.
         if self.job.clean_end.is_some() {
             let removed = self.directory.remove_waypoints();

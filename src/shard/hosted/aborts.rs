@@ -11,13 +11,11 @@ use thiserror::Error;
 use super::Hosted;
 use crate::base::Offset;
 use crate::io::blocking;
-use crate::io::files;
 use crate::io::segment_file::SegmentFile;
-use crate::io::spare_space::{SpareShare, with_spare};
 use crate::limits::SEALED_ABORTS_IN_MEMORY_MAX;
 use crate::log::evicted_aborts::AbortLookup;
-use crate::log::files::{FileKind, FileName, REBUILD_SUFFIX};
-use crate::log::transactions::{AbortedTxn, Fate, decode_aborted};
+use crate::log::files::{FileKind, FileName};
+use crate::log::transactions::{AbortedTxn, Fate};
 use crate::protocol::records::BatchHeader;
 
 /// Simulated segments have few aborts, so a simulation evicts either all or none of them.
@@ -33,11 +31,10 @@ pub(crate) fn should_evict(count: usize) -> bool {
 
 /// A fault of one file, and not of its disk.
 #[derive(Debug, Error)]
-#[error("{}: {cause}. To rebuild the file, {remedy}", path.display())]
+#[error("{}: {cause}. To rebuild the file, restart the broker", path.display())]
 pub(crate) struct DamagedTxnIndex {
     path: PathBuf,
     cause: io::Error,
-    remedy: &'static str,
 }
 
 /// Aborted transactions that were loaded from local files or from remote storage, sorted by producer and marker.
@@ -85,51 +82,16 @@ impl Hosted {
         match found {
             Ok(found) => Ok(Some(found)),
             Err(_) if has_changed => Ok(None),
-            Err((segment, error)) => Err(Box::pin(self.txn_index_failed(segment, error)).await),
+            Err((segment, error)) => Err(self.txn_index_failed(segment, error)),
         }
     }
 
-    /// The next start would trust a damaged or missing file, so this leaves a request to rebuild it.
-    async fn txn_index_failed(&self, segment: Offset, cause: io::Error) -> io::Error {
+    fn txn_index_failed(&self, segment: Offset, cause: io::Error) -> io::Error {
         if !matches!(cause.kind(), ErrorKind::InvalidData | ErrorKind::NotFound) {
             return cause;
         }
         let path = txn_index(&self.directory(), segment);
-        let remedy = match self.request_rebuilds(segment).await {
-            Ok(()) => "restart the broker",
-            Err(_) => {
-                "stop the broker, and remove the segment's .txnindex, .index and .timeindex files"
-            }
-        };
-        io::Error::other(DamagedTxnIndex {
-            path,
-            cause,
-            remedy,
-        })
-    }
-
-    /// Readers do not get past the first bad file, so this checks the files of all other sealed segments too.
-    async fn request_rebuilds(&self, failed: Offset) -> io::Result<()> {
-        let directory = self.directory().to_owned();
-        let request = rebuild_request(&directory, failed);
-        if !blocking::run(move || create_request(&request)).await? {
-            return Ok(());
-        }
-        let lookups = {
-            let state = self.state.borrow();
-            let bases = state.log().segments().map(|it| it.base_offset);
-            let others = bases.filter(|it| *it < state.sealed_end() && *it != failed);
-            Vec::from_iter(others.map(|it| (it, state.look_up_aborts_in(it))))
-        };
-        blocking::read(move || {
-            for (segment, lookup) in lookups {
-                if !is_intact(&txn_index(&directory, segment), lookup) {
-                    create_request(&rebuild_request(&directory, segment))?;
-                }
-            }
-            Ok(())
-        })
-        .await
+        io::Error::other(DamagedTxnIndex { path, cause })
     }
 
     /// Loads what [`fate`](Self::fate) needs for the local batches at these offsets.
@@ -178,26 +140,4 @@ impl Hosted {
 
 fn txn_index(directory: &Path, segment: Offset) -> PathBuf {
     directory.join(FileName::new(segment, FileKind::TxnIndex).to_string())
-}
-
-fn rebuild_request(directory: &Path, segment: Offset) -> PathBuf {
-    let index = FileName::new(segment, FileKind::TxnIndex);
-    directory.join(format!("{index}{REBUILD_SUFFIX}"))
-}
-
-/// Returns false if the request exists already.
-fn create_request(path: &Path) -> io::Result<bool> {
-    if path.try_exists()? {
-        return Ok(false);
-    }
-    with_spare(path, SpareShare::All, || files::overwrite(path, &[]))?;
-    files::sync_parent(path).map(|()| true)
-}
-
-/// Compares a `.txnindex` with what memory has of its segment: the checksums of its blocks, or the entries.
-fn is_intact(path: &Path, lookup: AbortLookup) -> bool {
-    if lookup.blocks.is_empty() {
-        return decode_aborted(&std::fs::read(path).unwrap_or_default()).eq(lookup.found);
-    }
-    lookup.complete(|_| SegmentFile::open(path)).is_ok()
 }

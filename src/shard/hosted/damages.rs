@@ -66,6 +66,8 @@ pub(crate) struct Suspects {
     /// The next check: an offset, and a number of bytes.
     pub next: Cell<Option<(Offset, u64)>>,
     pub is_checking: Cell<bool>,
+    /// The last segment in which a check has seen a transaction marker, until that check reaches its end.
+    pub segment_with_markers: Cell<Option<Offset>>,
     sent: RefCell<Vec<Sent>>,
 }
 

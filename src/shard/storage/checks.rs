@@ -21,6 +21,7 @@ use crate::shard::hosted::Hosted;
 use crate::shard::storage::Storage;
 use crate::shard::storage::active_index;
 use crate::shard::storage::open_files::segment_path;
+use crate::shard::storage::txn_indexes;
 use std::io;
 
 /// A part of a segment that was checked.
@@ -28,6 +29,7 @@ struct Part {
     /// The end of the part, or of the damage.
     end: Place,
     damage: Option<Damage>,
+    has_markers: bool,
 }
 
 impl Storage {
@@ -123,6 +125,7 @@ impl Storage {
                 Part {
                     end: damage.to,
                     damage: Some(damage),
+                    has_markers: false,
                 }
             }
             checked => checked.inspect_err(|error| report_unopened(hosted, &segment, error))?,
@@ -145,6 +148,15 @@ impl Storage {
         }
         if is_less || new.is_some() {
             hosted.note_damages().await;
+        }
+        let marked = &hosted.suspects.segment_with_markers;
+        if part.has_markers {
+            marked.set(Some(segment.base_offset));
+        }
+        let is_sealed = segment.base_offset < hosted.state.borrow().sealed_end();
+        if is_sealed && part.end.position >= segment.size_bytes {
+            let has_markers = marked.take() == Some(segment.base_offset);
+            hosted.check_txn_index(segment, has_markers, changes).await;
         }
         Ok(Some(part.end))
     }
@@ -180,15 +192,23 @@ fn check_part(
     index: &[OffsetEntry],
     epochs: &LeaderEpochs,
 ) -> Part {
-    let end = closed.intact_in_epochs(from, SCRUB_STEP_BYTES, epochs);
+    let mut has_markers = false;
+    let end = closed.intact_in_epochs(from, SCRUB_STEP_BYTES, epochs, |header| {
+        has_markers |= header.attributes.is_control();
+    });
     let part = from.position.saturating_add(SCRUB_STEP_BYTES);
     if end.position >= part.min(closed.segment.size_bytes) {
-        return Part { end, damage: None };
+        return Part {
+            end,
+            damage: None,
+            has_markers,
+        };
     }
     let damage = closed.damage_at(end, index.iter().map(|entry| entry.position));
     Part {
         end: damage.to,
         damage: Some(damage),
+        has_markers,
     }
 }
 
@@ -202,6 +222,42 @@ fn entries(index: &[u8]) -> Vec<OffsetEntry> {
 }
 
 impl Hosted {
+    /// Rebuilds the `.txnindex` of a sealed segment if it is wrong. Call this during a job.
+    async fn check_txn_index(&self, segment: Segment, has_markers: bool, changes: u32) {
+        let (base, directory) = (segment.base_offset, self.directory().to_owned());
+        let audit = move || txn_indexes::audit(&directory, &segment, has_markers);
+        let Ok(Some(aborted)) = blocking::background(audit).await else {
+            return;
+        };
+        let is_current =
+            || self.is_steady(changes) && base >= self.state.borrow().log().first_base();
+        if !is_current() {
+            return;
+        }
+        // Readers must not depend on the file while it is replaced, or if that fails.
+        self.state
+            .borrow_mut()
+            .restore_aborts(base, aborted.clone());
+        let (directory, entries) = (self.directory().to_owned(), aborted.clone());
+        let repaired =
+            blocking::run(move || txn_indexes::repair(&directory, &segment, &entries)).await;
+        let file = segment_path(&self.directory(), base, FileKind::TxnIndex);
+        match &repaired {
+            Ok(false) => {}
+            Ok(true) => tracing::warn!(
+                target: "ringlog::shard::partitions::scrubs", file = %file.display(),
+                "rebuilt a .txnindex that did not match its segment: check the disk"
+            ),
+            Err(error) => tracing::warn!(
+                target: "ringlog::shard::partitions::scrubs", file = %file.display(), %error,
+                "cannot rebuild a .txnindex, so its entries stay in memory: check the disk"
+            ),
+        }
+        if repaired.is_ok() && is_current() {
+            self.on_aborts_stored(base, &aborted);
+        }
+    }
+
     /// Writes the places of the known damage for the next start, or removes the file. A place that was repaired may be within a
     /// batch by then.
     pub async fn note_damages(self: &Rc<Self>) {

@@ -19,6 +19,7 @@ use crate::log::transactions::encode_aborted;
 use crate::node::log_dirs::LogDir;
 use crate::shard::storage::active_index;
 use crate::shard::storage::open_files::segment_path;
+use crate::shard::storage::txn_indexes::{has_checksums, store_checksum};
 
 /// A new partition without files.
 pub(crate) struct Site {
@@ -329,7 +330,7 @@ fn write_whole_indexes(
     Ok(())
 }
 
-/// Writes the aborted transactions, if there are any, and the producer snapshot.
+/// Writes the aborted transactions, if there are any, the producer snapshot, and the checksum of the former.
 fn write_producers(
     directory: &Path,
     sealed: &SealedSegment,
@@ -340,7 +341,12 @@ fn write_producers(
         write(&path, &encode_aborted(&sealed.aborted))?;
     }
     let snapshot = segment_path(directory, sealed.snapshot_offset, FileKind::Snapshot);
-    write(&snapshot, &sealed.producer_snapshot)
+    write(&snapshot, &sealed.producer_snapshot)?;
+    if sealed.has_markers || !sealed.aborted.is_empty() || has_checksums(directory) {
+        let log = segment_path(directory, sealed.segment.base_offset, FileKind::Log);
+        store_checksum(&log, &sealed.segment, &sealed.aborted);
+    }
+    Ok(())
 }
 
 /// Renames a segment's files, so that they are not part of the log after a restart. Returns the new names.

@@ -10,7 +10,7 @@
 //! | the small files beside a log | [`epochs`], [`recovery_points`] |
 //! | which writes continue on a full disk | [`spare`], [`remote_reserve`] |
 //! | how reads continue on a full disk | [`journaled_tail`] |
-//! | how damage is found | [`checks`] |
+//! | how damage is found | [`checks`], [`txn_indexes`] |
 
 pub(crate) mod acks;
 pub(crate) mod active_index;
@@ -32,6 +32,7 @@ mod spare;
 pub(crate) mod stray;
 mod syncs;
 mod truncation;
+pub(crate) mod txn_indexes;
 mod unread_tails;
 mod unwritten;
 pub(crate) mod watchers;

@@ -26,6 +26,15 @@ pub(crate) fn stored_snapshot(directory: &Path, offset: Offset) -> Option<Vec<u8
     stored.filter(|it| Producers::decode_snapshot(it).is_ok())
 }
 
+/// The producers at the beginning of a segment, if its snapshot shows them.
+pub(crate) fn stored_producers(directory: &Path, base: Offset) -> Option<Producers> {
+    if base == Offset::ZERO {
+        return Some(Producers::default());
+    }
+    let stored = fs::read(segment_path(directory, base, FileKind::Snapshot)).ok()?;
+    Producers::decode_snapshot(&stored).ok()
+}
+
 /// The snapshot at the end of a closed segment. It is rebuilt if its file is missing or damaged. If the log `starts_remotely`, that
 /// needs an earlier snapshot, because transactions may have begun before the first local segment.
 pub(crate) fn snapshot_after(

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, TOPIC_RESOURCE};
 use crate::common::files::{overwrite, segments, with_extension};
-use crate::common::tiered::{EARLIEST_LOCAL, LATEST_TIERED, TOPIC, objects};
+use crate::common::tiered::{LATEST_TIERED, TOPIC, objects};
 use crate::common::{Broker, Options, PATIENCE, wait_until};
 
 const RATE: &str = "remote.log.manager.copy.max.bytes.per.second";
@@ -122,19 +122,13 @@ fn snapshots_that_are_removed_before_the_copy_hide_no_abort() {
 }
 
 #[test]
-fn a_segment_whose_transaction_index_is_lost_is_not_copied() {
+fn a_segment_whose_transaction_index_is_lost_is_copied_with_a_rebuilt_one() {
     let mut broker = with_long_abort(Options::default(), &[("remote.storage.enable", "false")]);
     broker.terminate("TERM");
     remove_all(&broker, "txnindex");
     broker.restart();
     let mut connection = broker.connect();
     connection.configure(TOPIC_RESOURCE, TOPIC, "remote.storage.enable", Some("true"));
-    broker.await_log(&["aborted at offset 35", ".txnindex and .snapshot files"]);
-    connection.await_remote(30);
-    assert_eq!(connection.tiered_offset(EARLIEST_LOCAL), 30);
-    broker.terminate("TERM");
-    remove_all(&broker, "snapshot");
-    broker.restart();
-    broker.connect().await_remote(41);
+    connection.await_remote(41);
     assert_committed(&broker);
 }

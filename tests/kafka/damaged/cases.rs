@@ -144,16 +144,16 @@ pub const ALL: &[Case] = &[
         },
         Same,
     ),
-    // Files that say which records were deleted or aborted. No other file has this information.
+    case(
+        "no transaction indexes",
+        |data| remove(data, "", ".txnindex"),
+        Same,
+    ),
+    // The file that says which records were deleted. No other file has this information.
     case(
         "no log starts",
         |data| remove(data, LOG_STARTS, ""),
         Except(&["cut"], "deleted records may be readable again"),
-    ),
-    case(
-        "no transaction indexes",
-        |data| remove(data, "", ".txnindex"),
-        Except(&["txn"], ""),
     ),
     case(
         "damaged offsets of consumer groups",

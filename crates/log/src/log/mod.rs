@@ -11,6 +11,7 @@ use thiserror::Error;
 
 use crate::base::{Now, Offset};
 
+pub mod abort_checksums;
 mod append;
 mod batch;
 pub mod compaction;

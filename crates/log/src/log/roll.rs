@@ -19,6 +19,8 @@ pub struct SealedSegment {
     pub snapshot_offset: Offset,
     /// The aborted transactions whose markers are in the segment.
     pub aborted: Vec<AbortedTxn>,
+    /// True if a producer in the snapshot has ended a transaction.
+    pub has_markers: bool,
 }
 
 /// A closed segment, and the start of the next one.
@@ -40,6 +42,7 @@ impl Log {
             producer_snapshot: self.producers.encode_snapshot(),
             snapshot_offset: self.log_end_offset,
             aborted: Vec::new(),
+            has_markers: self.producers.has_markers(),
         }
     }
 
@@ -57,6 +60,7 @@ impl Log {
                 producer_snapshot: self.producers.encode_snapshot(),
                 snapshot_offset: new_base,
                 aborted: Vec::new(),
+                has_markers: self.producers.has_markers(),
             },
             new_base,
         }

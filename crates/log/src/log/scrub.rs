@@ -91,12 +91,17 @@ impl<R: ReadAt> Closed<'_, R> {
     /// Checks the checksums and offsets of batches from `from` on, until they have `bytes` bytes. Returns the end of the intact
     /// ones. If that is less, the next batch is damaged.
     pub fn intact_from(&self, from: Place, bytes: u32) -> Place {
-        self.intact_in_epochs(from, bytes, &LeaderEpochs::default())
+        self.intact_in_epochs(from, bytes, &LeaderEpochs::default(), |_| {})
     }
 
     /// The same, but a batch is also damaged if `epochs` contradict it.
-    #[doc(hidden)]
-    pub fn intact_in_epochs(&self, from: Place, bytes: u32, epochs: &LeaderEpochs) -> Place {
+    pub fn intact_in_epochs(
+        &self,
+        from: Place,
+        bytes: u32,
+        epochs: &LeaderEpochs,
+        mut on_intact: impl FnMut(&BatchHeader),
+    ) -> Place {
         let stop = from.position.saturating_add(bytes);
         let stop = stop.min(self.segment.size_bytes);
         let mut scan = self.scan(from.position);
@@ -105,6 +110,7 @@ impl<R: ReadAt> Closed<'_, R> {
             && let Some(header) = self.next_intact(&mut scan, end.offset)
             && !epochs.contradict(&header, [before.replace(header), scan.peek()])
         {
+            on_intact(&header);
             end = Place {
                 position: position_after(end.position, &header),
                 offset: header.next_offset(),

@@ -169,6 +169,11 @@ pub fn marker_bytes(file: &impl ReadAt, batch: &BatchAt) -> io::Result<Vec<u8>> 
 }
 
 impl Producers {
+    /// True if one of them has ended a transaction in this log.
+    pub fn has_markers(&self) -> bool {
+        self.iter().any(|(_, it)| it.coordinator_epoch >= 0)
+    }
+
     /// Notes a batch found in the log. `bytes` are at least those of [`marker_bytes`]. Returns the transaction that the batch
     /// aborts.
     pub fn replay_batch(&mut self, header: &BatchHeader, bytes: &[u8]) -> Option<AbortedTxn> {

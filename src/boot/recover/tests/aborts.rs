@@ -160,7 +160,11 @@ fn a_stray_entry_does_not_replace_an_evicted_one() {
     stray.last_offset = Offset(3);
     bench.write(0, FileKind::TxnIndex, &encode_aborted([&stray]));
     complete_history(&bench, 22);
-    assert_eq!(bench.recover(Some(22)).unwrap().1.transactions.aborted, []);
+    let aborted = bench.recover(Some(22)).unwrap().1.transactions.aborted;
+    assert_eq!(
+        Vec::from_iter(aborted.iter().map(|it| it.last_offset.0)),
+        [1]
+    );
 }
 
 /// Writes the files without which a start reads the batch headers of sealed segments.
@@ -175,30 +179,35 @@ fn complete_history(bench: &Bench, end: i64) {
 }
 
 #[test]
-fn a_requested_rebuild_tolerates_damaged_records_but_no_damaged_markers() {
+fn a_rebuild_tolerates_damaged_records_but_no_damaged_markers() {
     let bench = Bench::new();
-    let mut first = segment(0, "rara");
+    let mut first = segment(0, &format!("rara{}", "rc".repeat(8)));
     bench.write(0, FileKind::Log, &first);
-    bench.write(4, FileKind::Log, &[]);
+    bench.write(20, FileKind::Log, &[]);
     bench.recover(None).unwrap();
-    complete_history(&bench, 4);
+    complete_history(&bench, 20);
+    let count = || {
+        bench
+            .recover(Some(20))
+            .map(|it| it.1.transactions.aborted.len())
+    };
     let index = bench.path(0, FileKind::TxnIndex);
-    let (intact, request) = (
-        fs::read(&index).unwrap(),
-        index.with_extension("txnindex.rebuild"),
-    );
+    let intact = fs::read(&index).unwrap();
     first[segment(0, "r").len() - 1] ^= 1;
     bench.write(0, FileKind::Log, &first);
     fs::remove_file(&index).unwrap();
-    fs::write(&request, []).unwrap();
-    assert_eq!(
-        bench.recover(Some(4)).unwrap().1.transactions.aborted.len(),
-        2
-    );
-    assert_eq!(fs::read(index).unwrap(), intact);
-    assert!(!request.exists());
-    first[segment(0, "r").len() + 69] ^= 1; // The first abort becomes a commit.
-    bench.write(0, FileKind::Log, &first);
-    fs::write(&request, []).unwrap();
-    assert!(bench.recover(Some(4)).is_err() && request.exists());
+    assert_eq!(count().unwrap(), 2);
+    assert_eq!(fs::read(&index).unwrap(), intact);
+    // The first abort becomes a commit, or loses its control flag.
+    for (at, bit) in [(69, 1), (22, 0x20)] {
+        let mut damaged = first.clone();
+        damaged[segment(0, "r").len() + at] ^= bit;
+        bench.write(0, FileKind::Log, &damaged);
+        bench.write(0, FileKind::TxnIndex, &intact[..34]);
+        assert!(count().is_err());
+        bench.write(0, FileKind::TxnIndex, &intact);
+        assert_eq!(count().unwrap(), 2);
+    }
+    fs::remove_file(index.with_file_name(crate::log::files::ABORT_CHECKSUMS)).unwrap();
+    assert_eq!(count().unwrap(), 2);
 }

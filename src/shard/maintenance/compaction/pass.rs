@@ -21,6 +21,7 @@ use crate::log::transactions::AbortedTxn;
 use crate::log::{ActiveSegment, BatchInfo, LogConfig};
 use crate::protocol::records::{BatchView, BuildError, NO_TIMESTAMP};
 use crate::shard::storage::open_files::segment_path;
+use crate::shard::storage::txn_indexes::{has_checksums, store_checksum};
 
 /// The reasons why a log cannot be compacted.
 #[derive(Debug, Error)]
@@ -348,6 +349,9 @@ impl Draft {
         }
         let path = draft_path(&self.directory, segment.base_offset, FileKind::Log);
         let file = SegmentFile::open(&path)?;
+        if !aborted.is_empty() || has_checksums(&self.directory) {
+            store_checksum(&path, &segment, &aborted);
+        }
         self.is_complete = true;
         let bases = self.sources.iter().map(|source| source.segment.base_offset);
         let compacted = Compacted {

@@ -33,7 +33,11 @@ pub const RECOVERY_POINT: &str = "recovery-point";
 /// A partition's [waypoints](crate::log::waypoints). Kafka ignores the file.
 #[doc(hidden)]
 pub const WAYPOINTS: &str = "waypoints";
-/// An empty file with this suffix after the name of a `.txnindex` makes the next start rebuild that index.
+
+/// The [checksums](crate::log::abort_checksums) of a partition's `.txnindex` files. Kafka ignores the file.
+pub const ABORT_CHECKSUMS: &str = "abort-checksums";
+
+/// Releases without those checksums mark a damaged `.txnindex` by an empty file with this suffix after its name.
 pub const REBUILD_SUFFIX: &str = ".rebuild";
 
 /// The places in a partition's log where damage was found. Kafka ignores the file.

@@ -114,7 +114,7 @@ fn scrub(file: &Vec<u8>, shape: Shape<'_>, offset: i64, step: u32) -> Option<Dam
     let index = index(shape);
     let mut from = closed.place_before(Offset(offset), &index, &history(shape));
     while from.position < size_bytes {
-        let end = closed.intact_in_epochs(from, step, &history(shape));
+        let end = closed.intact_in_epochs(from, step, &history(shape), |_| {});
         if end.position < from.position.saturating_add(step).min(size_bytes) {
             return Some(closed.damage_at(end, index.iter().map(|it| it.position)));
         }
