@@ -9,8 +9,8 @@ use ringlog_metadata::allowlist::Allowlist;
 
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{
-    BrokerConfig, ConfigEntry, ConfigSource, ConfigSynonym, REPORTER_ALLOWLIST, broker_config_def,
-    describe_broker_config, describe_topic_config,
+    BrokerConfig, ConfigEntry, ConfigSource, ConfigSynonym, ENABLED_MECHANISMS, REPORTER_ALLOWLIST,
+    broker_config_def, describe_broker_config, describe_topic_config,
 };
 
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
@@ -25,6 +25,7 @@ pub(super) fn log(image: &ClusterImage) {
 pub(super) fn warnings(image: &ClusterImage) -> Vec<String> {
     let (given, effective) = (image.static_settings(), image.settings());
     let mut warnings = between(given, effective);
+    warnings.extend(overridden_by_start(given, effective));
     // A conflict within the startup settings has already been reported.
     if given.cruise_control_conflict().is_none() {
         warnings.extend(effective.cruise_control_conflict().map(str::to_owned));
@@ -32,12 +33,38 @@ pub(super) fn warnings(image: &ClusterImage) -> Vec<String> {
     warnings
 }
 
+/// One warning for each stored authentication setting that does not apply as it is stored.
+fn overridden_by_start(given: &BrokerConfig, effective: &BrokerConfig) -> Vec<String> {
+    let is_overridden = |(name, text): &(&String, &String)| match name.as_str() {
+        ENABLED_MECHANISMS => !given.mechanisms_lacking_in(text).is_empty(),
+        other => given.overrides_stored(other),
+    };
+    let warning = |(name, _)| {
+        format!(
+            "the stored {name} does not replace the value in this node's settings, because it could lock out nodes and clients. \
+             Put the value that you want into the node's settings, and run `ringlog config set --node {} {name}=`",
+            given.node_id
+        )
+    };
+    effective
+        .dynamic()
+        .own
+        .iter()
+        .filter(is_overridden)
+        .map(warning)
+        .collect()
+}
+
 fn between(given: &BrokerConfig, effective: &BrokerConfig) -> Vec<String> {
     let stored = effective.dynamic();
     let names = stored.own.keys().chain(stored.of_all.keys());
     let has_effect = |name: &&str| match *name {
         REPORTER_ALLOWLIST => Allowlist::compile(effective.reporter_allowlist()).is_ok(),
-        other => broker_config_def(other).is_none_or(|it| !it.ignores_changes()),
+        ENABLED_MECHANISMS => false,
+        other => {
+            !given.overrides_stored(other)
+                && broker_config_def(other).is_none_or(|it| !it.ignores_changes())
+        }
     };
     let names = Vec::from_iter(names.map(String::as_str).filter(has_effect));
     if names.is_empty() {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use ringlog_http::provider;
 use ringlog_security::kerberos;
+use ringlog_security::tls::in_use;
 
 use super::address::{self, AddressError, Addresses};
 use super::data_dir::{self, DataDirError};
@@ -20,7 +21,6 @@ use crate::io::checks::{self, HostError};
 use crate::kraft::METADATA_VERSIONS;
 use crate::log::files::JOURNAL_FOLDER;
 use crate::metadata::{Broker, ClusterImage, Places};
-use crate::net::listeners as certificates;
 use crate::node::ids::fresh_id;
 
 /// The result of the checks.
@@ -71,7 +71,7 @@ pub(crate) fn preview(config: &BootConfig) -> Preview {
     }
     let mut refusals: Vec<BootError> = Vec::new();
     refusals.extend(
-        certificates::load_certificates(&config.broker)
+        in_use::check(&config.broker)
             .err()
             .map(|why| BootError::Certificates(why.to_string())),
     );

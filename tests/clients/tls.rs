@@ -92,10 +92,11 @@ fn a_renewed_certificate_needs_no_restart() {
     };
     assert!(shown().contains("CN = broker"), "{}", shown());
     fs::write(&keystore, "half of a").expect("a writable directory");
-    broker.await_log(&["clients still get the old one"]);
+    broker.await_log(&["keeps the old ones"]);
     assert!(shown().contains("CN = broker"));
-    fs::copy(certificates().join("client.pem"), &keystore).expect("a writable directory");
-    wait_until("the other certificate", LIMIT, || {
-        shown().contains("CN = alice")
-    });
+    // The same certificate, with the CA in its chain.
+    let chain = ["broker.pem", "authority.pem"]
+        .map(|it| fs::read(certificates().join(it)).expect("readable"));
+    fs::write(&keystore, chain.concat()).expect("a writable directory");
+    wait_until("the longer chain", LIMIT, || shown().contains(" 1 s:"));
 }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::broker::BrokerConfig;
-use super::connections::listener_limit_def;
+use super::connections::{admits_nobody, listener_limit_def};
 use super::def::{ConfigDef, InvalidValue, Status};
 use super::dynamic::DynamicConfigs;
 use super::guards::{self, UnsupportedSetting};
 use super::remote;
-use super::security::{OF_LISTENER, without_prefixes};
+use super::security::{JAAS, OF_LISTENER, without_prefixes};
 use super::table::cruise_control::REPORTERS;
 use super::table::{broker_config_def, family};
 use super::unknown::is_ignored;
@@ -16,12 +16,26 @@ use super::unknown::is_ignored;
 /// Settings that Kafka can change at run time, but Ringlog reads only at the start.
 pub const READ_AT_START: [&str; 2] = ["listener.security.protocol.map", "listeners"];
 
+/// The only setting of authentication that can change at run time.
+pub const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
+
 /// True for the settings of keystores and truststores. With the prefix of a listener, they can change at run time.
 pub fn is_of_store(name: &str) -> bool {
     let is_of = |start: &&str| name.starts_with(start);
     ["ssl.key.", "ssl.keystore.", "ssl.truststore."]
         .iter()
         .any(is_of)
+}
+
+/// True for the settings without a prefix that decide as whom nodes and clients authenticate. They do not change at run time.
+pub fn is_of_authentication(name: &str) -> bool {
+    [
+        JAAS,
+        "sasl.kerberos.principal.to.local.rules",
+        "sasl.kerberos.service.name",
+        "sasl.mechanism.inter.broker.protocol",
+    ]
+    .contains(&name)
 }
 
 /// The setting that a name such as `listener.name.ssl.ssl.keystore.location` stands for.
@@ -60,7 +74,11 @@ impl BrokerConfig {
         // Only the start judges unknown names, because it has all settings.
         of_listeners.retain(|name, _| !is_ignored(name) || listener_limit_def(name).is_some());
         for (name, text) in dynamic.of_all.iter().chain(&dynamic.own) {
-            if let Some(def) = broker_config_def(name).filter(|def| changes_here(def)) {
+            if name == ENABLED_MECHANISMS {
+                texts.insert(ENABLED_MECHANISMS, self.with_own_mechanisms(text));
+            } else if self.overrides_stored(name) {
+                continue;
+            } else if let Some(def) = broker_config_def(name).filter(|def| changes_here(def)) {
                 for replaced in family(def.name) {
                     texts.remove(replaced);
                 }
@@ -90,8 +108,38 @@ impl BrokerConfig {
         for name in [remote::SYSTEM_ENABLE, remote::URL] {
             config.values.set(name, self.values.get(name).cloned());
         }
+        config
+            .connection_limits
+            .keep_overrides(&self.connection_limits);
         config.dynamic = dynamic;
         Ok(config)
+    }
+
+    /// The SASL mechanisms that these settings offer through `sasl.enabled.mechanisms`, but that this value of it lacks.
+    pub fn mechanisms_lacking_in(&self, text: &str) -> Vec<String> {
+        let is_offered = |name: &String| {
+            let logins = self
+                .all_listeners()
+                .filter_map(|it| self.security(&it.name)?.logins.as_ref());
+            logins
+                .flat_map(|it| &it.mechanisms)
+                .any(|it| it.0.name() == name)
+        };
+        let mut own = self.values.items(ENABLED_MECHANISMS).to_vec();
+        own.retain(|name| is_offered(name) && text.split(',').all(|it| it.trim() != name));
+        own
+    }
+
+    /// A stored value can only add mechanisms. Otherwise, a value that nobody can authenticate with could never be removed.
+    fn with_own_mechanisms(&self, stored: &str) -> String {
+        let mut all = self.mechanisms_lacking_in(stored);
+        all.extend(Some(stored.to_owned()).filter(|it| !it.trim().is_empty()));
+        all.join(",")
+    }
+
+    /// True if these settings of the start win over a stored value with this name, so that a restart can end a lockout.
+    pub fn overrides_stored(&self, name: &str) -> bool {
+        self.is_given(name) && is_of_authentication(name)
     }
 
     /// True if a certificate that is set at run time may have another subject, and true if it may lack hosts.
@@ -113,12 +161,21 @@ impl BrokerConfig {
         &self,
         stored: DynamicConfigs,
     ) -> (BrokerConfig, BTreeMap<String, InvalidValue>) {
-        let mut wrong = BTreeMap::new();
-        if let Ok(config) = self.with_dynamic(stored.clone()) {
+        let (mut wrong, mut usable) = (BTreeMap::new(), stored.clone());
+        for texts in [&mut usable.own, &mut usable.of_all] {
+            for (name, _) in texts.extract_if(.., |name, text| admits_nobody(name, text)) {
+                wrong.insert(
+                    name,
+                    InvalidValue("with 0, nobody could connect".to_owned()),
+                );
+            }
+        }
+        if let Ok(mut config) = self.with_dynamic(usable.clone()) {
+            config.dynamic = stored;
             return (config, wrong);
         }
         let mut config = self.clone();
-        let all = stored.of_all.iter().chain(&stored.own);
+        let all = usable.of_all.iter().chain(&usable.own);
         let known = all.filter(|(name, text)| {
             broker_config_def(name).is_some()
                 || guards::refusal(name, text).is_some()

@@ -63,6 +63,22 @@ impl ConnectionLimits {
     pub fn of_listener(&self, listener: &str) -> Limits {
         self.listeners.get(listener).copied().unwrap_or_default()
     }
+
+    /// If only a stored setting closes the broker to other addresses, the overrides of the start still apply. So a restart can let an
+    /// administrator in again.
+    pub(super) fn keep_overrides(&mut self, at_start: &ConnectionLimits) {
+        if self.per_address == 0 && at_start.per_address > 0 {
+            for (address, max) in &at_start.addresses {
+                self.addresses.entry(*address).or_insert(*max);
+            }
+        }
+    }
+}
+
+/// True for a limit of the broker, or of a listener, with which nobody could connect.
+pub(super) fn admits_nobody(name: &str, text: &str) -> bool {
+    let is_limit = [OPEN, RATE].contains(&name) || listener_limit_def(name).is_some();
+    is_limit && text.trim().parse::<i64>() == Ok(0)
 }
 
 /// The setting behind a name such as `listener.name.out.max.connections`. Only these limits change at run time for one

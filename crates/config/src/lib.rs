@@ -112,7 +112,9 @@ pub use authorizer::{AUTHORIZER, STANDARD as STANDARD_AUTHORIZER};
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy};
 #[doc(hidden)]
 pub use changed::StoredSettingsError;
-pub use changed::{READ_AT_START, is_of_store, store_def};
+pub use changed::{
+    ENABLED_MECHANISMS, READ_AT_START, is_of_authentication, is_of_store, store_def,
+};
 #[doc(hidden)]
 pub use client::{ClientSecurityError, read_client_security};
 pub use cluster::FetchLimits;
@@ -159,7 +161,7 @@ pub use table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 pub use table::{TOPIC_CONFIGS, broker_config_def, run_time_config_def, topic_config_def};
 #[doc(hidden)]
 pub use tiers::RemoteLimits;
-pub use tls::{ClientCertificates, Keystore, PeerTls, Place, Tls};
+pub use tls::{ClientCertificates, Keystore, PeerTls, Place, REJECTED_CERTIFICATE, Tls};
 pub use tokens::TokenSettings;
 #[doc(hidden)]
 pub use topic::tiered::{check_still_tiered, tier_of};

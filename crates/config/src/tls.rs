@@ -4,6 +4,9 @@ use std::path::Path;
 
 use crate::sasl::Secret;
 
+/// A node describes this name to a client that asks for it, while it rejects a changed keystore or truststore.
+pub const REJECTED_CERTIFICATE: &str = "ringlog.rejected.certificate";
+
 /// The settings for TLS of one listener.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Tls {

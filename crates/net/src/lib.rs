@@ -3,8 +3,6 @@
 #![forbid(unsafe_code)]
 
 mod compat;
-#[doc(hidden)]
-pub mod expiry;
 pub mod listeners;
 pub mod logins;
 pub mod settings;
@@ -13,7 +11,7 @@ pub mod users;
 
 pub use compat::*;
 
-use ringlog_auth::{access, certificates, sasl};
+use ringlog_auth::{access, sasl};
 use ringlog_base as base;
 use ringlog_io::io;
 use ringlog_metadata::limits;

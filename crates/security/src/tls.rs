@@ -6,7 +6,9 @@
 //! | which key a handshake uses | [`identities`] |
 //! | whom a truststore lets in, and what a refusal says | [`trust`], [`refusal`] |
 //! | when the certificates expire | [`expiry`](mod@expiry) |
-//! | what connections to other nodes use during a renewal | [`fallback`] |
+//! | the certificates that a running node uses | [`in_use`], [`node`] |
+//! | which changes of them it rejects | [`renewal`], [`lockout`], [`peers`] |
+//! | what connections to other clusters use during a renewal | [`fallback`] |
 //! | versions, cipher suites and signatures | [`offer`], [`secp521r1`] |
 
 mod compat;
@@ -14,8 +16,13 @@ mod error;
 mod expiry;
 mod fallback;
 mod identities;
+pub mod in_use;
+mod lockout;
+mod node;
 mod offer;
+mod peers;
 mod refusal;
+mod renewal;
 mod secp521r1;
 mod stores;
 mod trust;
@@ -32,16 +39,21 @@ use crate::io::tls::faults::Fault;
 use crate::metadata::config::{ClientCertificates, Keystore, PeerTls, Tls};
 pub use compat::{client_config, own_certificate, server_config};
 #[doc(hidden)]
-pub use error::{IdentityError, TlsConfigError};
+pub use error::{IdentityError, Lockout, NodeTlsError, RenewalError, TlsConfigError};
 #[doc(hidden)]
 pub use expiry::{Expiry, expiry};
 use identities::Identities;
 use offer::Offer;
+use stores::Stores;
 use trust::{Clients, Servers, Trust};
 
 #[doc(hidden)]
 pub fn build_server_config(settings: &Tls) -> Result<ServerConfig, TlsConfigError> {
-    let identities = Identities::read(&settings.identity)?;
+    server_config_from(&in_use::stores(), settings)
+}
+
+fn server_config_from(stores: &Stores, settings: &Tls) -> Result<ServerConfig, TlsConfigError> {
+    let identities = Identities::read(stores, &settings.identity)?;
     let offer = Offer::new(&settings.versions, &settings.suites)?;
     let builder = ServerConfig::builder_with_provider(offer.provider.clone());
     let builder = builder.with_protocol_versions(&offer.versions);
@@ -49,7 +61,7 @@ pub fn build_server_config(settings: &Tls) -> Result<ServerConfig, TlsConfigErro
     let builder = match verifying(settings) {
         None => builder.with_no_client_auth(),
         Some(store) => builder.with_client_cert_verifier(Arc::new(Clients {
-            trust: Trust::new(stores::trusted(store)?)?,
+            trust: Trust::new(stores.trusted(store)?)?,
             is_required: settings.client_certificates == ClientCertificates::Required,
         })),
     };
@@ -68,8 +80,7 @@ fn verifying(settings: &Tls) -> Option<&Keystore> {
 }
 
 /// The points in which a listener does something else than its settings seem to say.
-#[doc(hidden)]
-pub fn listener_warnings(settings: &Tls) -> Vec<String> {
+fn listener_warnings(settings: &Tls) -> Vec<String> {
     let offer = Offer::new(&settings.versions, &settings.suites);
     let of_trust = verifying(settings).and_then(stores::default_warning);
     offer
@@ -80,13 +91,12 @@ pub fn listener_warnings(settings: &Tls) -> Vec<String> {
 }
 
 /// The same for connections to other nodes.
-#[doc(hidden)]
-pub fn peer_warnings(settings: &PeerTls) -> Vec<String> {
+fn peer_warnings(settings: &PeerTls) -> Vec<String> {
     let offer = Offer::new(&settings.versions, &settings.suites);
     offer.map(|it| it.warnings).unwrap_or_default()
 }
 
-/// A session with another node. Such connections are few and last long, so each one reads the newest files. While those are
+/// A session with another node. It uses the node's stores as they are [in use](in_use), and reads any other files. While those are
 /// unusable, it has the last ones that worked.
 pub fn client_session(settings: &PeerTls, host: &str) -> io::Result<ClientConnection> {
     let config =
@@ -119,6 +129,10 @@ pub fn server_name(host: &str) -> io::Result<ServerName<'static>> {
 
 #[doc(hidden)]
 pub fn build_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfigError> {
+    client_config_from(&in_use::stores(), settings)
+}
+
+fn client_config_from(stores: &Stores, settings: &PeerTls) -> Result<ClientConfig, TlsConfigError> {
     let offer = Offer::new(&settings.versions, &settings.suites)?;
     let builder = ClientConfig::builder_with_provider(offer.provider);
     let builder = builder.with_protocol_versions(&offer.versions);
@@ -126,10 +140,10 @@ pub fn build_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfig
     let own = settings
         .own
         .as_ref()
-        .map(stores::certificates)
+        .map(|it| stores.certificates(it))
         .transpose()?;
     let own = own.unwrap_or_default();
-    let mut trusted = stores::trusted(&settings.authorities)?;
+    let mut trusted = stores.trusted(&settings.authorities)?;
     // A connection without a keystore may have no `ssl.*` settings at all, such as one to an object store.
     trusted.needs_setting &= settings.identity.is_some();
     trusted.entries.extend(own.iter().cloned());
@@ -145,7 +159,9 @@ pub fn build_client_config(settings: &PeerTls) -> Result<ClientConfig, TlsConfig
         .dangerous()
         .with_custom_certificate_verifier(verifier);
     Ok(match &settings.identity {
-        Some(store) => builder.with_client_cert_resolver(Arc::new(Identities::read(store)?)),
+        Some(store) => {
+            builder.with_client_cert_resolver(Arc::new(Identities::read(stores, store)?))
+        }
         None => builder.with_no_client_auth(),
     })
 }
@@ -177,7 +193,7 @@ fn exchange(client: ClientConnection, server: Arc<ServerConfig>) -> io::Result<(
 /// The certificate that belongs to the first usable key of a keystore.
 #[doc(hidden)]
 pub fn read_own_certificate(store: &Keystore) -> Result<Vec<u8>, TlsConfigError> {
-    Ok(Identities::read(store)?.first_certificate())
+    Ok(Identities::read(&in_use::stores(), store)?.first_certificate())
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
 //! Passes changes of settings on. The controllers of a cluster store any value for a broker, so the broker checks them first.
-//! A single node does so for new certificates, because the control thread reads no such files.
+//! A single node does so only for [lockouts], because the control thread reads no certificates and resolves no names.
 
 use std::collections::HashMap;
 use std::rc::Rc;
 
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
-use crate::metadata::config::{REPORTER_ALLOWLIST, store_def};
+use crate::metadata::config::REPORTER_ALLOWLIST;
 use crate::metadata::controller::{
     AlterResource, ApiError, alter_resource, check_for_controller, replace_resource,
 };
@@ -16,7 +16,7 @@ use crate::protocol::{DecodeError, ErrorCode, Message, Reader, decode_header_for
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
-use crate::shard::api::{renewals, to_control};
+use crate::shard::api::{lockouts, to_control};
 
 /// The number of resources to check before other tasks of the core get their turn. A check may parse all settings of the broker.
 const RESOURCES_PER_TURN: usize = 8;
@@ -30,8 +30,12 @@ macro_rules! handler {
                 Ok(asked) => asked,
                 Err(error) => return Response::malformed(error),
             };
-            let mut configs = asked.resources.iter().flat_map(|it| &it.configs);
-            if image.is_alone() && !configs.any(|it| store_def(it.name).is_some()) {
+            let names = asked
+                .resources
+                .iter()
+                .flat_map(|it| &it.configs)
+                .map(|it| it.name);
+            if image.is_alone() && !lockouts::is_needed(&image, names, $replace) {
                 drop(asked);
                 return to_control::handle(shard, request).await;
             }
@@ -120,7 +124,7 @@ async fn check(
     } else {
         check_for_controller(&image, resource, replace)?;
     }
-    renewals::check(shard, resource, replace).await
+    lockouts::check(shard, resource, replace, request.peer.address()).await
 }
 
 fn read<'a, R: Message<'a>>(frame: &'a [u8], version: i16) -> Result<R, DecodeError> {

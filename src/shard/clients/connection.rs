@@ -79,13 +79,7 @@ pub(crate) async fn serve_as(
             .filter(|_| !is_own)
             .cloned(),
     );
-    let tls = shard
-        .clients
-        .certificates
-        .borrow()
-        .get(&*listener)
-        .filter(|_| !is_own)
-        .cloned();
+    let tls = ringlog_security::tls::in_use::server(&listener).filter(|_| !is_own);
     let rules = tls.as_ref().filter(|_| session.logins().is_none());
     let rules = rules.map(|tls| tls.rules.clone());
     let source = raw.peer();

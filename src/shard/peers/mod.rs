@@ -33,8 +33,7 @@ use crate::telemetry::Telemetry;
 /// The clients of a shard.
 pub struct Clients {
     pub connections: Rc<registry::Connections>,
-    /// The listeners with TLS.
-    pub certificates: RefCell<Certificates>,
+    pub certificates: Certificates,
     /// Rings when the broker's settings have changed.
     pub settings_bell: TaskBell,
     pub audit: Option<Arc<Audit>>,
@@ -73,7 +72,7 @@ impl Clients {
         let sessions = FetchSessions::new(start.id.index(), shards, sessions_max, seed);
         Clients {
             connections: Rc::new(registry::Connections::new(start.descriptors.connections)),
-            certificates: RefCell::new(start.certificates.clone()),
+            certificates: start.certificates.clone(),
             settings_bell: TaskBell::default(),
             audit: start.audit.clone(),
 

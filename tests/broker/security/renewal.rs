@@ -1,5 +1,7 @@
 //! The renewal of separate key and certificate files, and the metric of their expiry.
 
+mod rejections;
+
 use std::fs;
 use std::net::SocketAddr;
 use std::time::SystemTime;
@@ -72,9 +74,7 @@ fn renewed_files_take_effect_without_a_restart() {
     }
     generated.install(2, "tls.key");
     // Without its key, the new certificate is not in use, and the metric must not say that it is.
-    generated
-        .cluster
-        .await_log(1, "clients still get the old one");
+    generated.cluster.await_log(1, "keeps the old ones");
     assert_eq!(presented(&generated, client), old);
     assert_eq!(days_left(&page(&generated, 1), "node"), [Some(5); 3]);
 

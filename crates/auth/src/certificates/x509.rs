@@ -5,7 +5,7 @@
 
 use der::asn1::{AnyRef, BitStringRef, ObjectIdentifier, OctetStringRef, UintRef};
 use der::oid::AssociatedOid;
-use der::oid::db::{rfc5912, rfc8410};
+use der::oid::db::{rfc5280, rfc5912, rfc8410};
 use der::{Decode, Encode, Reader, Sequence, SliceReader};
 use x509_cert::Version;
 use x509_cert::spki::SubjectPublicKeyInfoRef;
@@ -82,6 +82,22 @@ impl<'a> Certificate<'a> {
     pub fn not_after(&self) -> Option<u64> {
         let validity: Validity = self.signed.validity.decode_as().ok()?;
         Some(validity.not_after.to_unix_duration().as_secs())
+    }
+
+    /// True if it is valid at this time, in seconds since the Unix epoch.
+    pub fn is_valid_at(&self, seconds: u64) -> bool {
+        self.signed.validity.decode_as().is_ok_and(|it: Validity| {
+            let [first, last] =
+                [it.not_before, it.not_after].map(|it| it.to_unix_duration().as_secs());
+            (first..=last).contains(&seconds)
+        })
+    }
+
+    /// The key identifier in its extension `authorityKeyIdentifier`, which tells CAs with the same name apart.
+    pub fn issuer_key_id(&self) -> Option<&'a [u8]> {
+        const KEY_IDENTIFIER_TAG: u8 = 0x80;
+        let extension = self.encoded_extension(rfc5280::ID_CE_AUTHORITY_KEY_IDENTIFIER)?;
+        values(inside(extension)?).find(|it| it.first() == Some(&KEY_IDENTIFIER_TAG))
     }
 
     /// The encoded public key with its algorithm.

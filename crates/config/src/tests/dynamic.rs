@@ -164,3 +164,14 @@ fn limits_for_records_make_a_topic_open_compressed_batches() {
         assert_eq!(topic.validate_compressed, opens, "{name}");
     }
 }
+
+#[test]
+fn the_settings_of_the_start_decide_how_nodes_authenticate() {
+    const NAME: &str = "sasl.mechanism.inter.broker.protocol";
+    let changes = stored(&[(NAME, "SCRAM-SHA-512")]);
+    for (given, expected) in [(&[(NAME, "PLAIN")][..], "PLAIN"), (&[], "SCRAM-SHA-512")] {
+        let (config, _) = broker(given).with_stored(changes.clone());
+        let described = crate::describe_broker_config(&config, Some(&[NAME]));
+        assert_eq!(described[0].value.as_deref(), Some(expected));
+    }
+}

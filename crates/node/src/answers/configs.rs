@@ -2,10 +2,14 @@
 
 use std::collections::HashSet;
 
+use ringlog_security::tls::in_use;
+
 use crate::access::{Access, Operation, ResourceType};
 use crate::io::loggers;
 use crate::metadata::ClusterImage;
-use crate::metadata::config::{ConfigEntry, ConfigSource, ConfigType, SPLIT_CLUSTER};
+use crate::metadata::config::{
+    ConfigEntry, ConfigSource, ConfigType, REJECTED_CERTIFICATE, SPLIT_CLUSTER,
+};
 use crate::metadata::controller::{self, ApiError};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_configs::{
@@ -80,6 +84,10 @@ pub fn describe(
     }
     if is_named(SPLIT_CLUSTER) {
         entries.extend(split::finding().map(|it| fact(SPLIT_CLUSTER, &it)));
+    }
+    if is_named(REJECTED_CERTIFICATE) {
+        let rejection = in_use::states().into_values().find_map(|it| it.rejection);
+        entries.extend(rejection.map(|it| fact(REJECTED_CERTIFICATE, &it)));
     }
     if kind != TOPIC {
         tally(entries.len());

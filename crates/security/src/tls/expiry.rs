@@ -2,8 +2,9 @@
 
 use super::error::TlsConfigError;
 use super::identities::Identities;
-use super::stores;
+use super::stores::Stores;
 use crate::certificates::x509::Certificate;
+use crate::io::clock;
 use crate::metadata::config::Keystore;
 
 /// Times in seconds since the Unix epoch. A time is `None` if the stores do not tell it.
@@ -15,14 +16,36 @@ pub struct Expiry {
     pub issuer: Option<u64>,
 }
 
+impl Expiry {
+    pub fn has_certificate_expired(self) -> bool {
+        self.certificate.is_some_and(|it| it < now_seconds())
+    }
+
+    pub fn has_issuer_expired(self) -> bool {
+        self.issuer.is_some_and(|it| it < now_seconds())
+    }
+}
+
+pub(super) fn now_seconds() -> u64 {
+    u64::try_from(clock::now().wall.0 / 1000).unwrap_or_default()
+}
+
 /// Reads both stores. Only the CAs in the node's own chains count, because truststores often keep expired CAs that nothing uses.
 pub fn expiry(
     keystore: &Keystore,
     truststore: Option<&Keystore>,
 ) -> Result<Expiry, TlsConfigError> {
-    let identities = Identities::read(keystore)?;
+    read(&Stores::default(), keystore, truststore)
+}
+
+pub(super) fn read(
+    stores: &Stores,
+    keystore: &Keystore,
+    truststore: Option<&Keystore>,
+) -> Result<Expiry, TlsConfigError> {
+    let identities = Identities::read(stores, keystore)?;
     // Not every listener uses its truststore, so a broken one is not an error here.
-    let trusted = truststore.and_then(|it| stores::trusted(it).ok());
+    let trusted = truststore.and_then(|it| stores.trusted(it).ok());
     let trusted = trusted.map(|it| it.entries).unwrap_or_default();
     let (mut certificates, mut issuers) = (Vec::new(), Vec::new());
     for identity in &identities.0 {

@@ -1,7 +1,7 @@
-//! The last usable configuration for connections to other nodes.
+//! The last usable configuration for connections whose stores are not those of the node, such as those of a cluster link.
 //!
-//! In the middle of a renewal, the key and the certificate do not match. Without the old pair, the node would drop out of its cluster
-//! as soon as it has to reconnect.
+//! In the middle of a renewal, the key and the certificate do not match. Without the old pair, the link would stop as soon as it
+//! has to reconnect.
 
 use std::sync::Mutex;
 
@@ -12,7 +12,7 @@ use super::error::TlsConfigError;
 use crate::base::lock;
 use crate::metadata::config::PeerTls;
 
-/// A node has settings for brokers and for controllers. Changes at run time add more, and the least recently loaded ones go.
+/// A node has settings for brokers, for controllers and for each link. Beyond this number, the least recently loaded ones go.
 const ENTRIES_MAX: usize = 16;
 
 static ENTRIES: Mutex<Vec<Entry>> = Mutex::new(Vec::new());

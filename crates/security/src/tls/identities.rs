@@ -11,13 +11,14 @@ use rustls::sign::{CertifiedKey, SigningKey};
 use rustls::{SignatureScheme, SupportedCipherSuite};
 
 use super::error::{IdentityError, TlsConfigError};
-use super::{secp521r1, stores};
+use super::secp521r1;
+use super::stores::{self, Stores};
 use crate::certificates::leaf::names_host;
 use crate::certificates::x509::Certificate;
 use crate::certificates::{KeyFormat, PrivateKey, Store, p521_key};
 use crate::metadata::config::Keystore;
 
-/// The usable keys with their chains, in the order of the file. Neither the list nor a chain is empty.
+/// The usable keys with their chains, in the order of the file. No chain is empty, and a keystore has at least one.
 #[derive(Debug)]
 pub(super) struct Identities(pub Vec<Arc<CertifiedKey>>);
 
@@ -27,8 +28,9 @@ pub(super) struct OfServer(Identities, Arc<CryptoProvider>);
 
 impl Identities {
     /// A key that Ringlog cannot use is an error only if no other is left.
-    pub(super) fn read(store: &Keystore) -> Result<Identities, TlsConfigError> {
-        let all: Vec<_> = stores::identities(store)?
+    pub(super) fn read(stores: &Stores, store: &Keystore) -> Result<Identities, TlsConfigError> {
+        let all: Vec<_> = stores
+            .identities(store)?
             .into_iter()
             .map(certified)
             .collect();
@@ -41,6 +43,10 @@ impl Identities {
             store: stores::name(store, stores::KEYS),
             why: why.unwrap_or(IdentityError::NoKey),
         })
+    }
+
+    pub(super) fn chains(&self) -> impl Iterator<Item = &[CertificateDer<'static>]> {
+        self.0.iter().map(|it| &it.cert[..])
     }
 
     pub(super) fn first_certificate(&self) -> Vec<u8> {

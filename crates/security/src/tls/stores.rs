@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
 use super::error::TlsConfigError;
 use crate::base::text;
@@ -22,6 +23,7 @@ const SYSTEM_FILES: [&str; 4] = [
 ];
 
 /// The certificates of a truststore.
+#[derive(Clone)]
 pub(super) struct Trusted {
     /// Where they are, for messages.
     pub name: String,
@@ -30,50 +32,107 @@ pub(super) struct Trusted {
     pub needs_setting: bool,
 }
 
-/// The keys of a keystore, each with its chain.
-pub(super) fn identities(store: &Keystore) -> Result<Vec<Store>, TlsConfigError> {
-    let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
-    open(store, KEYS, |bytes| {
-        certificates::read_identities(bytes, &store.password.0, key_password)
-    })
+/// The contents that stand for some stores, whatever their files contain now. Any other store is read when it is needed.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub(super) struct Stores(Vec<(Keystore, Content)>);
+
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Content {
+    /// The store that it comes from, with the passwords.
+    source: Keystore,
+    /// `None` if the source is read when it is needed.
+    bytes: Option<Arc<[u8]>>,
 }
 
-/// All certificates of a keystore, beginning with that of its first key.
-pub(super) fn certificates(store: &Keystore) -> Result<Vec<Vec<u8>>, TlsConfigError> {
-    let key_password = store.key_password.as_ref().map(|it| it.0.as_str());
-    let read = open(store, KEYS, |bytes| {
-        certificates::read_keystore(bytes, &store.password.0, key_password)
-    });
-    Ok(read?.certificates)
-}
-
-/// The entries are empty only for the default of a host without CA certificates.
-pub(super) fn trusted(store: &Keystore) -> Result<Trusted, TlsConfigError> {
-    let needs_setting = is_default(store);
-    let store = if needs_setting {
-        default()
-    } else {
-        Some(store.clone())
-    };
-    let Some(store) = store else {
-        return Ok(Trusted {
-            name: "this host, which has no CA certificates".to_owned(),
-            entries: Vec::new(),
-            needs_setting,
-        });
-    };
-    let entries = open(&store, TRUST, |bytes| {
-        certificates::read_trusted(bytes, &store.password.0)
-    })?;
-    let name = name(&store, TRUST);
-    if entries.is_empty() {
-        return Err(TlsConfigError::EmptyTruststore { store: name });
+impl Content {
+    pub(super) fn read(store: &Keystore) -> Result<Content, TlsConfigError> {
+        Ok(Content {
+            source: store.clone(),
+            bytes: Some(read_store(store)?),
+        })
     }
-    Ok(Trusted {
-        name,
-        entries,
-        needs_setting,
-    })
+
+    fn unread(source: Keystore) -> Content {
+        let bytes = None;
+        Content { source, bytes }
+    }
+
+    fn open<T>(
+        &self,
+        settings: &str,
+        read: impl Fn(&[u8], &str, Option<&str>) -> Result<T, KeystoreError>,
+    ) -> Result<T, TlsConfigError> {
+        let source = &self.source;
+        let bytes = self.bytes.clone().map_or_else(|| read_store(source), Ok)?;
+        let key_password = source.key_password.as_ref().map(|it| it.0.as_str());
+        read(&bytes, &source.password.0, key_password).map_err(|why| TlsConfigError::InvalidStore {
+            store: name(source, settings),
+            why,
+        })
+    }
+}
+
+impl Stores {
+    pub(super) fn held(&self) -> impl Iterator<Item = &Keystore> {
+        self.0.iter().map(|it| &it.0)
+    }
+
+    pub(super) fn holds(&self, store: &Keystore) -> bool {
+        self.held().any(|it| it == store)
+    }
+
+    pub(super) fn hold(&mut self, store: &Keystore, content: Content) {
+        match self.0.iter_mut().find(|it| it.0 == *store) {
+            Some(held) => held.1 = content,
+            None => self.0.push((store.clone(), content)),
+        }
+    }
+
+    pub(super) fn content(&self, store: &Keystore) -> Content {
+        let held = self.0.iter().find(|it| it.0 == *store);
+        held.map_or_else(|| Content::unread(store.clone()), |it| it.1.clone())
+    }
+
+    /// The keys of a keystore, each with its chain.
+    pub(super) fn identities(&self, store: &Keystore) -> Result<Vec<Store>, TlsConfigError> {
+        self.content(store)
+            .open(KEYS, certificates::read_identities)
+    }
+
+    /// All certificates of a keystore, beginning with that of its first key.
+    pub(super) fn certificates(&self, store: &Keystore) -> Result<Vec<Vec<u8>>, TlsConfigError> {
+        let read = self.content(store).open(KEYS, certificates::read_keystore);
+        Ok(read?.certificates)
+    }
+
+    /// The entries are empty only for the default of a host without CA certificates.
+    pub(super) fn trusted(&self, store: &Keystore) -> Result<Trusted, TlsConfigError> {
+        let content = self.content(store);
+        let needs_setting = is_default(&content.source);
+        let content = match needs_setting {
+            true => default().map(Content::unread),
+            false => Some(content),
+        };
+        let Some(content) = content else {
+            return Ok(Trusted {
+                name: "this host, which has no CA certificates".to_owned(),
+                entries: Vec::new(),
+                needs_setting,
+            });
+        };
+        let entries = content.open(TRUST, |bytes, password, _| {
+            certificates::read_trusted(bytes, password)
+        })?;
+        let name = name(&content.source, TRUST);
+        if entries.is_empty() {
+            return Err(TlsConfigError::EmptyTruststore { store: name });
+        }
+        Ok(Trusted {
+            name,
+            entries,
+            needs_setting,
+        })
+    }
 }
 
 /// Says whom a listener lets in if its settings name no truststore.
@@ -93,7 +152,7 @@ pub(super) fn default_warning(store: &Keystore) -> Option<String> {
     })
 }
 
-fn is_default(store: &Keystore) -> bool {
+pub(super) fn is_default(store: &Keystore) -> bool {
     matches!(&store.place, Place::File(path) if path == SYSTEM_AUTHORITIES)
 }
 
@@ -131,18 +190,10 @@ pub(super) fn name(store: &Keystore, settings: &str) -> String {
     }
 }
 
-fn open<T>(
-    store: &Keystore,
-    settings: &str,
-    read: impl Fn(&[u8]) -> Result<T, KeystoreError>,
-) -> Result<T, TlsConfigError> {
-    let bytes = match &store.place {
-        Place::File(path) => read_file(path)?,
-        Place::Text(text) => with_files(&text.0)?.into_bytes(),
-    };
-    read(&bytes).map_err(|why| TlsConfigError::InvalidStore {
-        store: name(store, settings),
-        why,
+fn read_store(store: &Keystore) -> Result<Arc<[u8]>, TlsConfigError> {
+    Ok(match &store.place {
+        Place::File(path) => read_file(path)?.into(),
+        Place::Text(text) => with_files(&text.0)?.into_bytes().into(),
     })
 }
 

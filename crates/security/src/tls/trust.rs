@@ -85,16 +85,26 @@ impl Trust {
         })
     }
 
-    /// Checks the certificate of a peer. Unless it is an entry, a path must lead to an authority through the given signers.
     fn check(
+        &self,
+        certificate: &[u8],
+        signers: &[CertificateDer<'_>],
+        purpose: (Role, Option<&str>),
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let verified = self.verify(certificate, signers, purpose, now);
+        verified.map_err(|cause| refusal(certificate, cause))
+    }
+
+    /// Checks the certificate of a peer. Unless it is an entry, a path must lead to an authority through the given signers.
+    pub(super) fn verify(
         &self,
         certificate: &[u8],
         signers: &[CertificateDer<'_>],
         (role, host): (Role, Option<&str>),
         now: UnixTime,
-    ) -> Result<(), Error> {
+    ) -> Result<(), Cause<'_>> {
         use webpki::Error::*;
-        let refuse = |cause| refusal(certificate, cause);
         let usage = match role {
             Role::Client => KeyUsage::client_auth(),
             Role::Server => KeyUsage::server_auth(),
@@ -104,17 +114,17 @@ impl Trust {
             true => Restated::bare(certificate),
             false => Restated::peer(certificate, host),
         };
-        let chain = with_signers(own.ok_or_else(|| refuse(Cause::Chain(BadDer)))?, signers);
+        let chain = with_signers(own.ok_or(Cause::Chain(BadDer))?, signers);
         let ders: Vec<_> = chain
             .iter()
             .map(|it| CertificateDer::from(&it.certificate[..]))
             .collect();
-        let parsed = EndEntityCert::try_from(&ders[0]).map_err(|why| refuse(Cause::Chain(why)))?;
+        let parsed = EndEntityCert::try_from(&ders[0]).map_err(Cause::Chain)?;
         if is_entry {
             // The dates come first in the search for a chain.
             return match parsed.verify_for_usage(&[], &[], &[], now, usage, None, None) {
                 Err(why @ (CertExpired { .. } | CertNotValidYet { .. } | InvalidCertValidity)) => {
-                    Err(refuse(Cause::Chain(why)))
+                    Err(Cause::Chain(why))
                 }
                 _ => Ok(()),
             };
@@ -141,11 +151,9 @@ impl Trust {
             None,
             Some(&check_names),
         ) {
-            Ok(_) => {
-                missing_usage(certificate, role).map_or(Ok(()), |it| Err(refuse(Cause::Usage(it))))
-            }
-            Err(UnknownIssuer) => Err(refuse(self.missing_link(certificate, signers))),
-            Err(why) => Err(refuse(Cause::Chain(why))),
+            Ok(_) => missing_usage(certificate, role).map_or(Ok(()), |it| Err(Cause::Usage(it))),
+            Err(UnknownIssuer) => Err(self.missing_link(certificate, signers)),
+            Err(why) => Err(Cause::Chain(why)),
         }
     }
 
@@ -309,6 +317,15 @@ impl ClientCertVerifier for Clients {
     proof_of_key!();
 }
 
+/// True if a certificate is valid for this host name or IP address.
+pub(super) fn is_for_host(certificate: &[u8], host: &str) -> bool {
+    match host.parse::<IpAddr>() {
+        Ok(IpAddr::V4(address)) => addresses(certificate).contains(&&address.octets()[..]),
+        Ok(IpAddr::V6(address)) => addresses(certificate).contains(&&address.octets()[..]),
+        Err(_) => names_host(certificate, host),
+    }
+}
+
 /// Verifies brokers, controllers, admin ports and identity providers.
 #[derive(Debug)]
 pub(super) struct Servers {
@@ -331,21 +348,12 @@ impl ServerCertVerifier for Servers {
             return Ok(ServerCertVerified::assertion());
         }
         let host = host.to_str();
-        let (is_named, name) = match host.parse::<IpAddr>() {
-            Ok(IpAddr::V4(address)) => (
-                addresses(certificate).contains(&&address.octets()[..]),
-                None,
-            ),
-            Ok(IpAddr::V6(address)) => (
-                addresses(certificate).contains(&&address.octets()[..]),
-                None,
-            ),
-            Err(_) => (
-                names_host(certificate, &host),
-                Some(host.trim_end_matches('.')),
-            ),
-        };
-        let name = name.filter(|_| self.checks_host && is_named);
+        let (is_named, is_address) = (
+            is_for_host(certificate, &host),
+            host.parse::<IpAddr>().is_ok(),
+        );
+        let name =
+            (self.checks_host && is_named && !is_address).then(|| host.trim_end_matches('.'));
         self.trust
             .check(certificate, signers, (Role::Server, name), now)?;
         if self.checks_host && !is_named {

@@ -4,7 +4,7 @@ use ringlog_client::Cluster;
 use ringlog_client::admin::settings::{Resource, describe_visible};
 use ringlog_client::leaders::{self, Metadata};
 
-use crate::metadata::config::SPLIT_CLUSTER;
+use crate::metadata::config::{REJECTED_CERTIFICATE, SPLIT_CLUSTER};
 
 /// The failures for `ringlog status`, as sentences. A node that does not answer proves nothing, and is reported elsewhere.
 pub(super) fn failures(cluster: &mut Cluster, servers: &str) -> Vec<String> {
@@ -37,11 +37,28 @@ fn is_same_cluster(one: &Metadata, other: &Metadata) -> bool {
 fn reported_by_broker(cluster: &mut Cluster) -> Option<String> {
     let nodes = Vec::from_iter(cluster.nodes().into_iter().filter(|it| cluster.is_up(*it)));
     nodes.into_iter().find_map(|node| {
-        let described = describe_visible(cluster, &[Resource::Node(node)], Some(&[SPLIT_CLUSTER]));
-        let mut settings = described.ok()?.into_iter().flatten().flatten();
-        let finding = settings.find(|it| it.name == SPLIT_CLUSTER)?.value?;
+        let finding = fact(cluster, node, SPLIT_CLUSTER)?;
         Some(format!(
             "the controller addresses of broker {node} lead to different clusters: {finding}"
         ))
     })
+}
+
+/// One sentence for each broker that has rejected a changed keystore or truststore.
+pub(super) fn rejected_certificates(cluster: &mut Cluster) -> Vec<String> {
+    let nodes = Vec::from_iter(cluster.nodes().into_iter().filter(|it| cluster.is_up(*it)));
+    let rejection = |node| {
+        let why = fact(cluster, node, REJECTED_CERTIFICATE)?;
+        Some(format!(
+            "broker {node} has rejected its changed TLS files: {why}"
+        ))
+    };
+    nodes.into_iter().filter_map(rejection).collect()
+}
+
+/// A pseudo-setting that a broker describes only to a client that names it.
+fn fact(cluster: &mut Cluster, node: i32, name: &str) -> Option<String> {
+    let described = describe_visible(cluster, &[Resource::Node(node)], Some(&[name]));
+    let mut settings = described.ok()?.into_iter().flatten().flatten();
+    settings.find(|it| it.name == name)?.value
 }

@@ -236,7 +236,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A TLS certificate ({{ $labels.certificate }}) of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: Replace the key and certificate files. The node needs no restart. If you have already replaced them, the node's log says why it cannot load them.
+          description: Replace the key and certificate files. The node needs no restart.
+
+      - alert: RinglogCertificateRejected
+        expr: max without (listener) (ringlog_certificate_rejected) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has rejected a changed TLS certificate or truststore"
+          description: Run ringlog status, or read the node's log. Correct the files before the node restarts, because a start loads them as they are.
 
       - alert: RinglogLinkCannotCopy
         expr: ringlog_link_faulty_partitions > 0

@@ -10,6 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use ringlog_http::limits::EXHAUSTED_PAUSE;
 use ringlog_security::audit::Audit;
+use ringlog_security::tls::in_use;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Mutex;
@@ -36,11 +37,10 @@ use crate::io::clock;
 use crate::io::tls::faults::explained;
 use crate::io::worker::spawn;
 use crate::limits::{
-    CERTIFICATE_CHECK_MS, LOGIN_MS_MAX, METADATA_SNAPSHOT_BYTES_MAX, REFUSAL_LOG_LINES_MAX,
-    STORY_WINDOW_MS,
+    LOGIN_MS_MAX, METADATA_SNAPSHOT_BYTES_MAX, REFUSAL_LOG_LINES_MAX, STORY_WINDOW_MS,
 };
 use crate::metadata::ClusterImage;
-use crate::net::listeners::{Certificates, reload};
+use crate::net::listeners::Certificates;
 use crate::net::logins::{Form, Session};
 use crate::protocol::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
@@ -53,7 +53,6 @@ const TLS_HANDSHAKE: [u8; 2] = [0x16, 0x03];
 /// What the connections share.
 struct Gate {
     shared: Arc<Shared>,
-    certificates: RefCell<Certificates>,
     audit: Option<Arc<Audit>>,
     open: Cell<usize>,
     accepted: Cell<u64>,
@@ -66,10 +65,9 @@ struct Gate {
 pub(super) fn start(
     shared: &Arc<Shared>,
     sockets: Vec<(Arc<str>, std::net::TcpListener)>,
-    mut certificates: Certificates,
+    certificates: Certificates,
     audit: Option<Arc<Audit>>,
 ) -> io::Result<()> {
-    certificates.retain(|name, _| sockets.iter().any(|it| *it.0 == **name));
     let (runtime, shared) = (runtime()?, shared.clone());
     let adopt = |(name, socket): (Arc<str>, std::net::TcpListener)| {
         let _within = runtime.enter();
@@ -80,7 +78,6 @@ pub(super) fn start(
     spawn("controller-net", async move || {
         let gate = Rc::new(Gate {
             shared,
-            certificates: RefCell::new(certificates),
             audit,
             open: Cell::new(0),
             accepted: Cell::new(0),
@@ -92,7 +89,7 @@ pub(super) fn start(
         for (name, socket) in sockets {
             tasks.spawn_local(accept(gate.clone(), name, socket));
         }
-        tasks.block_on(&runtime, gate.renew_certificates());
+        tasks.block_on(&runtime, gate.pass_images_to(certificates));
     })
 }
 
@@ -144,16 +141,14 @@ impl Gate {
         has_begun().then_some(())
     }
 
-    async fn renew_certificates(&self) {
-        loop {
-            sleep(Duration::from_millis(CERTIFICATE_CHECK_MS)).await;
-            let (old, image) = (self.certificates.borrow().clone(), self.image());
-            if !old.is_empty()
-                && let Ok(new) = spawn_blocking(move || reload(old, image.settings(), true)).await
-            {
-                self.certificates.replace(new);
-            }
+    /// Never returns.
+    async fn pass_images_to(&self, certificates: Certificates) {
+        let mut images = self.shared.image.subscribe();
+        images.mark_changed();
+        while certificates.has_tls() && images.changed().await.is_ok() {
+            certificates.follow(self.image(), false);
         }
+        std::future::pending().await
     }
 
     fn complain(&self, client: SocketAddr, why: &CloseReason) {
@@ -187,13 +182,7 @@ impl Connection {
 
     async fn protect_and_serve(&mut self, stream: TcpStream) -> Result<(), CloseReason> {
         let _ = stream.set_nodelay(true);
-        let tls = self
-            .gate
-            .certificates
-            .borrow()
-            .get(&*self.caller.listener)
-            .cloned();
-        let Some(tls) = tls else {
+        let Some(tls) = in_use::server(&self.caller.listener) else {
             return self.serve(stream).await;
         };
         let stream = match timeout_at(

@@ -6,8 +6,9 @@ use super::broker_checks::{check_allowlist, check_settings};
 use super::{ApiError, invalid_request};
 use crate::base::NodeId;
 use crate::metadata::config::{
-    BrokerConfig, ConfigDef, DynamicConfigs, InvalidValue, READ_AT_START, broker_config_def,
-    guards, is_of_store, listener_limit_def, run_time_config_def, store_def,
+    BrokerConfig, ConfigDef, DynamicConfigs, ENABLED_MECHANISMS, InvalidValue, READ_AT_START,
+    broker_config_def, guards, is_of_authentication, is_of_store, listener_limit_def,
+    run_time_config_def, store_def,
 };
 use crate::metadata::image::ClusterImage;
 
@@ -46,10 +47,12 @@ pub(super) fn check_broker(
         }
         check_dynamic(after, broker)?;
         check_protection(set.map(|(name, _)| name))?;
+        check_authentication(before, after)?;
         check_allowlist(before, after)?;
     }
     // Only a broker knows its own settings.
     if !image.is_of_controller {
+        check_mechanisms(image.static_settings(), before, after)?;
         match settings_with(image, broker, after.clone()) {
             Ok(settings) => check_settings(image.settings(), &settings)?,
             Err(why) => return invalid_request(why.to_string()),
@@ -121,6 +124,41 @@ fn is_of_one_broker(def: &ConfigDef) -> bool {
     READ_AT_START.contains(&def.name)
         || def.name == "cordoned.log.dirs"
         || (begins_with(&OF_SECURITY) && !begins_with(&OF_LISTENERS))
+}
+
+/// Nobody can tell whether the other nodes and the administrators could still authenticate after such a change.
+fn check_authentication(before: &Configs, after: &Configs) -> Result<(), ApiError> {
+    let mut changed = after
+        .iter()
+        .filter(|(name, text)| before.get(*name) != Some(*text));
+    match changed.find(|(name, _)| is_of_authentication(name)) {
+        None => Ok(()),
+        Some((name, _)) => invalid_request(format!(
+            "A change of {name} at run time could lock out nodes and clients. Change server.properties and restart the broker."
+        )),
+    }
+}
+
+/// A mechanism can be added at run time, and removed again. Those in the settings of the start stay.
+fn check_mechanisms(
+    at_start: &BrokerConfig,
+    before: &Configs,
+    after: &Configs,
+) -> Result<(), ApiError> {
+    let new = after
+        .get(ENABLED_MECHANISMS)
+        .filter(|it| Some(*it) != before.get(ENABLED_MECHANISMS));
+    let lacking = new
+        .map(|it| at_start.mechanisms_lacking_in(it))
+        .unwrap_or_default();
+    match lacking.is_empty() {
+        true => Ok(()),
+        false => invalid_request(format!(
+            "The new {ENABLED_MECHANISMS} would lock out the users of {}. To remove a mechanism, change server.properties and \
+             restart the broker.",
+            lacking.join(", ")
+        )),
+    }
 }
 
 /// Refuses new listeners, and new protection of them. It would be shown, but protect nothing. Settings that Kafka has stored may stay.

@@ -118,17 +118,22 @@ fn refused_size(before: &BrokerConfig, after: &BrokerConfig) -> Option<String> {
     None
 }
 
-/// The bounds of these limits allow 0, but Kafka refuses it for a listener at run time.
+/// The bounds of these limits allow 0, but nobody could connect then. Kafka refuses it only for a listener.
 fn refused_connections(before: &BrokerConfig, after: &BrokerConfig) -> Option<String> {
-    let mut listeners = after.connection_limits.listeners.iter();
-    let name = listeners.find_map(|(listener, wanted)| {
-        let now = before.connection_limits.of_listener(listener);
-        if wanted.open == 0 && now.open > 0 {
-            return Some("max.connections");
-        }
-        let stops = wanted.new_per_second == 0 && now.new_per_second > 0;
-        stops.then_some("max.connection.creation.rate")
-    })?;
+    let [before, after] = [before, after].map(|it| &it.connection_limits);
+    let listeners = after
+        .listeners
+        .iter()
+        .map(|(name, wanted)| (before.of_listener(name), *wanted));
+    let name = listeners
+        .chain([(before.broker, after.broker)])
+        .find_map(|(now, wanted)| {
+            if wanted.open == 0 && now.open > 0 {
+                return Some("max.connections");
+            }
+            let stops = wanted.new_per_second == 0 && now.new_per_second > 0;
+            stops.then_some("max.connection.creation.rate")
+        })?;
     Some(format!("Invalid {name} 0"))
 }
 

@@ -42,7 +42,7 @@ fn node(home: &TempDir, name: &str) -> BrokerConfig {
     let variables = Variables::default();
     assert_eq!(settings::provide(&mut given, &variables), Ok(Vec::new()));
     let parsed = settings::parse(&file, &mut given, &variables).unwrap();
-    crate::net::listeners::load_certificates(&parsed.config).unwrap();
+    ringlog_security::tls::in_use::check(&parsed.config).unwrap();
     parsed.config
 }
 
