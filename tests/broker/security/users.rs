@@ -1,5 +1,7 @@
 //! `ringlog user`, and the commands with TLS and a login.
 
+mod lockouts;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;

@@ -51,6 +51,10 @@ impl Draft {
         }
     }
 
+    pub(crate) fn refuses(&self) -> bool {
+        self.refusal.is_some()
+    }
+
     /// The state with all changes so far.
     pub(crate) fn image(&self) -> &Arc<ClusterImage> {
         &self.image

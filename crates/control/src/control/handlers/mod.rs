@@ -20,6 +20,7 @@ pub(super) mod describe_quorum;
 pub(super) mod elect_leaders;
 mod incremental_alter_configs;
 mod list_partition_reassignments;
+pub(super) mod lockout;
 mod remove_raft_voter;
 mod topology;
 mod unregister_broker;
@@ -112,6 +113,20 @@ pub(super) fn handle(
 
 /// Decides a request and encodes the response, which is valid once the draft is in the metadata log.
 pub(super) fn handle_with(
+    draft: &mut Draft,
+    topology: &mut dyn Topology,
+    request: &ForwardedRequest,
+) -> Result<ForwardedResponse, ForwardError> {
+    // A draft that refuses all changes must give its own reason.
+    if !draft.refuses()
+        && let Some(rejection) = lockout::rejection(draft.image(), request)
+    {
+        return rejection;
+    }
+    decide(draft, topology, request)
+}
+
+fn decide(
     draft: &mut Draft,
     topology: &mut dyn Topology,
     request: &ForwardedRequest,

@@ -16,6 +16,7 @@ use super::simulated::LogWriter;
 use super::{ControlError, Ending, MetadataLeader, ShardNews};
 use crate::base::{Offset, ShardId};
 use crate::control::controller::{Controller, Effect};
+use crate::control::handlers::lockout;
 use crate::control::handovers::Handovers;
 #[cfg(not(feature = "sim"))]
 use crate::control::log_writer::LogWriter;
@@ -26,6 +27,7 @@ use crate::mesh::{Address, Receiver, Sender};
 use crate::metadata::{Changes, ClusterImage};
 use crate::node::broker_state::{self, BrokerState};
 use crate::node::calls::Message;
+use crate::node::calls::control::{ControlCall, ControlReply};
 use crate::node::log_dirs::LogDirs;
 
 /// What the loop needs from the process that runs it. The loop may drop any of the futures before it completes.
@@ -302,9 +304,19 @@ impl ControlLoop {
             Source::Own(_) => self.controller.on_requests(requests, &mut effects),
             Source::Cluster(member) => {
                 let image = self.controller.image();
-                requests
-                    .into_iter()
-                    .for_each(|it| member.request(it, image));
+                for request in requests {
+                    let rejection = match &request.call {
+                        ControlCall::Forward(forwarded) => lockout::rejection(image, forwarded),
+                        _ => None,
+                    };
+                    match rejection.map(ControlReply::Forward) {
+                        Some(reply) => {
+                            let (to, token) = (request.from, request.token);
+                            member.cluster().tell(News::Reply { to, token, reply });
+                        }
+                        None => member.request(request, image),
+                    }
+                }
             }
         }
         self.carry_out(effects);

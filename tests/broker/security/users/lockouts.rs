@@ -1,0 +1,189 @@
+//! Changes of settings, users and ACLs that would lock out nodes or administrators are rejected.
+
+use std::fs;
+
+use kafka_protocol::messages::CreateAclsRequest;
+
+use crate::common::broker::free_address;
+use crate::common::cluster::{CONTROLLER, Cluster};
+use crate::common::wait_until;
+use crate::common::wire::{acl, config_change};
+use crate::security::{LIMIT, protected, start, users};
+
+const ADMIN: (&str, &str) = ("admin", "secret");
+
+#[track_caller]
+fn assert_rejected(cluster: &Cluster, line: &str, reason: &str) {
+    let (code, said) = cluster.run(1, line);
+    assert!(code != 0 && said.contains(reason), "{line}: {said}");
+}
+
+#[track_caller]
+fn assert_done(cluster: &Cluster, line: &str) {
+    let (code, said) = cluster.run(1, line);
+    assert_eq!(code, 0, "{line}: {said}");
+}
+
+#[test]
+fn a_change_at_run_time_takes_no_sasl_mechanism_away() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let broker = start(protected("SASL_SSL"));
+    let run = |line: &str| users::run(home.path(), &broker.bootstrap(), ADMIN, line);
+    for (setting, reason) in [
+        (
+            "sasl.enabled.mechanisms=SCRAM-SHA-256",
+            "would lock out the users of PLAIN, SCRAM-SHA-512",
+        ),
+        (
+            "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256",
+            "could lock out",
+        ),
+        (
+            "sasl.kerberos.principal.to.local.rules=RULE:[1:$1]",
+            "could lock out",
+        ),
+    ] {
+        let said = run(&format!("config set --node 1 {setting}"));
+        assert!(said.contains(reason), "{said}");
+    }
+}
+
+#[test]
+fn a_restart_brings_back_the_mechanisms_that_a_stored_value_lacks() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    fs::write(home.path().join("password"), "hush").expect("writable");
+    let mut broker = start(protected("SASL_SSL").set("sasl.enabled.mechanisms", "PLAIN"));
+    for line in [
+        "user add ann --password-file password --can-read orders",
+        "topic create orders",
+        "config set --node 1 sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
+    ] {
+        let said = users::run(home.path(), &broker.bootstrap(), ADMIN, line);
+        assert!(!said.contains("ringlog: "), "{said}");
+    }
+    broker.configure("sasl.enabled.mechanisms", "SCRAM-SHA-512");
+    broker.stop_and_restart();
+    // Only the file has the mechanism of ann, and only the stored value has that of the administrator.
+    for user in [("ann", "hush"), ADMIN] {
+        let said = users::run(home.path(), &broker.bootstrap(), user, "topic list");
+        assert!(said.contains("orders"), "{said}");
+    }
+    broker.await_log(&["the stored sasl.enabled.mechanisms does not replace"]);
+}
+
+/// Only the broker knows the SCRAM user `node`. Both nodes use the controller listener as `User:ANONYMOUS`.
+fn cluster_with_scram_user() -> Cluster {
+    let [controller, broker, internal] = [(); 3].map(|()| free_address());
+    let both = format!(
+        "controller.quorum.bootstrap.servers={controller}\nlog.dirs=data\nallow.everyone.if.no.acl.found=true\n\
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+    );
+    let of_controller =
+        format!("{both}process.roles=controller\nlisteners=CONTROLLER://{controller}\n");
+    let of_broker = format!(
+        "{both}process.roles=broker\nlisteners=PLAINTEXT://{broker},INTERNAL://{internal}\ninter.broker.listener.name=INTERNAL\n\
+         listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,INTERNAL:SASL_PLAINTEXT\n\
+         sasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n\
+         listener.name.internal.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+         required username=node password=hush;\n"
+    );
+    let mut cluster = Cluster::empty();
+    cluster.add(CONTROLLER, controller, &of_controller);
+    cluster.add(1, broker, &of_broker);
+    cluster.start(&[CONTROLLER, 1]);
+    cluster
+}
+
+#[test]
+fn the_user_of_the_brokers_keeps_its_password() {
+    let cluster = cluster_with_scram_user();
+    for password in ["hush", "other"] {
+        fs::write(cluster.path(1, password), password).expect("writable");
+    }
+    // A password that the brokers do not have may change.
+    assert_done(&cluster, "user add node --password-file other");
+    assert_done(&cluster, "user add node --password-file hush");
+    assert_done(&cluster, "user add last --password-file hush");
+    wait_until("the users", LIMIT, || {
+        cluster.run(1, "user list").1.contains("last")
+    });
+    for line in [
+        "user remove node --yes",
+        "user add node --password-file other",
+    ] {
+        assert_rejected(
+            &cluster,
+            line,
+            "authenticates to the other nodes as User:node",
+        );
+    }
+    assert_done(&cluster, "user add node --password-file hush");
+    assert_done(&cluster, "user remove last --yes");
+}
+
+#[test]
+fn the_nodes_keep_their_permission_to_replicate() {
+    const POLICY_VIOLATION: i16 = 44;
+    const DESCRIBE: i8 = 8;
+    let cluster = cluster_with_scram_user();
+    // The first ACL of the cluster closes it to everyone else.
+    let first = acl(4, "kafka-cluster", "User:ann")
+        .with_operation(DESCRIBE)
+        .with_permission_type(3);
+    let request = CreateAclsRequest::default().with_creations(vec![first]);
+    let response = cluster.connect(CONTROLLER).call(2, &request);
+    assert_eq!(response.results[0].error_code, POLICY_VIOLATION);
+    assert_rejected(
+        &cluster,
+        "acl add --user ANONYMOUS --allow all --cluster",
+        "User:node, which would lose",
+    );
+
+    assert_done(&cluster, "acl add --user * --allow all --cluster");
+    assert_done(&cluster, "acl add --user ann --allow describe --cluster");
+    wait_until("the ACLs", LIMIT, || {
+        cluster.run(1, "acl list").1.contains("User:ann")
+    });
+    for line in [
+        "acl remove --user * --allow all --cluster --yes",
+        "acl add --user node --deny all --cluster",
+    ] {
+        assert_rejected(&cluster, line, "would lose ClusterAction");
+    }
+}
+
+#[test]
+fn no_limit_closes_a_broker_to_its_administrator() {
+    const BROKER: i8 = 4;
+    let mut cluster = Cluster::with_controller(1);
+    for settings in [
+        "max.connections.per.ip.overrides=127.0.0.1:0",
+        "max.connections.per.ip.overrides=localhost:0",
+        "max.connections.per.ip=0 max.connections.per.ip.overrides=127.0.0.2:9",
+    ] {
+        assert_rejected(
+            &cluster,
+            &format!("config set {settings}"),
+            "127.0.0.1, which could no longer connect",
+        );
+    }
+    // The controller stores any value. So did earlier releases.
+    let mut controller = cluster.connect(CONTROLLER);
+    for (name, value) in [
+        ("max.connections", "0"),
+        ("max.connections.per.ip.overrides", "127.0.0.2:9"),
+        ("max.connections.per.ip", "0"),
+    ] {
+        assert_eq!(
+            controller.alter_configs(&[config_change(BROKER, "1", name, Some(value))]),
+            [0]
+        );
+    }
+    cluster.stop(1);
+    cluster.configure(1, "max.connections.per.ip.overrides=127.0.0.1:9");
+    cluster.start(&[1]);
+    assert_done(
+        &cluster,
+        "config set --node 1 max.connections= max.connections.per.ip=",
+    );
+}
