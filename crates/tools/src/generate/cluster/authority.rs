@@ -1,6 +1,7 @@
 //! The cluster's own certificate authority (CA).
 
 use std::path::Path;
+use std::time::SystemTime;
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
@@ -107,6 +108,32 @@ impl Authority {
             key: key.serialize_pem(),
             subject: format!("CN={NODE_NAME}"),
         })
+    }
+}
+
+/// The CA whose key is in a directory.
+pub(super) struct CaFiles {
+    public_key: Vec<u8>,
+    /// All CAs have the same lifetime, so their ends show their order. The time of the key's file decides within one second.
+    order: (u64, SystemTime),
+}
+
+impl CaFiles {
+    pub(super) fn read(directory: &Path) -> Option<CaFiles> {
+        let key_path = directory.join(CA_KEY);
+        let public_key = KeyPair::from_pem(&read_pem(&key_path).ok()?)
+            .ok()?
+            .subject_public_key_info();
+        let pem = read_pem(&directory.join(CA_CERTIFICATE)).ok()?;
+        let all = certificates::read_trusted(pem.as_bytes(), "").ok()?;
+        let mut parsed = all.iter().filter_map(|it| Certificate::parse(it));
+        let end = parsed.find(|it| it.key_info() == public_key)?.not_after()?;
+        let order = (end, key_path.metadata().ok()?.modified().ok()?);
+        Some(CaFiles { public_key, order })
+    }
+
+    pub(super) fn is_newer_than(&self, other: &CaFiles) -> bool {
+        self.public_key != other.public_key && self.order > other.order
     }
 }
 

@@ -7,8 +7,8 @@ use ringlog_auth::certificates::KeystoreError;
 use ringlog_security::tls::TlsConfigError;
 use thiserror::Error;
 
-use super::CA_CERTIFICATE;
 use super::hosts::HostError;
+use super::{CA_CERTIFICATE, DEFAULT_DIRECTORY};
 
 /// The reasons why the files are not written.
 #[derive(Debug, Error)]
@@ -33,6 +33,11 @@ pub enum ClusterError {
     Issue(#[from] rcgen::Error),
     #[error("{} is not empty: name a new directory with --to. To renew certificates, run ringlog generate certificate", .0.display())]
     NotEmpty(PathBuf),
+    #[error(
+        "{} has a newer CA for the same host than {DEFAULT_DIRECTORY}: name the directory of the CA that the nodes trust with --to",
+        .0.display()
+    )]
+    NewerCa(PathBuf),
     #[error("cannot write {}: {why}", path.display())]
     Unwritable { path: PathBuf, why: io::Error },
     #[error("cannot print the result: {0}")]
@@ -67,6 +72,8 @@ pub enum InputError {
         "ringlog generate cluster has not created this CA: issue the certificates with the CA's own tools"
     )]
     ForeignCa,
+    #[error("its CA certificate in {} has expired, so clients would reject it: use the CA's current certificate", path.display())]
+    ExpiredCa { path: PathBuf },
     #[error(transparent)]
     InvalidCaKey(rcgen::Error),
     #[error("it is not the key of {CA_CERTIFICATE}")]

@@ -12,15 +12,15 @@ mod supplied;
 #[cfg(test)]
 mod tests;
 
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use clap::Args;
 
 use crate::commands::table::{Cell, Table};
 use crate::io::{clock, random, terminal};
 use crate::sasl::verifier;
-use authority::{Authority, CA_DAYS};
+use authority::{Authority, CA_DAYS, CaFiles};
 pub(super) use error::ClusterError;
 use hosts::Node;
 use output::File;
@@ -71,9 +71,9 @@ pub struct CertificateArgs {
     /// The nodes, as you named them for `ringlog generate cluster`. A new node gets a new directory.
     #[arg(required = true, value_name = "HOST[:PORT]")]
     hosts: Vec<String>,
-    /// The directory that `ringlog generate cluster` has written, with ca.crt and ca.key.
-    #[arg(long, value_name = "DIR", default_value = DEFAULT_DIRECTORY)]
-    to: PathBuf,
+    /// The directory that `ringlog generate cluster` has written, with ca.crt and ca.key [default: ringlog-secure].
+    #[arg(long, value_name = "DIR")]
+    to: Option<PathBuf>,
     #[command(flatten)]
     validity: Validity,
 }
@@ -139,11 +139,15 @@ pub(super) fn write_cluster(args: &ClusterArgs) -> Result<(), ClusterError> {
 pub(super) fn write_certificates(args: &CertificateArgs) -> Result<(), ClusterError> {
     let nodes = hosts::parse(&args.hosts)?;
     let now = clock::now().wall;
-    let authority = Authority::open(&args.to, args.validity.days, now)?;
+    let to = args
+        .to
+        .as_deref()
+        .map_or_else(|| default_directory(&nodes), Ok)?;
+    let authority = Authority::open(to, args.validity.days, now)?;
     for node in &nodes {
         let identity = authority.issue(&node.host, args.validity.days, now)?;
-        output::replace(&args.to, &identity.files(node))?;
-        let directory = args.to.join(node.directory());
+        output::replace(to, &identity.files(node))?;
+        let directory = to.join(node.directory());
         terminal::print_line(format!(
             "wrote {KEY} and {CERTIFICATE} to {}",
             directory.display()
@@ -152,6 +156,21 @@ pub(super) fn write_certificates(args: &CertificateArgs) -> Result<(), ClusterEr
     Ok(terminal::print_line(
         "Copy both files to their host. A running node uses them within ten seconds.",
     )?)
+}
+
+/// A replacement of the CA leaves a second directory beside the first one. Only the operator knows which CA the nodes trust now.
+fn default_directory(nodes: &[Node]) -> Result<&'static Path, ClusterError> {
+    let default = Path::new(DEFAULT_DIRECTORY);
+    let Some(own) = CaFiles::read(default) else {
+        return Ok(default);
+    };
+    let entries = fs::read_dir(".").into_iter().flatten().flatten();
+    let mut others = entries.map(|it| PathBuf::from(it.file_name()));
+    let newer = others.find(|other| {
+        let has_node = nodes.iter().any(|it| other.join(it.directory()).exists());
+        has_node && CaFiles::read(other).is_some_and(|it| it.is_newer_than(&own))
+    });
+    newer.map_or(Ok(default), |it| Err(ClusterError::NewerCa(it)))
 }
 
 impl ClusterArgs {

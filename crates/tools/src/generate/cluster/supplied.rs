@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ringlog_auth::certificates::{self, subject};
-use ringlog_security::tls::{build_server_config, read_own_certificate, shake_hands};
+use ringlog_security::tls::{build_server_config, expiry, read_own_certificate, shake_hands};
 
 use super::error::InputError;
 use super::hosts::Node;
@@ -109,6 +109,13 @@ fn verify(host: &str, key_and_chain: [&Path; 2], ca: &Path) -> Result<String, In
         why,
     })?;
     connect(ClientCertificates::Required).map_err(InputError::RejectedAsClient)?;
+    // Handshakes ignore the dates of a trusted root, as Java does. But clients with OpenSSL check them.
+    let times = expiry(&identity, Some(&authorities)).map_err(InputError::InvalidIdentity)?;
+    if times.has_issuer_expired() {
+        return Err(InputError::ExpiredCa {
+            path: ca.to_owned(),
+        });
+    }
     let subject = subject(&own).filter(|it| !it.is_empty() && !it.contains(';'));
     subject.ok_or(InputError::InvalidSubject)
 }
