@@ -6,9 +6,10 @@ use std::sync::Arc;
 use super::admin::{ActiveController, reject};
 use super::apis::{self, Api};
 use super::error::CloseReason;
+use super::fetch::is_ringlogs_broker;
 use super::machine::{Active, Machine};
 use super::shared::{Asked, Audited, Call, Caller, Frame};
-use crate::access::Principal;
+use crate::access::{Operation, Principal};
 use crate::control::draft::Draft;
 use crate::control::handlers::error_fields;
 use crate::metadata::controller::ApiError;
@@ -23,6 +24,7 @@ impl Machine {
         let (asked, api) = (&call.asked, Api::of(call.asked.key));
         let frame = match api {
             Some(api) if !self.allows(api, asked) => {
+                self.warn_of_denial(api, asked);
                 api.bare(asked, ErrorCode::ClusterAuthorizationFailed)
             }
             Some(Api::Fetch) => return self.take_fetch(call),
@@ -51,29 +53,36 @@ impl Machine {
         self.answers.push((call, frame));
     }
 
-    fn allows(&mut self, api: Api, asked: &Asked) -> bool {
-        let Caller {
-            principal, host, ..
-        } = &asked.caller;
+    fn allows(&self, api: Api, asked: &Asked) -> bool {
         let is_allowed = asked.caller.may(&self.shared.image.borrow(), api.needs());
         if !is_allowed {
             asked.audit_denial(api);
         }
-        if !is_allowed && let Some(suppressed) = self.refusals.admit(self.now.mono) {
-            // Any right of the anonymous user belongs to everyone who reaches the listener.
-            let advice = if principal.is_anonymous() {
-                "the client has not authenticated. If it is a node, require SASL or mTLS on the controller listener of all nodes: \
-                 see docs/security/cluster.md"
-            } else {
-                "if this principal is the user of a node, add it to super.users"
-            };
-            tracing::warn!(
-                target: "ringlog::control::voter",
-                %principal, %host, request = ?api, needs = ?api.needs(), suppressed = (suppressed > 0).then_some(suppressed),
-                "denied a request to the controller: {advice}"
-            );
-        }
         is_allowed
+    }
+
+    /// Only for callers at the controller listener. The denial of a broker's client is ordinary, and no sign of a misconfigured node.
+    fn warn_of_denial(&mut self, api: Api, asked: &Asked) {
+        let Some(suppressed) = self.refusals.admit(self.now.mono) else {
+            return;
+        };
+        let Caller {
+            principal, host, ..
+        } = &asked.caller;
+        // Any right of the anonymous user belongs to everyone who reaches the listener.
+        let advice = if principal.is_anonymous() {
+            "the client has not authenticated. If it is a node, require SASL or mTLS on the controller listener of all nodes: \
+             see docs/security/cluster.md"
+        } else if api.needs() == Operation::ClusterAction || is_ringlogs_broker(asked) {
+            "if this principal is the user of a node, add it to super.users"
+        } else {
+            "no ACL gives the principal this permission on the cluster"
+        };
+        tracing::warn!(
+            target: "ringlog::control::voter",
+            %principal, %host, request = ?api, needs = ?api.needs(), suppressed = (suppressed > 0).then_some(suppressed),
+            "denied a request to the controller: {advice}"
+        );
     }
 
     /// Tells a client that this controller is not the active one.
