@@ -59,14 +59,14 @@ impl Cluster {
 }
 
 #[test]
-fn the_index_gets_the_replicas_of_its_topics() {
+fn the_index_gets_its_replicas() {
     let store = tempfile::tempdir().expect("a directory");
     let cluster = Cluster::with_lone_index(store.path(), "");
-    cluster.perform("cluster replicas t 3 --yes");
     wait_until("the replicas of the index", LIMIT, || {
         let index = cluster.connect(1).metadata(INDEX).topics.remove(0);
         index.partitions.iter().all(|it| it.isr_nodes.len() == 3)
     });
+    cluster.perform("cluster replicas t 3 --yes");
     cluster.script(&["stop", "3"]);
     cluster.wait_for_successor(3);
     assert_eq!(cluster.read_at_leader(), Vec::from_iter(0..25));

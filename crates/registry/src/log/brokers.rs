@@ -13,14 +13,12 @@ use tokio::sync::watch;
 
 use crate::base::{NodeId, PartitionIndex, TopicId};
 use crate::limits::BROKER_ANSWER_MAX;
+use crate::metadata::controller::cluster::steering::SCHEMAS_REPLICAS;
 use crate::metadata::{ClusterImage, Topic};
 use crate::node::services::Door;
 use crate::protocol::ErrorCode;
 
 const CLIENT_ID: &str = "ringlog-registry";
-
-/// The replicas of a new topic, if the cluster has so many brokers.
-const REPLICAS: usize = 3;
 
 pub(super) struct Brokers {
     image: watch::Receiver<Arc<ClusterImage>>,
@@ -117,9 +115,14 @@ impl Brokers {
     }
 }
 
-/// A broker that is away for the moment counts, too.
+/// A broker that is away for the moment counts, too, and so does one that the settings expect.
 fn replication_factor(image: &ClusterImage) -> usize {
-    image.registrations().count().clamp(1, REPLICAS)
+    if image.is_alone() {
+        return 1;
+    }
+    let expected = usize::try_from(image.settings().default_replication_factor).unwrap_or(1);
+    let brokers = image.registrations().count().max(expected);
+    brokers.clamp(1, SCHEMAS_REPLICAS)
 }
 
 /// True if cordons leave too few brokers for a new topic. Unlike a broker's restart, that lasts until an operator acts.

@@ -28,6 +28,7 @@ pub mod produce;
 mod quota;
 mod reader;
 mod registry;
+mod replication;
 mod schema;
 pub(crate) mod setting_tables;
 mod split;

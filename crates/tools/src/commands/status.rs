@@ -146,6 +146,7 @@ impl Report {
             troubles.push("a coordinator is loading its groups".to_owned());
         }
         troubles.extend(nearly_full(&disks));
+        troubles.extend(super::replication::shortage(cluster, &health));
         troubles.extend(super::tiers::trouble(cluster, &health));
         if hides_topics {
             troubles

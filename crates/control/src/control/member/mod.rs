@@ -287,6 +287,7 @@ impl Member {
     pub fn request(&self, mut request: ControlRequest, image: &ClusterImage) {
         if let ControlCall::Forward(forwarded) = &mut request.call
             && let Err(error) = stand_in::name_principal(forwarded, image)
+                .and_then(|()| requests::fill_replication_factors(forwarded, image))
         {
             let (to, token) = (request.from, request.token);
             let reply = ControlReply::Forward(Err(error));

@@ -16,6 +16,7 @@ use crate::base::{MonoMs, NodeId, PartitionIndex, ProducerId, TopicId, TopicPart
 use crate::io::clock;
 use crate::io::worker::spawn;
 use crate::limits::CONTROLLER_ANSWER_MS_MAX;
+use crate::metadata::ClusterImage;
 use crate::metadata::config::link::link_of_client;
 use crate::metadata::controller::{CreateTopic, ProducerIdBlock};
 use crate::node::calls::control::{
@@ -459,6 +460,30 @@ fn isr_altered(response: &AlterPartitionResponse, changes: &[IsrChange]) -> IsrA
     let unsent = changes.iter().filter(|it| failed.contains(&it.partition));
     let unsent = unsent.cloned().collect();
     IsrAltered { refused, unsent }
+}
+
+/// Gives this broker's `default.replication.factor` to the new topics that ask for the default, as for automatically created topics.
+/// The controller would apply its own value, and the file of a dedicated controller often has none.
+pub(super) fn fill_replication_factors(
+    request: &mut ForwardedRequest,
+    image: &ClusterImage,
+) -> Result<(), ForwardError> {
+    let factor = i16::try_from(image.settings().default_replication_factor).unwrap_or(i16::MAX);
+    if request.api != ApiKey::CreateTopics || factor == 1 {
+        return Ok(());
+    }
+    let lossy = LossyStrings::default();
+    let mut asked: CreateTopicsRequest<'_> =
+        request.decode(&lossy).map_err(ForwardError::Malformed)?;
+    for topic in &mut asked.topics {
+        if topic.replication_factor == -1 && topic.assignments.is_empty() {
+            topic.replication_factor = factor;
+        }
+    }
+    let body = asked.to_bytes(request.version);
+    let body = body.map_err(|_| ForwardError::Failed(ErrorCode::InvalidRequest))?;
+    request.body = body.into();
+    Ok(())
 }
 
 /// The result for the topic of a coordinator.

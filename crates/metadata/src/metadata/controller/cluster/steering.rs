@@ -15,11 +15,16 @@ use crate::metadata::image::ClusterImage;
 use crate::metadata::partition_record::ids;
 use crate::metadata::snapshot::topic_config;
 use crate::metadata::topic::{PartitionInfo, Topic};
-use crate::metadata::topic_name::{REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE};
+use crate::metadata::topic_name::{
+    CONSUMER_OFFSETS, REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE,
+};
 use crate::protocol::messages::DescribeLogDirsResponse;
 use crate::protocol::messages::metadata_records::RegisterBrokerRecord;
 
 const MIN_INSYNC: &str = "min.insync.replicas";
+
+/// The replicas of the registry's topic, if the cluster has so many brokers.
+pub const SCHEMAS_REPLICAS: usize = 3;
 
 /// The brokers' last answers to DescribeLogDirs.
 #[derive(Default, Debug)]
@@ -83,32 +88,88 @@ impl Sizes {
     }
 }
 
-/// What the settings ask for, with the throttles of users. `None` while automatic moves are off, unless
-/// `__remote_log_metadata` lacks replicas.
+/// What the settings ask for, with the throttles of users. `None` while automatic moves are off, unless an internal topic lacks
+/// replicas or is about to be [hardened](harden).
 pub fn wishes(image: &ClusterImage) -> Option<Wishes> {
     let settings = image.settings();
-    let only_index = || index_replicas(image).map(|_| settings.reassign_goals());
-    let wishes = settings.reassign_wishes().or_else(only_index)?;
+    let only_internal = || {
+        let has_work = !short_topics(image).is_empty() || !soft_topics(image, 1).is_empty();
+        has_work.then(|| settings.reassign_goals())
+    };
+    let wishes = settings.reassign_wishes().or_else(only_internal)?;
     Some(Wishes {
         pausing_bytes_max: lowest_rate(image).unwrap_or(wishes.pausing_bytes_max),
         ..wishes
     })
 }
 
-/// The replicas that `__remote_log_metadata` should have, if it has fewer. A single node creates it with one. It needs as many as the
-/// tiered topics, whose remote records are unreadable without it, up to its configured replication factor.
-fn index_replicas(image: &ClusterImage) -> Option<usize> {
-    let index = image.topic(REMOTE_LOG_METADATA)?;
-    let configured = usize::try_from(image.settings().remote_topic()?.replicas).ok()?;
-    let limit = configured.min(image.brokers().len());
+/// An internal topic, with what the settings of this controller ask of it.
+struct InternalTopic<'a> {
+    topic: &'a Topic,
+    /// `None` if only the brokers know it.
+    replicas: Option<usize>,
+    min_insync_replicas: usize,
+}
+
+fn internal_topics(image: &ClusterImage) -> impl Iterator<Item = InternalTopic<'_>> {
+    let settings = image.settings();
+    // The defaults of a dedicated controller say nothing about the settings of its brokers.
+    let is_broker = !settings.listeners.is_empty();
+    let factor = |name| {
+        let is_known = is_broker || settings.is_given(name);
+        settings.number(name).filter(|_| is_known)
+    };
+    let index = settings.remote_topic().filter(|_| settings.allows_tiers());
+    let has_registry = matches!(settings.service_port("registry"), Ok(Some(_)));
+    let all = [
+        (
+            image.topic(CONSUMER_OFFSETS),
+            factor("offsets.topic.replication.factor"),
+            1,
+        ),
+        (
+            image.topic(TRANSACTION_STATE),
+            factor("transaction.state.log.replication.factor"),
+            settings.transaction_state_log_min_isr,
+        ),
+        (
+            image.topic(SHARE_GROUP_STATE),
+            factor("share.coordinator.state.topic.replication.factor"),
+            settings.share_state().min_insync_replicas,
+        ),
+        (
+            image.topic(REMOTE_LOG_METADATA),
+            index.map(|it| it.replicas.into()),
+            index.map_or(1, |it| it.min_insync_replicas.into()),
+        ),
+        (
+            image.topic(&settings.registry().topic),
+            has_registry.then_some(SCHEMAS_REPLICAS as i64),
+            1,
+        ),
+    ];
+    all.into_iter().filter_map(|(topic, replicas, in_sync)| {
+        Some(InternalTopic {
+            topic: topic?,
+            replicas: replicas.and_then(|it| usize::try_from(it).ok()),
+            min_insync_replicas: usize::try_from(in_sync).ok()?,
+        })
+    })
+}
+
+/// The internal topics that lack replicas for which there are brokers, each with the replicas that it should have. A single node
+/// creates them with one replica, because it cannot know whether other brokers will come.
+fn short_topics(image: &ClusterImage) -> Vec<(&Topic, usize)> {
+    let registered = image.registrations();
+    let open = registered.filter(|it| !it.fenced && !is_cordoned(image, it));
+    let open = open.count();
     let settled = |it: &PartitionInfo| it.replicas.len().saturating_sub(adding(it).len());
-    let fewest = index.partitions.iter().map(settled).min()?;
-    if fewest >= limit {
-        return None;
-    }
-    let tiered = image.topics().filter(|it| it.is_tiered());
-    let most = tiered.flat_map(|it| &it.partitions).map(settled).max()?;
-    (most > fewest).then_some(most.min(limit))
+    let short = internal_topics(image).filter_map(|it| {
+        let wanted = it.replicas?.min(open);
+        let is_short = it.topic.partitions.iter().any(|it| settled(it) < wanted);
+        is_short.then_some((it.topic, wanted))
+    });
+    short.collect()
 }
 
 /// The next moves. This looks at all partitions.
@@ -133,30 +194,27 @@ pub fn plan(image: &ClusterImage, sizes: &Sizes, wishes: Wishes) -> Plan {
             partitions: partitions.collect(),
         }
     });
-    let mut topics = Vec::from_iter(topics);
+    let topics = Vec::from_iter(topics);
     let brokers = brokers(image, sizes);
-    let plan = balance::plan(&brokers, &topics, wishes);
-    let is_idle = plan.moves.is_empty() && plan.rest.is_none();
-    let Some(replicas_min) = index_replicas(image).filter(|_| is_idle) else {
-        return plan;
-    };
-    topics.retain(|it| it.name == REMOTE_LOG_METADATA);
-    let only_replicas = Wishes {
-        drains: false,
-        balances: false,
-        replicas_min,
-        ..wishes
-    };
-    let of_index = balance::plan(&brokers, &topics, only_replicas);
-    Plan {
-        moves: of_index.moves,
-        obstacles: of_index
-            .obstacles
-            .into_iter()
-            .chain(plan.obstacles)
-            .collect(),
-        ..plan
+    let mut plan = balance::plan(&brokers, &topics, wishes);
+    for (short, replicas_min) in short_topics(image) {
+        if !plan.moves.is_empty() || plan.rest.is_some() {
+            break;
+        }
+        let only_replicas = Wishes {
+            drains: false,
+            balances: false,
+            replicas_min,
+            ..wishes
+        };
+        let topic = topics.iter().filter(|it| it.name == &*short.name);
+        let of_topic = balance::plan(&brokers, &Vec::from_iter(topic.cloned()), only_replicas);
+        plan.moves = of_topic.moves;
+        for (obstacle, found) in of_topic.obstacles {
+            plan.obstacles.entry(obstacle).or_insert(found);
+        }
     }
+    plan
 }
 
 /// The registered brokers, as the planner sees them.
@@ -304,40 +362,27 @@ pub fn is_paused(topic: &Topic, info: &PartitionInfo) -> bool {
 
 /// A single node creates the topics of its coordinators with `min.insync.replicas=1`. Once they have their replicas, they get the
 /// value that the settings name, as far as one broker may still fail. Returns each such topic with its value and its records.
-pub fn harden(
-    image: &ClusterImage,
-    replicas_min: usize,
-) -> Vec<(&'static str, usize, Vec<Record>)> {
-    let settings = image.settings();
-    let raise = |(name, given): (&'static str, i32)| {
-        let topic = image.topic(name)?;
-        let wanted = usize::try_from(given)
-            .ok()?
-            .min(replicas_min.saturating_sub(1));
-        let is_ready = topic
-            .partitions
-            .iter()
-            .all(|it| it.isr.len() >= replicas_min);
-        (is_ready && wanted > 1 && topic.overrides.get(MIN_INSYNC)? == "1").then(|| {
-            let mut records = vec![topic_config(name, MIN_INSYNC, Some(&wanted.to_string()))];
-            records.extend(super::cleared_eligible(image, &records));
-            (name, wanted, records)
-        })
-    };
-    let topics = [
-        (TRANSACTION_STATE, settings.transaction_state_log_min_isr),
-        (
-            SHARE_GROUP_STATE,
-            settings.share_state().min_insync_replicas,
-        ),
-    ];
-    let of_segments = settings.remote_topic();
-    let of_segments = of_segments.map(|it| (REMOTE_LOG_METADATA, it.min_insync_replicas.into()));
-    topics
-        .into_iter()
-        .chain(of_segments)
-        .filter_map(raise)
-        .collect()
+pub fn harden(image: &ClusterImage, replicas_min: usize) -> Vec<(&str, usize, Vec<Record>)> {
+    let raised = soft_topics(image, replicas_min).into_iter();
+    let raised = raised.map(|(name, wanted)| {
+        let mut records = vec![topic_config(name, MIN_INSYNC, Some(&wanted.to_string()))];
+        records.extend(super::cleared_eligible(image, &records));
+        (name, wanted, records)
+    });
+    raised.collect()
+}
+
+/// The topics for [`harden`], each with its value.
+fn soft_topics(image: &ClusterImage, replicas_min: usize) -> Vec<(&str, usize)> {
+    let soft = internal_topics(image).filter_map(|it| {
+        let replicas = it.replicas.unwrap_or(1).max(replicas_min);
+        let wanted = it.min_insync_replicas.min(replicas - 1);
+        let is_soft = wanted > 1 && it.topic.overrides.get(MIN_INSYNC)? == "1";
+        let mut partitions = it.topic.partitions.iter();
+        (is_soft && partitions.all(|it| it.isr.len() >= replicas))
+            .then_some((&*it.topic.name, wanted))
+    });
+    soft.collect()
 }
 
 /// The `min.insync.replicas` of the cluster and that of this node's file, if the first one overrides a higher value. A node stores it
