@@ -139,15 +139,33 @@ pub(crate) fn parse(
     Ok((parsed.config, told))
 }
 
+/// The same for a node that could run alone, as the controller of a cluster.
+pub(crate) fn parse_as_controller(
+    mut resolved: Resolved,
+    flags: &Flags,
+) -> Result<(BrokerConfig, Vec<String>), ConfigError> {
+    resolved.given.push(Given {
+        place: "(as a cluster's controller)".to_owned(),
+        name: "ringlog.quorum.enable".to_owned(),
+        value: "true".to_owned(),
+    });
+    parse(resolved, flags)
+}
+
+/// The line of a setting that counts, unless its value is empty.
+pub(super) fn find<'a>(given: &'a [Given], name: &str) -> Option<&'a Given> {
+    let last = given.iter().rfind(|it| it.name == name);
+    last.filter(|it| !it.value.is_empty())
+}
+
 /// The warnings for settings that mean something else to Kafka, or whose absence does.
 fn other_meanings(given: &[Given], config: &BrokerConfig) -> Vec<String> {
-    let find = |name: &str| {
-        let last = given.iter().rfind(|it| it.name == name);
-        last.filter(|it| !it.value.is_empty())
-    };
+    let find = |name: &str| find(given, name);
     let mut told = Vec::new();
     let roles = find("process.roles");
-    if let (Some(Given { place, .. }), None) = (find("zookeeper.connect"), roles) {
+    if let (Some(Given { place, .. }), None) = (find("zookeeper.connect"), roles)
+        && config.is_alone()
+    {
         told.push(format!(
             "{place}: Ringlog does not use ZooKeeper, so this node is a cluster of its own, and shares no topic with other \
              brokers. To join a cluster, set process.roles=broker and controller.quorum.bootstrap.servers"

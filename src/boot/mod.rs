@@ -9,6 +9,7 @@ mod agent;
 pub(crate) mod config;
 pub(crate) mod data_dir;
 pub(crate) mod data_dirs;
+pub(crate) mod described_cluster;
 pub(crate) mod directory_lock;
 pub(crate) mod environment;
 mod error;

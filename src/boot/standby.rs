@@ -37,8 +37,8 @@ pub(crate) fn has_other_nodes(config: &BrokerConfig) -> bool {
 pub(super) struct Standby {
     /// The node's settings as that controller.
     config: BrokerConfig,
-    /// The only bootstrap address, if it may be another node's.
-    uncertain_address: Option<String>,
+    /// True if the only bootstrap address may be another node's.
+    has_uncertain_address: bool,
     /// `None` if no listener is open.
     voter: Option<Voter>,
 }
@@ -63,7 +63,7 @@ impl Standby {
         }
         Standby {
             config,
-            uncertain_address: single.uncertain_controller().map(str::to_owned),
+            has_uncertain_address: single.uncertain_controller().is_some(),
             voter,
         }
     }
@@ -72,12 +72,6 @@ impl Standby {
     pub(super) fn finds_cluster(&self) -> bool {
         if has_metadata_log(DataPaths::of(&self.config).metadata()) {
             return false;
-        }
-        if let Some(address) = &self.uncertain_address
-            && block_on(standby::is_other_controller(address, &self.config))
-        {
-            tracing::info!(target: "ringlog::boot", address, "another controller answers at the bootstrap address: joining its cluster");
-            return true;
         }
         let voter = self.voter.as_ref();
         let caller = voter.and_then(|it| block_on(it.await_living_caller()));
@@ -97,7 +91,7 @@ impl Standby {
         mut self,
         cluster_id: &str,
     ) -> Result<Option<oneshot::Receiver<()>>, ControlError> {
-        if self.uncertain_address.is_some() {
+        if self.has_uncertain_address {
             split::watch(&self.config, cluster_id, || None)?;
         }
         let voter = self.voter.as_mut();
@@ -110,26 +104,25 @@ fn listen(
     admin: &str,
     audit: Option<Arc<Audit>>,
 ) -> Result<Voter, BootError> {
-    check_exposure(config)?;
+    if let Some(listener) = exposed_listener(config) {
+        return Err(BootError::Protection(format!(
+            "{listener} would accept unauthenticated connections that the listeners for clients do not. To add nodes, require SASL \
+             or mTLS there. To keep a single node without this warning, set ringlog.quorum.enable=false"
+        )));
+    }
     let certificates = protect(config)?;
     let addresses = Addresses::resolve(config, admin)?;
     let opened = quorum::listen(config, &addresses, &certificates, &Duties::default(), audit)?;
     Ok(opened.expect("the settings are those of a controller").0)
 }
 
-/// A listener that nobody has asked Ringlog to open must not be a way around the authentication of clients.
-fn check_exposure(config: &BrokerConfig) -> Result<(), BootError> {
+/// A controller listener that would be a way around the authentication of clients. It opens only if the operator asks for it.
+pub(super) fn exposed_listener(config: &BrokerConfig) -> Option<&Listener> {
     let exposure = |listener: &Listener| {
         let is_open = !quorum::authenticates(config, &listener.name);
         (is_open, is_open && !listener.is_loopback())
     };
     let for_clients = config.listeners.iter().map(exposure).max();
     let mut for_nodes = config.voter().into_iter().flat_map(|it| &it.listeners);
-    match for_nodes.find(|it| Some(exposure(it)) > for_clients) {
-        None => Ok(()),
-        Some(listener) => Err(BootError::Protection(format!(
-            "{listener} would accept unauthenticated connections that the listeners for clients do not. To add nodes, require SASL \
-             or mTLS there. To keep a single node without this warning, set ringlog.quorum.enable=false"
-        ))),
-    }
+    for_nodes.find(|it| Some(exposure(it)) > for_clients)
 }

@@ -14,14 +14,14 @@ use super::{CliError, LogFormat, ServeArgs};
 use crate::admin::web::ConsoleRoutes;
 use crate::base::text::{escaped, escaped_json};
 use crate::boot::images::{self, Duties};
-use crate::boot::{self, BootConfig, BootError, Sequel, config, standby};
+use crate::boot::{self, BootConfig, BootError, Sequel, config, described_cluster, standby};
 use crate::io::loggers;
 use crate::io::memory;
 use crate::io::terminal::LogLines;
 use crate::io::topology::{self, CoreChoice, Placement};
 use crate::limits::LOG_QUEUED_LINES_MAX;
 use crate::metadata::config::BrokerConfig;
-use crate::net::settings::{Given, Variables};
+use crate::net::settings::Variables;
 
 /// A single node sets this variable for its own restart as the controller of a cluster. Its value is the admin address.
 const JOINS_CLUSTER: &str = "_RINGLOG_JOINS_CLUSTER";
@@ -126,10 +126,12 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<Settled, BootError> {
     let resolved = config::read(&flags)?;
     let mut loaded = config::parse(resolved.clone(), &flags).map_err(|it| duties.explain(it))?;
     let admin = env::var(JOINS_CLUSTER).ok();
-    let mut as_voter = load_as_voter(&mut loaded, resolved, &flags);
+    let mut as_voter = load_as_voter(&mut loaded, resolved.clone(), &flags);
     if let Some(joined) = as_voter.take_if(|it| admin.is_some() || standby::has_other_nodes(&it.0))
     {
         loaded = joined;
+    } else if let Some(described) = described_cluster::settings(&loaded.0, resolved, &flags)? {
+        (loaded, as_voter) = (described, None);
     }
     let (broker, warnings) = loaded;
     if is_pinned && !matches!(choice, CoreChoice::These(_)) {
@@ -154,7 +156,7 @@ pub(super) fn settle_placed(args: ServeArgs) -> Result<Settled, BootError> {
 /// Parses the settings of a single node again, this time for a controller in a cluster. Returns `None` if it must stay a single node.
 fn load_as_voter(
     (single, warnings): &mut (BrokerConfig, Vec<String>),
-    mut resolved: config::Resolved,
+    resolved: config::Resolved,
     flags: &config::Flags,
 ) -> Option<(BrokerConfig, Vec<String>)> {
     let may_have_others = single.offers_controller() || single.uncertain_controller().is_some();
@@ -162,12 +164,7 @@ fn load_as_voter(
     if !may_have_others || flags.config.as_ref().is_some_and(|it| !it.is_file()) {
         return None;
     }
-    resolved.given.push(Given {
-        place: "(as a cluster's controller)".to_owned(),
-        name: "ringlog.quorum.enable".to_owned(),
-        value: "true".to_owned(),
-    });
-    let loaded = config::parse(resolved, flags).inspect_err(|why| {
+    let loaded = config::parse_as_controller(resolved, flags).inspect_err(|why| {
         warnings.push(format!(
             "no other node can join this one, because a cluster's controller cannot have these settings: {why}. To keep a single \
              node without this warning, set ringlog.quorum.enable=false"

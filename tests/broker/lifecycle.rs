@@ -384,11 +384,12 @@ fn a_file_that_asks_for_protection_starts_no_open_broker() {
 }
 
 #[test]
-fn a_file_made_for_a_cluster_works_on_one_node() {
+fn a_file_made_for_a_cluster_works_on_one_node_on_request() {
     if !is_ringlog() {
         return;
     }
     let options = Options::default()
+        .set("ringlog.quorum.enable", false)
         .set("default.replication.factor", 3)
         .set("offsets.topic.replication.factor", 3)
         .set("min.insync.replicas", 2);

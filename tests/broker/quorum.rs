@@ -4,6 +4,7 @@ mod divergence;
 mod founding;
 mod one_controller;
 mod recovery;
+mod replicas;
 mod slow_disks;
 
 use std::collections::BTreeMap;

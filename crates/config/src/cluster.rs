@@ -117,25 +117,15 @@ impl BrokerConfig {
         }
     }
 
-    /// Finds bootstrap addresses that a single node does not join. This is no error, because a node can have other names, and
-    /// Kafka's only controller needs no correct address. Returns the index of the setting, and a warning.
+    /// Finds bootstrap addresses that the only static voter ignores, as in Kafka. Returns the index of the setting, and a warning.
     pub(super) fn other_controller(&self, pairs: &[(&str, &str)]) -> Option<(usize, String)> {
         const NAME: &str = "controller.quorum.bootstrap.servers";
         let pair = pairs.iter().rposition(|(name, _)| *name == NAME)?;
-        if self.is_alone() && self.bootstrap_controllers.len() > 1 {
-            let why = format!(
-                "{NAME} lists several controllers, but controller.quorum.voters makes this node a single-node cluster: \
-                 remove controller.quorum.voters so that other controllers can join"
-            );
-            return Some((pair, why));
-        }
-        let address = self.uncertain_controller()?;
         let why = format!(
-            "{NAME} is {address}, which seems to be another node. This node joins that node only if it responds during \
-             this node's first start, and otherwise forms its own cluster: to wait for that node, use process.roles=broker, \
-             or ringlog.quorum.enable=true"
+            "{NAME} lists several controllers, but controller.quorum.voters makes this node a single-node cluster: \
+             remove controller.quorum.voters so that other controllers can join"
         );
-        Some((pair, why))
+        (self.is_alone() && self.bootstrap_controllers.len() > 1).then_some((pair, why))
     }
 
     /// Checks what a broker needs that joins a cluster.
@@ -191,8 +181,8 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_says_that_it_joins_no_other_one() {
-        for (roles, address, is_warned) in [
+    fn a_bootstrap_address_may_be_that_of_another_node() {
+        for (roles, address, is_uncertain) in [
             ("broker,controller", "localhost:9093", false),
             ("broker,controller", "kafka-2:9093", false),
             ("broker,controller", "", false),
@@ -200,15 +190,15 @@ mod tests {
             ("broker,controller", "localhost:19093", true),
             ("broker", "kafka-1:9093", false),
         ] {
-            let (_, warnings) = BrokerConfig::parse(&[
+            let (config, _) = BrokerConfig::parse(&[
                 ("controller.quorum.bootstrap.servers", address),
                 ("process.roles", roles),
                 ("controller.listener.names", "CONTROLLER"),
                 ("advertised.listeners", "PLAINTEXT://kafka-2:9092"),
             ])
             .unwrap();
-            let found = warnings.iter().any(|it| it.pair == 0);
-            assert_eq!(found, is_warned, "{roles} {address}");
+            let found = config.uncertain_controller().is_some();
+            assert_eq!(found, is_uncertain, "{roles} {address}");
         }
     }
 

@@ -1,5 +1,7 @@
 //! What the controller of a cluster asks of a node's settings.
 
+use std::net::IpAddr;
+
 use super::broker::BrokerConfig;
 use super::listener::Listener;
 use super::voter::{JOINS, VOTERS, VoterConfig};
@@ -25,8 +27,7 @@ impl BrokerConfig {
     /// True if the settings of a single node name a listener at which other nodes may call its controller.
     #[doc(hidden)]
     pub fn offers_controller(&self) -> bool {
-        let listeners = self.values.items("listeners").iter();
-        let mut listeners = listeners.filter_map(|text| Listener::parse(text).ok());
+        let mut listeners = self.written_listeners("listeners");
         self.may_leave_single_mode()
             && listeners.any(|it| it.name == self.controller_listener.name && it.port != 0)
     }
@@ -38,18 +39,30 @@ impl BrokerConfig {
             return None;
         };
         let named = Listener::parse(&format!("CONTROLLER://{address}")).ok()?;
-        let own = ["listeners", "advertised.listeners"].map(|name| self.values.items(name));
-        let mut own = own.into_iter().flatten();
-        let has_host = |text: &String| {
-            Listener::parse(text).is_ok_and(|it| it.host.eq_ignore_ascii_case(&named.host))
-        };
-        let is_own = named.port == self.controller_listener.port
-            && (named.is_loopback() || own.any(has_host));
+        let advertised = || self.written_listeners("advertised.listeners");
+        let has_host = |it: Listener| it.host.eq_ignore_ascii_case(&named.host);
+        let bound = &self.controller_listener;
+        // Nodes on one host may have a loopback address each.
+        let is_neighbor = matches!(
+            [&named.host, &bound.host].map(|it| it.parse::<IpAddr>()),
+            [Ok(theirs), Ok(own)] if own.is_loopback() && theirs != own
+        );
+        let mut own = self.written_listeners("listeners").chain(advertised());
+        let is_own =
+            named.port == bound.port && !is_neighbor && (named.is_loopback() || own.any(has_host))
+                || advertised().any(|it| it.port == named.port && has_host(it));
         let is_voter = !self.values.items(VOTERS).is_empty();
         (self.may_leave_single_mode() && !is_own && !is_voter).then_some(address)
     }
 
-    fn may_leave_single_mode(&self) -> bool {
+    /// The items of `listeners` or `advertised.listeners`, including those for controllers.
+    pub fn written_listeners(&self, setting: &'static str) -> impl Iterator<Item = Listener> {
+        let texts = self.values.items(setting).iter();
+        texts.filter_map(|text| Listener::parse(text).ok())
+    }
+
+    /// True for a single node, unless the operator has chosen that it stays one.
+    pub fn may_leave_single_mode(&self) -> bool {
         self.is_alone() && !self.is_given("ringlog.quorum.enable")
     }
 

@@ -28,8 +28,8 @@ use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
 
 /// What another controller says of itself.
 #[derive(Clone, Default)]
-pub(super) struct Hello {
-    pub node: i32,
+struct Hello {
+    node: i32,
     incarnation: TopicId,
     is_me: bool,
     cluster_id: Option<String>,
@@ -52,6 +52,7 @@ pub(super) async fn find_cluster(shared: &Shared) -> String {
         addresses.clone_from(&shared.config.bootstrap_controllers);
     }
     ask_until(shared, &addresses, |round| {
+        check_not_copy(round, shared.node())?;
         let known = known_cluster(round);
         if let Ok(Some(id)) = known {
             return Ok(id);
@@ -63,6 +64,17 @@ pub(super) async fn find_cluster(shared: &Shared) -> String {
         Ok(fresh_id().to_string())
     })
     .await
+}
+
+/// A node from a copy of another node's settings finds that node at its only address, and must not take its place.
+fn check_not_copy(round: &Round<'_>, own: NodeId) -> Result<(), WaitReason> {
+    match &round[..] {
+        // Kafka's controllers tell neither their id nor their process.
+        [(_, Ok(it))] if it.node == own.get() && !it.is_me && it.incarnation != TopicId::ZERO => {
+            Err(WaitReason::DuplicateNodeId(it.node))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// The cluster of the nodes that have one. `None` only if no node that answers may still find one in its directory.
@@ -249,7 +261,7 @@ async fn ask(
     Ok((hello, connection))
 }
 
-pub(super) async fn ask_hello(connection: &mut Connection, asker: NodeId) -> io::Result<Hello> {
+async fn ask_hello(connection: &mut Connection, asker: NodeId) -> io::Result<Hello> {
     if !is_ringlog(connection.versions()) {
         return Ok(Hello {
             cluster_id: Some(described_cluster(connection).await?),

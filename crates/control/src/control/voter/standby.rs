@@ -12,14 +12,12 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::{oneshot, watch};
 
 use super::apis::Api;
-use super::founding::ask_hello;
-use super::limits::{FOUNDING_LISTEN_MS, FOUNDING_PAUSE_MS, SINGLE_NODE_LISTEN_MS};
+use super::limits::{FOUNDING_PAUSE_MS, SINGLE_NODE_LISTEN_MS};
 use super::shared::{Asked, Event, Shared, Status};
 use super::state::State;
 use super::{Voter, fetch};
 use crate::access::Operation;
 use crate::base::NodeId;
-use crate::control::member::link::log_in;
 use crate::control::metadata_log::MetadataLog;
 use crate::control::metadata_log::replicated::{Found, is_joining};
 use crate::io::clock;
@@ -124,22 +122,6 @@ fn judge(shared: &Shared, asked: &Asked) -> Verdict {
     } else {
         Verdict::Ignore
     }
-}
-
-/// True if a controller with another id answers at an address that may be this node's own.
-pub async fn is_other_controller(address: &str, config: &BrokerConfig) -> bool {
-    let name = format!("controller-{}", config.node_id);
-    let end = clock::now().mono.plus_ms(FOUNDING_LISTEN_MS);
-    while clock::now().mono < end {
-        if let Ok(mut connection) = log_in(address, &name, config).await
-            && let Ok(hello) = ask_hello(&mut connection, config.node_id).await
-        {
-            // Two single nodes from copies of one file have the same id, and cannot be in one cluster.
-            return hello.node != config.node_id.get();
-        }
-        sleep(Duration::from_millis(FOUNDING_PAUSE_MS)).await;
-    }
-    false
 }
 
 /// True if the metadata folder of a node that could run alone shows that other nodes depend on it, or that it is joining them.
