@@ -235,7 +235,7 @@ fn plans_and_moves_show_the_figures_of_a_leaderless_partition_as_unknown() {
 /// Clients may do what no ACL denies. The controllers accept only super users. The topic `orders` is on broker 1.
 fn cluster_with_acls() -> Cluster {
     let cluster = Cluster::combined(
-        "log.dirs=data\nallow.everyone.if.no.acl.found=true\n\
+        "log.dirs=data\noffsets.topic.replication.factor=1\nallow.everyone.if.no.acl.found=true\n\
          authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
          listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT\n\
          sasl.mechanism.controller.protocol=PLAIN\nsasl.enabled.mechanisms=PLAIN\nsuper.users=User:node\n\

@@ -306,7 +306,7 @@ table! {
         list "ringlog.proxy.listeners" = "", distinct;
         /// The principals of the brokers' certificates, separated by semicolons. They may act as any user, so that the HTTP proxy can serve callers with client certificates.
         string "ringlog.proxy.principals";
-        /// Whether a single controller accepts other nodes. If true, it accepts them from startup. If false, it never does. If unset, it does once another node connects.
+        /// Whether a single controller accepts other nodes. If true, it accepts them from startup. If false, it never does. If unset, it does once another node connects, or if its settings describe a cluster.
         boolean "ringlog.quorum.enable";
         /// The maximum number of bytes per second that a broker sends, and receives, for automatic reassignments.
         long "ringlog.reassign.bytes.per.second" = "52428800", at_least(1024), dynamic;
