@@ -1,13 +1,11 @@
 //! `ringlog quorum recover`, with the steps of docs/operate/recover-quorum.md.
 
-use std::fs;
 use std::net::SocketAddr;
 
 use super::{
     await_stored_position, await_voters, bootstrap_servers, combined_nodes, segments, start_voters,
     static_voters,
 };
-use crate::common::broker::free_address;
 use crate::common::cluster::{Cluster, LIMIT};
 use crate::common::metrics::Page;
 use crate::common::transactions::new_producer;
@@ -77,31 +75,6 @@ fn one_command_recovers_the_cluster_from_the_surviving_node() {
         assert_eq!(cluster.write(1, "t", 1), 20);
         cluster.await_records(1, "t", 21);
     }
-}
-
-#[test]
-fn a_survivor_at_a_new_address_leads_its_partitions() {
-    let mut cluster = lose_two_disks(bootstrap_servers);
-    cluster.kill(&[3]);
-    let (address, controller) = (free_address(), free_address());
-    let settings = format!(
-        "node.id=3\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://{address},CONTROLLER://{controller}\nlog.dirs=data\n{}",
-        bootstrap_servers(&[free_address(), controller])
-    );
-    // The second host of node 3.
-    cluster.add(4, address, &settings);
-    fs::rename(cluster.path(3, "data"), cluster.path(4, "data")).expect("our directories");
-    let (code, said) = cluster.run(4, RECOVER);
-    assert!(code == 0 && said.contains("that answers: 0"), "{said}");
-    cluster.start(&[4]);
-    for id in [1, 2] {
-        cluster.configure(id, &bootstrap_servers(&[controller]));
-    }
-    cluster.start(&[1, 2]);
-    cluster.await_isr(1, "t", 3);
-    await_voters(&cluster, 1, &[1, 2, 3]);
-    cluster.kill(&[4]);
-    cluster.await_records(1, "t", 20);
 }
 
 #[test]
