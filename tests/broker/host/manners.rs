@@ -24,15 +24,21 @@ fn the_number_of_shards_follows_the_control_group() {
     if !may_mount("the_number_of_shards_follows_the_control_group") || allowed_cores().len() < 2 {
         return;
     }
-    for (quota, memory, shards) in [
-        ("50000", "max", 1),
-        ("150000", "max", 2),
-        ("max", "100000000", 1),
+    for (quota, memory, of_hidden_parent, shards) in [
+        ("50000", "max", "max", 1),
+        ("150000", "max", "max", 2),
+        ("max", "100000000", "max", 1),
+        ("max", "max", "100000000", 1),
     ] {
+        let inherit = format!(
+            r#"echo hierarchical_memory_limit {of_hidden_parent} |
+            tee /sys/fs/cgroup/memory.stat > /sys/fs/cgroup/memory/memory.stat && exec "$@""#
+        );
         let home = tempfile::tempdir().expect("a temporary directory");
         let mut command = Command::new("env");
         command
             .args(in_control_group(quota, memory))
+            .args(["sh", "-c", &inherit, "sh"])
             .arg(ringlog_binary())
             .current_dir(home.path());
         let output = finish(command.args([
@@ -46,7 +52,7 @@ fn the_number_of_shards_follows_the_control_group() {
         assert_eq!(
             [&report["shards"], &report["pinned"]],
             [&json!(shards), &json!(false)],
-            "{quota} {memory}"
+            "{quota} {memory} {of_hidden_parent}"
         );
     }
 }

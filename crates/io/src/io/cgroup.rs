@@ -25,10 +25,19 @@ pub(super) fn cpu_quota(root: &Path) -> Option<f64> {
 pub(super) fn memory_bytes(root: &Path) -> Option<u64> {
     let limits = |group: PathBuf| {
         let files = ["memory.max", "memory.high", "memory.limit_in_bytes"];
-        files.map(|file| read(&group, file)?.parse().ok())
+        let own = files.map(|file| read(&group, file)?.parse().ok());
+        own.into_iter().chain([inherited_memory_bytes(&group)])
     };
     let groups = groups(root, "memory").into_iter();
     groups.flat_map(limits).flatten().min()
+}
+
+/// In version 1, the lowest limit of a group and its parents. A container may not see those, as on Amazon ECS.
+fn inherited_memory_bytes(group: &Path) -> Option<u64> {
+    let statistics = read(group, "memory.stat")?;
+    let mut lines = statistics.lines();
+    let limit = lines.find_map(|it| it.strip_prefix("hierarchical_memory_limit "))?;
+    limit.parse().ok()
 }
 
 /// The threads that the process may still start. `None` if it has no limit.
@@ -113,6 +122,14 @@ mod tests {
             (V2, &[("c/memory.max", "2000")], None),
             (V1, &[("memory/a/memory.limit_in_bytes", "50")], Some(50)),
             ("0::/", &[("memory.max", "3000")], Some(3000)),
+            (
+                V1,
+                &[
+                    ("memory/memory.limit_in_bytes", "9223372036854771712"),
+                    ("memory/memory.stat", "rss 1\nhierarchical_memory_limit 70"),
+                ],
+                Some(70),
+            ),
             (V1, &[("memory/memory.limit_in_bytes", "4000")], Some(4000)),
         ] {
             let root = host(groups, files);

@@ -119,12 +119,21 @@ fn offers_huge_pages(directory: &Path) -> bool {
 /// the memory of a broker.
 #[doc(hidden)]
 pub fn spare_huge_pages() {
-    let is_offered = offers_huge_pages(Path::new("/sys/kernel/mm/transparent_hugepage"));
-    KERNEL_OFFERS_HUGE_PAGES.store(is_offered, Ordering::Relaxed);
-    // If whoever started the process has forbidden them, that stays.
+    let directory = Path::new("/sys/kernel/mm/transparent_hugepage");
+    KERNEL_OFFERS_HUGE_PAGES.store(offers_huge_pages(directory), Ordering::Relaxed);
+    if has_oversized_huge_pages(directory) {
+        prctl(libc::PR_SET_THP_DISABLE, 1);
+    }
+    // If they are forbidden already, that stays.
     if prctl(libc::PR_GET_THP_DISABLE, 0) == 0 {
         change_huge_pages(|_| HugePages::Forbidden);
     }
+}
+
+/// With base pages of 64 KiB, as on some Arm hosts, a huge page has 512 MiB. A single one could exceed the memory limit.
+fn has_oversized_huge_pages(directory: &Path) -> bool {
+    let size = fs::read_to_string(directory.join("hpage_pmd_size")).unwrap_or_default();
+    size.trim().parse().is_ok_and(|it: usize| it > 2 << 20)
 }
 
 /// Allows huge pages for a while. Direct writes from small pages reach less throughput.
@@ -314,6 +323,16 @@ pub(super) mod tests {
         assert!(set(for_size, "always inherit [madvise] never\n"));
         set("enabled", "always [madvise] never\n");
         assert!(!set(for_size, "always inherit madvise [never]\n"));
+    }
+
+    #[test]
+    fn huge_pages_of_512_mib_are_too_large() {
+        let directory = tempfile::tempdir().unwrap();
+        assert!(!has_oversized_huge_pages(directory.path()));
+        for (size, expected) in [("2097152\n", false), ("536870912\n", true)] {
+            fs::write(directory.path().join("hpage_pmd_size"), size).unwrap();
+            assert_eq!(has_oversized_huge_pages(directory.path()), expected);
+        }
     }
 
     #[test]
