@@ -23,7 +23,7 @@ use crate::http::Connector;
 use crate::limits::RETRY_TIME_MAX;
 use crate::settings::{Bucket, Container, GoogleBucket, GoogleKeys};
 use profile::{Profile, variable};
-use region::{RegionLookup, RegionalStore};
+use region::{RegionLookup, RegionalStore, in_region};
 
 /// A longer path of credentials is more likely their Base64.
 const PATH_BYTES_MAX: usize = 512;
@@ -118,7 +118,7 @@ pub(crate) fn s3(bucket: &Bucket, retries: usize) -> Result<Box<dyn ObjectStore>
         .or_else(|| given(AmazonS3ConfigKey::Region))
         .or_else(|| profile.region());
     if let Some(region) = region {
-        return Ok(Box::new(builder.with_region(region).build()?));
+        return Ok(Box::new(in_region(builder, &region).build()?));
     }
     // This also checks the settings for a client that is built later.
     let with_default_region = builder.clone().build()?;

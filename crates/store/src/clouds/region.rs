@@ -7,7 +7,7 @@ use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 use hyper::Request;
 use hyper::http::request::Builder;
-use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key};
 use object_store::client::{HttpClient, HttpConnector, HttpRequestBody, HttpResponse};
 use object_store::path::Path;
 use object_store::{
@@ -24,8 +24,34 @@ use crate::limits::INSTANCE_METADATA_MAX;
 const DEFAULT_REGION: &str = "us-east-1";
 const INSTANCE_METADATA: &str = "http://169.254.169.254";
 
-/// It stands for the region in the URL of a bucket.
+/// It stands for the region and its domain in the URL of a bucket.
 const REGION_MARK: &str = "{region}";
+
+/// The prefixes of the regions that are not under amazonaws.com, and their domains.
+const OTHER_DOMAINS: [(&str, &str); 2] = [("cn-", "amazonaws.com.cn"), ("eusc-", "amazonaws.eu")];
+
+fn other_domain(region: &str) -> Option<&'static str> {
+    let found = OTHER_DOMAINS.iter().find(|it| region.starts_with(it.0));
+    found.map(|it| it.1)
+}
+
+/// Sets the region, and the endpoints that the library would look for under the wrong domain.
+pub(super) fn in_region(builder: AmazonS3Builder, region: &str) -> AmazonS3Builder {
+    let builder = builder.with_region(region);
+    let Some(domain) = other_domain(region) else {
+        return builder;
+    };
+    let given = |key| builder.get_config_value(&key).filter(|it| !it.is_empty());
+    let is_hosted = given(Key::VirtualHostedStyleRequest).is_some_and(|it| it == "true");
+    let bucket = given(Key::Bucket).filter(|_| is_hosted);
+    let bucket = bucket.map_or_else(String::new, |it| format!("{it}."));
+    let s3 = given(Key::S3Endpoint);
+    let s3 = s3.unwrap_or_else(|| format!("https://{bucket}s3.{region}.{domain}"));
+    let sts = given(Key::StsEndpoint).unwrap_or_else(|| format!("https://sts.{region}.{domain}"));
+    builder
+        .with_config(Key::S3Endpoint, s3)
+        .with_config(Key::StsEndpoint, sts)
+}
 
 pub(super) struct RegionLookup {
     /// The instance metadata service, if it is not at its usual address.
@@ -38,7 +64,7 @@ pub(super) struct RegionLookup {
 
 impl RegionLookup {
     pub(super) fn url_at_aws(bucket: &str) -> String {
-        format!("https://s3.{REGION_MARK}.amazonaws.com/{bucket}")
+        format!("https://s3.{REGION_MARK}/{bucket}")
     }
 
     async fn region(&self) -> std::result::Result<String, AnyError> {
@@ -56,7 +82,9 @@ impl RegionLookup {
             return Ok(region);
         };
         // S3 names the region of a bucket also when it rejects or redirects the request.
-        let answer = send(&client, Request::head(url.replace(REGION_MARK, &region))).await?;
+        let domain = other_domain(&region).unwrap_or("amazonaws.com");
+        let url = url.replace(REGION_MARK, &format!("{region}.{domain}"));
+        let answer = send(&client, Request::head(url)).await?;
         let of_bucket = answer.headers().get("x-amz-bucket-region");
         Ok(of_bucket
             .and_then(|it| region_in(it.as_bytes()))
@@ -126,7 +154,7 @@ impl RegionalStore {
                 store: "S3",
                 source: format!("cannot find the region of the bucket: {why}").into(),
             })?;
-            self.0.builder.clone().with_region(region).build()
+            in_region(self.0.builder.clone(), &region).build()
         };
         self.0.built.get_or_try_init(build).await
     }
@@ -226,7 +254,13 @@ mod tests {
                 "/latest/meta-data/placement/region" if head.contains("hush") => {
                     ("200 OK", "eu-west-1")
                 }
-                "/eu-west-1/far" => ("301 Moved\r\nx-amz-bucket-region: us-east-1", ""),
+                "/china/latest/meta-data/placement/region" => ("200 OK", "cn-north-1"),
+                "/cn-north-1.amazonaws.com.cn/far" => {
+                    ("301 Moved\r\nx-amz-bucket-region: cn-northwest-1", "")
+                }
+                "/eu-west-1.amazonaws.com/far" => {
+                    ("301 Moved\r\nx-amz-bucket-region: us-east-1", "")
+                }
                 _ => ("404 Not Found", ""),
             };
             let length = body.len();
@@ -235,6 +269,32 @@ mod tests {
                 "HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
             );
         }
+    }
+
+    #[test]
+    fn china_has_its_own_host_names() {
+        let plain = AmazonS3Builder::new().with_bucket_name("old");
+        let hosted = plain.clone().with_virtual_hosted_style_request(true);
+        let custom = plain.clone().with_config(Key::S3Endpoint, "http://own");
+        for (builder, region, expected) in [
+            (&plain, "eu-west-1", ""),
+            (
+                &plain,
+                "cn-north-1",
+                "https://s3.cn-north-1.amazonaws.com.cn",
+            ),
+            (
+                &hosted,
+                "cn-north-1",
+                "https://old.s3.cn-north-1.amazonaws.com.cn",
+            ),
+            (&custom, "cn-north-1", "http://own"),
+        ] {
+            let endpoint = in_region(builder.clone(), region).get_config_value(&Key::S3Endpoint);
+            assert_eq!(endpoint.unwrap_or_default(), expected);
+        }
+        let sts = in_region(plain, "cn-north-1").get_config_value(&Key::StsEndpoint);
+        assert_eq!(sts.unwrap(), "https://sts.cn-north-1.amazonaws.com.cn");
     }
 
     #[test]
@@ -249,6 +309,7 @@ mod tests {
         for (metadata, bucket, expected) in [
             ("", "far", "us-east-1"),
             ("", "silent", "eu-west-1"),
+            ("/china", "far", "cn-northwest-1"),
             ("/other-cloud", "silent", "us-east-1"),
         ] {
             let lookup = RegionLookup {
