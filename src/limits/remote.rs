@@ -43,8 +43,8 @@ pub(crate) const REMOTE_COPIES_MAX: usize = 4;
 /// The partitions of a shard that verify or delete remote segments at the same time, and the followers that look for their start.
 pub(crate) const REMOTE_CHORES_MAX: usize = 16;
 
-/// A partition begins no copy while this many of its failed ones are not deleted. Each leaves records in the topic for ever.
-pub(crate) const REMOTE_FAILED_COPIES_MAX: usize = 4;
+/// A partition of `__remote_log_metadata` is trimmed only if it has this many obsolete records, which take about 30 KB.
+pub(crate) const REMOTE_OBSOLETE_RECORDS_MIN: i64 = if cfg!(feature = "sim") { 32 } else { 256 };
 
 /// The shortest time between two rounds that readers or followers ask for.
 pub(crate) const REMOTE_ROUND_PAUSE_MS: u64 = 100;

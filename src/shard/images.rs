@@ -43,6 +43,14 @@ impl Shard {
         let has_new_settings = !Arc::ptr_eq(old.settings(), update.image.settings());
         for step in &steps {
             removed.extend(self.carry_out(step, has_new_settings));
+            // At a start, `old` has all partitions. Only one that was created just now cannot have lost its files.
+            let id = step.id();
+            if matches!(step.change, Change::Create { epoch } if epoch.get() == 0)
+                && old.partition(id.topic, id.partition).is_none()
+                && let Some(hosted) = self.partitions.get(id)
+            {
+                hosted.state.borrow_mut().confirm_end();
+            }
         }
         self.replication.report_tiered(&steps);
         self.replication.note_leaderless(&steps);

@@ -6,6 +6,9 @@ mod clones;
 mod clouds;
 mod damage;
 mod deletion_orders;
+mod follower_aborts;
+mod index_growth;
+mod lost_logs;
 mod probes;
 mod reindex;
 mod restore;
@@ -28,6 +31,8 @@ use crate::common::{Broker, Options, PATIENCE, broker::Kind, topics, wait_until}
 use crate::released::ringlog;
 
 const INVALID_CONFIG: i16 = 40;
+
+const INDEX: &str = "__remote_log_metadata";
 
 /// A node whose records 0 to 49 are only in its default store, and 50 to 54 only on its disk.
 fn filled(options: Options) -> (Broker, PathBuf) {

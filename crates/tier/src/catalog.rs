@@ -1,8 +1,10 @@
 //! The remote segments of all partitions, as far as a node has read `__remote_log_metadata`.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 
-use crate::base::{Offset, PartitionIndex, TopicId, TopicPartition};
+use crate::base::{Offset, TopicPartition};
 use crate::event::{Event, Page, State};
 use crate::limits::ABANDONED_COPIES_MAX;
 use crate::remote_log::RemoteLog;
@@ -20,8 +22,18 @@ pub struct Catalog {
     abandoned: VecDeque<SegmentId>,
     has_unreadable: bool,
     segment_count: usize,
-    /// Only for the released methods below.
-    deleted: BTreeSet<TopicId>,
+    /// Where each partition's segments are recorded: in one ledger, unless the topic was enlarged or created again.
+    ledgers: BTreeMap<TopicPartition, Vec<Ledger>>,
+    reloads: BTreeMap<Ledger, Reload>,
+}
+
+/// The reading of a ledger that was trimmed before this node had read it to the end.
+#[derive(Debug)]
+struct Reload {
+    /// All existing segments have a record between the new start and this offset.
+    end: Offset,
+    /// The known segments that have had no such record yet. Their deletion may be among the removed records.
+    unconfirmed: BTreeSet<(TopicPartition, SegmentId)>,
 }
 
 impl Catalog {
@@ -44,9 +56,53 @@ impl Catalog {
         self.positions.get(&ledger).copied().unwrap_or(Offset::ZERO)
     }
 
-    /// The topic has lost the records in between, at its start or at its end.
+    /// The position, until it has reached `end` and the catalog has all that is recorded before it.
+    pub fn next_to_read(&self, ledger: Ledger, end: Offset) -> Option<Offset> {
+        Some(self.position(ledger)).filter(|it| *it < end || self.is_reloading(ledger))
+    }
+
+    /// Moves the position, and keeps all segments.
     pub fn continue_at(&mut self, ledger: Ledger, offset: Offset) {
         self.positions.insert(ledger, offset);
+        self.reloads.remove(&ledger);
+    }
+
+    /// Skips the removed records of a ledger that now has only these offsets.
+    pub fn reload(&mut self, ledger: Ledger, offsets: Range<Offset>) {
+        if offsets.start <= self.position(ledger) {
+            return;
+        }
+        let mut known = self.segments_in(ledger);
+        known.retain(|it| self.ledgers[&it.0] == [ledger]);
+        let reload = Reload {
+            end: offsets.end,
+            unconfirmed: known.into_iter().collect(),
+        };
+        self.reloads.insert(ledger, reload);
+        self.advance(ledger, offsets.start);
+    }
+
+    pub fn is_reloading(&self, ledger: Ledger) -> bool {
+        self.reloads.contains_key(&ledger)
+    }
+
+    /// The segments of all partitions that have records in a ledger, in the order of [`RemoteLog::all`].
+    pub fn segments_in(&self, ledger: Ledger) -> Vec<(TopicPartition, SegmentId)> {
+        let recorded = self.ledgers.iter().filter(|it| it.1.contains(&ledger));
+        let segments = recorded.flat_map(|it| self.of(*it.0).all());
+        segments.map(|it| (it.0.partition, it.0.id)).collect()
+    }
+
+    fn advance(&mut self, ledger: Ledger, position: Offset) {
+        self.positions.insert(ledger, position);
+        if let Entry::Occupied(reload) = self.reloads.entry(ledger)
+            && reload.get().end <= position
+        {
+            for (partition, id) in reload.remove().unconfirmed {
+                self.change(partition, id, State::Deleting, None);
+                self.change(partition, id, State::Deleted, None);
+            }
+        }
     }
 
     /// Several shards read the topic, so a page may have known events. Returns the first new record that cannot be read.
@@ -57,18 +113,25 @@ impl Catalog {
         }
         for (offset, event) in page.events.into_iter().filter(|it| it.0 >= position) {
             match event {
-                Ok(event) => self.note(event),
+                Ok(event) => self.note(ledger, event),
                 Err(why) => unreadable = unreadable.or(Some((offset, why))),
             }
         }
         self.has_unreadable |= unreadable.is_some();
-        self.positions.insert(ledger, page.end);
+        self.advance(ledger, page.end);
         unreadable
     }
 
-    fn note(&mut self, event: Event) {
+    fn note(&mut self, ledger: Ledger, event: Event) {
         match event {
             Event::Begun(segment) => {
+                if let Some(reload) = self.reloads.get_mut(&ledger) {
+                    reload.unconfirmed.remove(&(segment.partition, segment.id));
+                }
+                let ledgers = self.ledgers.entry(segment.partition).or_default();
+                if !ledgers.contains(&ledger) {
+                    ledgers.push(ledger);
+                }
                 let log = self.partitions.entry(segment.partition).or_default();
                 let before = log.len();
                 log.begin(segment);
@@ -80,19 +143,32 @@ impl Catalog {
                 state,
                 custom,
             } => {
-                if let Some(log) = self.partitions.get_mut(&partition) {
-                    if state == State::Deleting && log.state(id) == Some(State::Copying) {
-                        self.abandoned.truncate(ABANDONED_COPIES_MAX - 1);
-                        self.abandoned.push_front(id);
-                    }
-                    let before = log.len();
-                    log.change(id, state, custom);
-                    self.segment_count -= before - log.len();
-                    if log.is_empty() {
-                        self.partitions.remove(&partition);
-                    }
+                if state == State::Deleting && self.of(partition).state(id) == Some(State::Copying)
+                {
+                    self.abandoned.truncate(ABANDONED_COPIES_MAX - 1);
+                    self.abandoned.push_front(id);
                 }
+                self.change(partition, id, state, custom);
             }
+        }
+    }
+
+    fn change(
+        &mut self,
+        partition: TopicPartition,
+        id: SegmentId,
+        state: State,
+        custom: Option<Box<[u8]>>,
+    ) {
+        let Some(log) = self.partitions.get_mut(&partition) else {
+            return;
+        };
+        let before = log.len();
+        log.change(id, state, custom);
+        self.segment_count -= before - log.len();
+        if log.is_empty() {
+            self.partitions.remove(&partition);
+            self.ledgers.remove(&partition);
         }
     }
 
@@ -107,47 +183,31 @@ impl Catalog {
     }
 }
 
-/// Released methods that the broker no longer calls. It takes the deleted topics from the cluster's image.
-#[doc(hidden)]
-impl Catalog {
-    pub fn has_topic(&self, topic: TopicId) -> bool {
-        let partition = PartitionIndex(i32::MIN);
-        let mut from = self.partitions.range(TopicPartition { topic, partition }..);
-        from.next().is_some_and(|it| it.0.topic == topic)
-    }
-
-    pub fn note_deleted(&mut self, topic: TopicId) {
-        self.deleted.insert(topic);
-    }
-
-    pub fn deleted(&self) -> &BTreeSet<TopicId> {
-        &self.deleted
-    }
-
-    /// Removes each given topic from the set of deleted topics, unless it still has segments.
-    pub fn forget_emptied(&mut self, topics: &BTreeSet<TopicId>) {
-        for topic in topics {
-            if !self.has_topic(*topic) {
-                self.deleted.remove(topic);
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::testing::{PARTITION, records, segment};
 
     #[test]
-    fn a_deleted_topic_is_remembered_while_it_has_segments() {
+    fn a_reader_that_missed_trimmed_records_keeps_only_the_restated_segments() {
+        use State::*;
+        let [kept, deleted] = [1, 2].map(|id| segment(id, 0..9, &[(0, 0)]));
+        let page = |offset, segment, states: &[State]| {
+            Page::decode(Offset(offset), &records(offset, segment, states)).unwrap()
+        };
         let mut catalog = Catalog::default();
-        let bytes = records(0, &segment(1, 0..9, &[(0, 0)]), &[State::Copying]);
-        catalog.apply(PARTITION, Page::decode(Offset::ZERO, &bytes).unwrap());
-        let topics = BTreeSet::from([PARTITION.topic, TopicId([99; 16])]);
-        topics.iter().for_each(|it| catalog.note_deleted(*it));
-        catalog.forget_emptied(&topics);
-        assert_eq!(catalog.deleted(), &BTreeSet::from([PARTITION.topic]));
+        catalog.apply(PARTITION, page(0, &deleted, &[Copying, Copied]));
+        catalog.apply(PARTITION, page(2, &kept, &[Copying]));
+        assert_eq!(catalog.segments_in(PARTITION).len(), 2);
+        catalog.reload(PARTITION, Offset(6)..Offset(8));
+        // An earlier caller must not take the jump for the end of its reading.
+        assert_eq!(catalog.next_to_read(PARTITION, Offset(5)), Some(Offset(6)));
+        assert_eq!(catalog.segment_count(), 2);
+        catalog.apply(PARTITION, page(6, &kept, &[Copying, Copied]));
+        assert_eq!(catalog.next_to_read(PARTITION, Offset(8)), None);
+        assert_eq!(catalog.segments_in(PARTITION), [(PARTITION, kept.id)]);
+        assert_eq!(catalog.of(PARTITION).state(kept.id), Some(Copied));
+        assert_eq!(catalog.segment_count(), 1);
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! Turns the file of a segment into its three objects. It verifies each batch, and builds the indexes from what it has read.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 
-use crate::base::{Offset, ReadAt};
+use crate::base::{LeaderEpoch, Offset, ReadAt};
 use crate::error::{Result, SegmentError};
 use crate::indexes::Indexes;
 use crate::limits::{CHUNK_BYTES_MAX, CHUNK_BYTES_MIN, INDEXES_BYTES_MAX, LOAD_BYTES_MAX};
@@ -31,6 +32,19 @@ pub struct Sources {
     /// The log's epochs up to its end.
     pub history: LeaderEpochs,
     pub aborted: Vec<AbortedTxn>,
+}
+
+impl Sources {
+    /// Equal for two attempts in one leader epoch that would upload the same bytes if they had the same id and time.
+    pub fn fingerprint(&self, epoch: LeaderEpoch) -> u64 {
+        let segment = &self.segment;
+        let mut hasher = DefaultHasher::new();
+        let place = (segment.start.get(), segment.end.get(), segment.size_bytes);
+        (epoch.get(), place, segment.max_timestamp.0).hash(&mut hasher);
+        (&self.producers, encode_aborted(&self.aborted)).hash(&mut hasher);
+        format_leader_epochs(self.history.entries()).hash(&mut hasher);
+        hasher.finish()
+    }
 }
 
 /// The two small objects.

@@ -97,10 +97,15 @@ impl RemoteLog {
         Some(segment)
     }
 
+    pub fn get(&self, id: SegmentId) -> Option<(&Arc<RemoteSegment>, State)> {
+        match self.ends.get(&id) {
+            Some(end) => Some((&self.copied[&(*end, id)], State::Copied)),
+            None => self.unfinished.get(&id).map(|it| (&it.0, it.1)),
+        }
+    }
+
     pub fn state(&self, id: SegmentId) -> Option<State> {
-        let unfinished = || Some(self.unfinished.get(&id)?.1);
-        let is_copied = self.ends.contains_key(&id);
-        is_copied.then_some(State::Copied).or_else(unfinished)
+        self.get(id).map(|it| it.1)
     }
 
     pub fn len(&self) -> usize {

@@ -30,13 +30,13 @@ pub(crate) struct RemoteState {
     pub is_troubled: Cell<bool>,
     /// True if the last verification has found a copy missing or damaged.
     pub has_lost_copy: Cell<bool>,
-    /// The copies of this replica that have failed, until they are deleted. No record will finish them.
-    pub failed_copies: RefCell<Vec<SegmentId>>,
+    /// The last upload if it has failed, and the [fingerprint](crate::tier::packer::Sources::fingerprint) of its contents.
+    pub failed_upload: Cell<Option<(SegmentId, u64)>>,
     /// When the leader of this epoch next looks for objects without a record.
     pub next_sweep: Cell<Option<(LeaderEpoch, MonoMs)>>,
     /// The incomplete uploads without a record that it has reported, and when each may be deleted.
     pub reported_strays: RefCell<BTreeMap<SegmentId, MonoMs>>,
-    /// True once its aborted transactions are known to include those that began in remote storage.
+    /// True while its aborted transactions are known to include those that began in remote storage.
     pub knows_aborts: Cell<bool>,
     /// True while it loads the state with which it follows its leader.
     pub is_joining: Cell<bool>,
@@ -71,6 +71,7 @@ impl RemoteState {
         self.loads.get() > 0
             || self.lacks_memory.get()
             || !self.is_known.get()
+            || !self.knows_aborts.get()
             || self.doubts_start.get()
     }
 }

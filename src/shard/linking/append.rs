@@ -228,7 +228,10 @@ impl Drop for Writer<'_> {
 
 /// Appends the batches of a partition's promotion. It takes writes once they are committed.
 pub(super) async fn promote(partitions: Rc<Partitions>, hosted: Rc<Hosted>) {
-    let may_begin = || !hosted.state.borrow().is_truncating() || hosted.is_closed();
+    let may_begin = || {
+        let state = hosted.state.borrow();
+        !(state.is_truncating() || state.doubts_end()) || hosted.is_closed()
+    };
     hosted.progress.until(may_begin).await;
     loop {
         let now = clock::now();

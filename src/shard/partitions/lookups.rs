@@ -181,6 +181,11 @@ fn open(
     Ok(hosted)
 }
 
+/// True for a leader that has failed to find the end of its log in remote storage.
+fn is_stuck(hosted: &Hosted) -> bool {
+    hosted.remote.is_troubled.get() && !hosted.is_closed() && hosted.state.borrow().doubts_end()
+}
+
 async fn offset(
     partitions: &Rc<Partitions>,
     query: &OffsetQuery,
@@ -188,7 +193,14 @@ async fn offset(
     if query.timestamp == LOG_END {
         return log_end(partitions, query.partition);
     }
-    let hosted = open(partitions, query.partition, query.current_leader_epoch)?;
+    let hosted = match partitions.get(query.partition).filter(|it| is_stuck(it)) {
+        // `ringlog cluster reindex` needs these answers, which do not depend on the end.
+        Some(hosted) => match query.timestamp {
+            EARLIEST_TIMESTAMP | EARLIEST_LOCAL_TIMESTAMP => hosted,
+            _ => return Err(ErrorCode::KafkaStorageError),
+        },
+        None => open(partitions, query.partition, query.current_leader_epoch)?,
+    };
     if let Some(committed) = lag::queried_offset(query.timestamp) {
         return Ok(lag::encode(lag::at(&hosted, clock::now().wall, committed)));
     }

@@ -27,6 +27,8 @@ pub(crate) fn log_config(
         CONSUMER_OFFSETS | TRANSACTION_STATE if topic.cleanup_compact => {
             COORDINATOR_ACTIVE_BYTES_MAX
         }
+        // Trimming frees only whole segments.
+        REMOTE_LOG_METADATA => COORDINATOR_ACTIVE_BYTES_MAX,
         _ => u32::MAX,
     };
     // A local segment goes for a record of this topic. So no default of the brokers may cost it one, whoever has created it.

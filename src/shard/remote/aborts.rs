@@ -1,14 +1,17 @@
 //! Corrects the aborted transactions of a log that has lost the producer snapshot at its first local segment.
 //!
 //! Without that snapshot, recovery does not know the transactions that began in remote storage. It misses their aborts, or takes
-//! their first local batch for their start. The remote segment before the local log has the same snapshot.
+//! their first local batch for their start. The remote segment before the local log has the same snapshot. The correction is complete
+//! only when those transactions have ended in the local log, and the snapshots up to that point may lack them.
 
 use super::state::Remote;
 use crate::base::Offset;
 use crate::io::blocking;
 use crate::log::transactions::AbortedTxn;
 use crate::shard::hosted::Hosted;
-use crate::shard::storage::producers::{RemoteSnapshot, aborts_after, stored_snapshot};
+use crate::shard::storage::producers::{
+    RemoteSnapshot, aborts_after, remove_snapshots, stored_snapshot,
+};
 use crate::store::Failure;
 use crate::tier::segment::Lineage;
 
@@ -34,7 +37,7 @@ impl Remote {
         }
     }
 
-    /// The same for readers, who need it once after recovery.
+    /// The same for readers, who need it once after recovery or a truncation.
     pub(crate) async fn correct_aborts_once(&self, hosted: &Hosted) -> Result<(), Failure> {
         if !hosted.remote.knows_aborts.get() {
             self.correct_aborts(hosted).await?;
@@ -89,7 +92,15 @@ impl Remote {
         let (directory, start) = (hosted.directory().to_owned(), snapshot.clone());
         let later = blocking::background(move || Ok(aborts_after(&directory, &written, start)));
         let later = later.await.map_err(|why| unreadable(&why))?;
-        aborted.extend(later.map_err(|why| unreadable(&why))?);
+        let (later, end) = later.map_err(|why| unreadable(&why))?.ok_or_else(|| {
+            Failure::Source(format!(
+                "its .snapshot file for offset {first} is missing, and a transaction from before that offset has not ended yet"
+            ))
+        })?;
+        aborted.extend(later);
+        let directory = hosted.directory().to_owned();
+        let removed = blocking::background(move || remove_snapshots(&directory, first..end));
+        removed.await.map_err(|why| unreadable(&why))?;
         Ok(Some((snapshot, aborted)))
     }
 }

@@ -204,6 +204,10 @@ impl Remote {
             at = place.end;
         }
         if at > offsets.start && !hosted.remote.knows_aborts.get() {
+            if !hosted.remote.is_troubled.get() {
+                self.ask_for_round(hosted.id);
+                return Err(Miss::Pending);
+            }
             return Err(Miss::Failed(ErrorCode::KafkaStorageError));
         }
         let state = hosted.state.borrow();

@@ -2,9 +2,11 @@
 
 use std::fs;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use crate::base::Offset;
+use crate::io::files::remove_file;
 use crate::io::segment_file::SegmentFile;
 use crate::limits::REPLAYED_PRODUCERS_MAX;
 use crate::log::files::{FileKind, FileName};
@@ -62,16 +64,17 @@ pub(crate) fn snapshot_after(
     Ok(producers.map_err(io::Error::other)?.encode_snapshot())
 }
 
-/// The aborts from the snapshot's offset on, until all transactions that are open in it have ended. `segments` have their base
-/// offsets and the sizes of their files.
+/// The aborts from the snapshot's offset on, until all transactions that are open in it have ended, and the offset after the last of
+/// their markers. `None` if one is still open. `segments` have their base offsets and the sizes of their files.
 pub(crate) fn aborts_after(
     directory: &Path,
     segments: &[(Offset, u32)],
     mut snapshot: RemoteSnapshot,
-) -> Result<Vec<AbortedTxn>, LocateError> {
+) -> Result<Option<(Vec<AbortedTxn>, Offset)>, LocateError> {
     let (from, producers) = (snapshot.offset, &mut snapshot.producers);
     let is_open = |it: &Producers| it.first_open_transaction().is_some_and(|it| it < from);
     let mut aborted = Vec::new();
+    let mut reached = from;
     for (base, size_bytes) in segments.iter().filter(|it| it.1 > 0) {
         if !is_open(producers) {
             break;
@@ -86,10 +89,21 @@ pub(crate) fn aborts_after(
                 let marker = marker_bytes(&file, &batch)?;
                 aborted.extend(producers.replay_batch(&batch.header, &marker));
                 producers.keep_at_most(REPLAYED_PRODUCERS_MAX);
+                reached = batch.header.next_offset();
             }
         }
     }
-    Ok(aborted)
+    Ok((!is_open(producers)).then_some((aborted, reached)))
+}
+
+/// Removes the snapshots at these offsets durably.
+pub(crate) fn remove_snapshots(directory: &Path, offsets: Range<Offset>) -> io::Result<()> {
+    for name in names(directory)? {
+        if name.kind == FileKind::Snapshot && offsets.contains(&name.offset) {
+            remove_file(&directory.join(name.to_string()))?;
+        }
+    }
+    Ok(())
 }
 
 /// The partition's files that belong to segments.

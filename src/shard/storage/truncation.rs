@@ -67,6 +67,7 @@ impl Storage {
         let (storage, hosted) = (self.clone(), hosted.clone());
         spawn(async move {
             let keeps_records = truncate.op.segment.is_some();
+            let reloads_producers = keeps_records && truncate.op.loses_producers;
             let mut was_damaged = false;
             let result = match storage.truncated(&hosted, truncate).await {
                 Ok(truncated) => {
@@ -74,6 +75,9 @@ impl Storage {
                     let active = &truncated.remains.active.segment;
                     hosted.restart_tail(active, &truncated.tail_page);
                     hosted.may_have_removed.set(true);
+                    if reloads_producers {
+                        hosted.remote.knows_aborts.set(false);
+                    }
                     was_damaged = hosted.damages.forget_from(match keeps_records {
                         true => truncated.remains.end,
                         false => Offset::ZERO,

@@ -8,7 +8,7 @@ use crate::base::Offset;
 use crate::base::defects::{Defect, has};
 use crate::io::direct_read::DirectFile;
 use crate::io::{blocking, clock};
-use crate::limits::{REMOTE_FAILED_COPIES_MAX, REMOTE_SEGMENTS_KEPT_MIN};
+use crate::limits::REMOTE_SEGMENTS_KEPT_MIN;
 use crate::log::Segment;
 use crate::log::files::FileKind;
 use crate::node::ids::fresh_id;
@@ -125,7 +125,9 @@ impl Tiering {
                 .filter(|it| it.belongs_to(log));
             copies.take(REMOTE_SEGMENTS_KEPT_MIN).count()
         };
-        let is_exempt = own < REMOTE_SEGMENTS_KEPT_MIN || hosted.remote.has_lost_copy.get();
+        let is_repeated =
+            hosted.remote.has_lost_copy.get() || hosted.remote.failed_upload.get().is_some();
+        let is_exempt = own < REMOTE_SEGMENTS_KEPT_MIN || is_repeated;
         match self.hub.partitions.remote_segment_budget() {
             Some((count, max)) if count >= max && !is_exempt => {
                 self.hub
@@ -142,11 +144,6 @@ impl Tiering {
         if self.next_to_copy(hosted).is_none() {
             return Ok(false);
         }
-        if hosted.remote.failed_copies.borrow().len() >= REMOTE_FAILED_COPIES_MAX {
-            return Err(Trouble::Local(
-                "its failed copies must be deleted first".to_owned(),
-            ));
-        }
         self.check_segment_limit(hosted)?;
         self.check_earlier_copies(hosted).await?;
         let _turn = turn(&self.copies).await;
@@ -156,14 +153,19 @@ impl Tiering {
         else {
             return Ok(false);
         };
-        let Some((file, sources)) = self.open(hosted, local, end).await? else {
+        let Some((file, mut sources)) = self.open(hosted, local, end).await? else {
             return Ok(true);
         };
+        let (ledger, fingerprint) = (self.ledger_of(hosted.id)?, sources.fingerprint(epoch));
+        match self.failed_upload(hosted, fingerprint) {
+            Some(segment) => sources.segment = segment,
+            // The record comes first, so that no object exists which nobody knows of.
+            None => {
+                let begun = std::slice::from_ref(&sources.segment);
+                self.record_in(ledger, begun, State::Copying).await?;
+            }
+        }
         let mut segment = sources.segment.clone();
-        // The record comes first, so that no object exists which nobody knows of.
-        let ledger = self.ledger_of(hosted.id)?;
-        self.record_in(ledger, std::slice::from_ref(&segment), State::Copying)
-            .await?;
         let copy = |reply| self.remote.node.store.copy(file, sources, reply);
         let copied = self.remote.errands.run(copy).await;
         if let Err(Failure::Source(_)) = copied {
@@ -180,8 +182,9 @@ impl Tiering {
             Ok(bytes) => self.check_store().await.map(|()| bytes),
             Err(failure) => Err(failure.into()),
         };
-        let stored_bytes =
-            copied.inspect_err(|_| hosted.remote.failed_copies.borrow_mut().push(segment.id))?;
+        let failed = copied.is_err().then_some((segment.id, fingerprint));
+        hosted.remote.failed_upload.set(failed);
+        let stored_bytes = copied?;
         // The next leader copies these records again, and deletes this attempt.
         if self.leads(hosted) != Some(epoch) {
             return self.abandon(segment).await.map(|()| false);
@@ -207,6 +210,16 @@ impl Tiering {
         Ok(hosted.state.borrow().log().copied_end() >= end)
     }
 
+    /// The failed upload of the same bytes. Repeating it adds no record, so an outage of the store cannot fill the index, and its late
+    /// requests do no harm.
+    fn failed_upload(&self, hosted: &Hosted, fingerprint: u64) -> Option<Arc<RemoteSegment>> {
+        let failed = hosted.remote.failed_upload.get();
+        let (id, _) = failed.filter(|it| it.1 == fingerprint)?;
+        let catalog = self.remote.catalog();
+        let (segment, state) = catalog.of(hosted.id).get(id)?;
+        (state == State::Copying).then(|| segment.clone())
+    }
+
     /// Deletes the objects of a copy that will not count. Its record may be gone already, so nobody else would.
     async fn abandon(&self, segment: Arc<RemoteSegment>) -> Step {
         let delete = |reply| self.remote.node.store.delete(vec![segment], reply);
@@ -227,6 +240,7 @@ impl Tiering {
                 "the segment at offset {base} is damaged: repair it, or delete the records before offset {end}"
             )));
         }
+        let changes = hosted.changes();
         let remote_snapshot = self.remote.correct_aborts(hosted).await?;
         let dating = hosted.state.borrow().log().dating_for_copy(&local, end);
         let max_timestamp = match dating {
@@ -244,7 +258,7 @@ impl Tiering {
         let Some(max_timestamp) = max_timestamp.filter(|_| is_there) else {
             return Ok(None);
         };
-        let (changes, directory) = (hosted.changes(), hosted.directory().to_owned());
+        let directory = hosted.directory().to_owned();
         let starts_remotely = hosted.state.borrow().log().first_base().get() > hosted.log_start();
         let opened = blocking::read(move || {
             let file = DirectFile::open(&segment_path(&directory, base, FileKind::Log))?;

@@ -25,7 +25,7 @@ impl Tiering {
     pub(super) async fn condemn_deleted_topics(&self) -> Step {
         let condemns_all = has(Defect::UnknownTopicsAreDeleted);
         let has_work = condemns_all || self.hub.image().deleted_topics().next().is_some();
-        if !has_work || self.hub.image().topic(REMOTE_LOG_METADATA).is_none() {
+        if !has_work || !self.has_index() {
             return Ok(());
         }
         let mut outcome = self.catch_up_with_all().await;
@@ -40,7 +40,7 @@ impl Tiering {
 
     /// Carries out the recorded orders.
     pub(super) async fn clear_deleted_topics(&self, unknown: &mut UnknownTopics) -> Step {
-        if self.hub.image().topic(REMOTE_LOG_METADATA).is_none() {
+        if !self.has_index() {
             return Ok(());
         }
         let mut outcome = self.catch_up_with_all().await;

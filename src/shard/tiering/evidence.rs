@@ -11,7 +11,6 @@ use crate::base::defects::{Defect, has};
 use crate::io::blocking;
 use crate::io::timer::{in_time, sleep};
 use crate::limits::{REMOTE_PROBE_MS_MAX, REMOTE_ROUND_PAUSE_MS, REMOTE_STORE_SAMPLES_MAX};
-use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::node::calls::control::IsrChange;
 use crate::shard::calls::oneshot::oneshot;
 use crate::shard::hosted::Hosted;
@@ -141,7 +140,7 @@ impl Tiering {
 
     /// An unknown store must have a recorded copy. If none is recorded, it must not be the remains of an unmounted one.
     async fn examine_store(&self, found: Option<&DirectoryIdentity>) -> Step {
-        if self.samples().is_empty() && self.hub.image().topic(REMOTE_LOG_METADATA).is_some() {
+        if self.samples().is_empty() && self.has_index() {
             self.catch_up_with_all().await?;
         }
         let samples = self.samples();

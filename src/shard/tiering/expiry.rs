@@ -80,7 +80,6 @@ impl Tiering {
         let Some(epoch) = self.leads(hosted) else {
             return Ok(());
         };
-        let cleaned = self.delete_failed_copies(hosted).await;
         let retained_start = || {
             let state = hosted.state.borrow();
             let catalog = self.remote.catalog();
@@ -100,20 +99,9 @@ impl Tiering {
             // A deposed leader may have outdated settings.
             self.prove_leadership(hosted, epoch).await?;
             self.raise_start(hosted, retained_start()).await?;
-            cleaned.clone()?;
             self.delete_as_owner(hosted.id, unneeded).await?;
         }
-        cleaned.and(self.check_still_tiered(hosted))
-    }
-
-    /// This process has begun these copies, and no record will finish them. So they are its own, also in a clone.
-    async fn delete_failed_copies(&self, hosted: &Hosted) -> Step {
-        let failed = |remote: &RemoteLog| {
-            let mut failed = hosted.remote.failed_copies.borrow_mut();
-            failed.retain(|id| remote.state(*id).is_some());
-            rules::some_of(remote.unfinished().filter(|it| failed.contains(&it.0.id)))
-        };
-        self.delete_all(hosted.id, failed).await
+        self.check_still_tiered(hosted)
     }
 
     /// Reports the segments of a topic that has lost its setting, as after a restore of the metadata log.
@@ -136,20 +124,12 @@ impl Tiering {
         partition: TopicPartition,
         next: impl Fn(&RemoteLog) -> Vec<Condemned>,
     ) -> Step {
-        if next(self.remote.catalog().of(partition)).is_empty() {
+        let next = || next(self.remote.catalog().of(partition));
+        if next().is_empty() {
             return Ok(());
         }
         self.check_store().await?;
         self.check_owner()?;
-        self.delete_all(partition, next).await
-    }
-
-    async fn delete_all(
-        &self,
-        partition: TopicPartition,
-        next: impl Fn(&RemoteLog) -> Vec<Condemned>,
-    ) -> Step {
-        let next = || next(self.remote.catalog().of(partition));
         while !next().is_empty() && !self.hub.draining.get() {
             let _turn = turn(&self.chores).await;
             let copy = next().into_iter().find(|it| it.1 == State::Copied);

@@ -37,7 +37,7 @@ use crate::tier::segment::RemoteSegment;
 const FETCH_VERSION: i16 = 12;
 const LIST_OFFSETS_VERSION: i16 = 6;
 
-fn failed(why: impl ToString) -> Trouble {
+pub(super) fn failed(why: impl ToString) -> Trouble {
     Trouble::Ledger(why.to_string())
 }
 
@@ -62,11 +62,15 @@ impl Tiering {
         })
     }
 
+    pub(super) fn has_index(&self) -> bool {
+        self.hub.image().topic(REMOTE_LOG_METADATA).is_some()
+    }
+
     /// Brings the catalog up to date for a partition.
     pub(super) async fn catch_up(&self, partition: TopicPartition) -> Step {
-        if self.topic().is_err() {
+        if !self.has_index() {
             let create = async || {
-                if self.topic().is_err() {
+                if !self.has_index() {
                     let creator = Creator::broker(&self.hub, "remote");
                     creator.ensure(&self.hub, REMOTE_LOG_METADATA).await;
                 }
@@ -124,25 +128,22 @@ impl Tiering {
             topic: topic.id,
             partition,
         };
-        let position = || self.remote.catalog().position(ledger);
+        let before = self.remote.catalog().position(ledger);
         // The high watermark in the answer to a fetch may be old after an election. This request then fails.
-        let (before, end) = (
-            position(),
-            self.offset(&topic, partition, LATEST_TIMESTAMP).await?,
-        );
+        let end = self.offset(&topic, partition, LATEST_TIMESTAMP).await?;
         if end < before {
             self.remote.catalog().continue_at(ledger, Offset::ZERO);
         }
-        while position() < end {
-            let from = position();
+        let next = || self.remote.catalog().next_to_read(ledger, end);
+        while let Some(from) = next() {
             let Some(records) = self.fetch(&topic, partition, from).await? else {
                 let start = self.offset(&topic, partition, EARLIEST_TIMESTAMP).await?;
                 if start <= from {
                     return Err(failed(ErrorCode::OffsetOutOfRange));
                 }
-                if position() < start {
-                    self.remote.catalog().continue_at(ledger, start);
-                }
+                // The leader restates all segments before it removes their records, so this end is after both.
+                let end = self.offset(&topic, partition, LATEST_TIMESTAMP).await?;
+                self.remote.catalog().reload(ledger, start..end);
                 continue;
             };
             let page = blocking::read(move || Ok(Page::decode(from, &records))).await;

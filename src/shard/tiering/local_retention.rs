@@ -16,6 +16,8 @@ impl Tiering {
         while let Some(end) = next_due_end() {
             let present = self.present_end(hosted, end).await?;
             self.check_store().await?;
+            // The lack of this segment's snapshot may be the only sign that the next one is wrong.
+            self.remote.correct_aborts(hosted).await?;
             let storage = &self.hub.partitions.storage;
             storage.change(hosted, |state, effects| {
                 state.retention_with_copies(clock::now(), present, effects);

@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | when a round runs | [`rounds`] |
 //! | the topic `__remote_log_metadata` | [`ledger`] |
+//! | how that topic loses its obsolete records | [`trimming`] |
 //! | leader epochs that a replica lacks | [`epochs`] |
 //! | a leader that has lost its local log | [`resume`] |
 //! | the copy of a segment, and the check of another broker's | [`copy`] |
@@ -26,5 +27,6 @@ mod resume;
 mod rounds;
 mod state;
 mod strays;
+mod trimming;
 
 pub(super) use rounds::start;

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::state::{Step, Tiering};
-use crate::base::Offset;
+use crate::base::{LeaderEpoch, Offset};
 use crate::io::clock;
 use crate::io::timer::sleep;
 use crate::limits::REMOTE_ROUND_PAUSE_MS;
 use crate::log::Log;
+use crate::partition::Partition;
 use crate::shard::hosted::Hosted;
 use crate::tier::salvage;
 use crate::tier::segment::RemoteSegment;
@@ -20,11 +21,33 @@ fn last_offset(log: &Log) -> Offset {
 }
 
 impl Tiering {
-    /// It removes no record: the leader has none, and the remote segments must continue the history that it knows.
-    pub(super) async fn resume_after_remote(&self, hosted: &Rc<Hosted>) -> Step {
-        let Some(newest) = self.continuation(hosted) else {
-            return Ok(());
+    /// Continues the log after its remote segments, and lets it serve. The replica has led in `epoch` since before the last reading of
+    /// the index.
+    pub(super) async fn find_end(&self, hosted: &Rc<Hosted>, epoch: LeaderEpoch) -> Step {
+        let is_blank = |state: &Partition| {
+            state.doubts_end() && !state.was_cut() && state.log().log_end_offset() == Offset::ZERO
         };
+        // The disk that had the log may also have had the index.
+        if is_blank(&hosted.state.borrow()) {
+            self.check_newest_is_indexed(hosted).await?;
+        }
+        if let Some(newest) = self.continuation(hosted)
+            && !self.resume_after(hosted, newest).await?
+        {
+            self.remote.ask_for_round(hosted.id);
+            return Ok(());
+        }
+        let is_due = |state: &Partition| state.doubts_end() && state.leader_epoch() == epoch;
+        if is_due(&hosted.state.borrow()) {
+            hosted.state.borrow_mut().confirm_end();
+            self.remote.wake_readers(hosted);
+        }
+        Ok(())
+    }
+
+    /// It removes no record: the leader has none, and the segment must continue the history that it knows. Returns false if the log
+    /// or the index has changed meanwhile.
+    async fn resume_after(&self, hosted: &Rc<Hosted>, newest: Arc<RemoteSegment>) -> Step<bool> {
         let start = Offset(hosted.log_start());
         let load = |reply| (self.remote.node.store).inheritance(newest.clone(), start, reply);
         let inheritance = self.remote.errands.run(load).await?;
@@ -33,10 +56,12 @@ impl Tiering {
             let last = last_offset(state.log());
             inheritance.epochs.epoch_for(last) == state.log().epochs().epoch_for(last)
         };
-        // A producer may have written meanwhile.
-        let is_still_due = self.continuation(hosted).as_ref() == Some(&newest);
-        if !is_same_history || !is_still_due || start.get() != hosted.log_start() {
-            return Ok(());
+        if self.continuation(hosted).as_ref() != Some(&newest) || start.get() != hosted.log_start()
+        {
+            return Ok(false);
+        }
+        if !is_same_history {
+            return Ok(true);
         }
         tracing::warn!(
             target: "ringlog::remote", partition = %hosted.name(), offset = %newest.end,
@@ -53,22 +78,21 @@ impl Tiering {
         {
             sleep(Duration::from_millis(REMOTE_ROUND_PAUSE_MS)).await;
         }
-        Ok(())
+        Ok(true)
     }
 
     /// The newest remote segment, if this replica leads without a local record, and its log ends before that segment does.
     fn continuation(&self, hosted: &Hosted) -> Option<Arc<RemoteSegment>> {
-        let epoch = self.leads(hosted)?;
         let state = hosted.state.borrow();
-        if state.was_cut() {
+        if !state.leads() || state.was_cut() || !self.has_work(hosted) {
             return None;
         }
-        let log = state.log();
+        let (epoch, log) = (state.leader_epoch(), state.log());
         let end = log.log_end_offset();
         let last_epoch = log.epochs().epoch_for(last_offset(log));
         // Without the epoch of its last record, nothing shows that later segments were not abandoned by an unclean election.
         let is_comparable = end == Offset::ZERO || last_epoch.is_some();
-        if log.tier().is_none() || log.first_base() < end || !is_comparable {
+        if log.tier().is_none() || log.has_local_records() || !is_comparable {
             return None;
         }
         let catalog = self.remote.catalog();

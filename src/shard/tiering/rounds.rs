@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use super::deleted_topics::UnknownTopics;
 use super::state::{Step, Tiering, Trouble};
+use super::trimming::NextChecks;
 use crate::base::MonoMs;
 use crate::io::blocking;
 use crate::io::executor::yield_to_io;
 use crate::io::timer::sleep;
 use crate::limits::{REMOTE_ROUND_PAUSE_MS, UPKEEP_INTERVAL_MS};
+use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::shard::calls::spawn;
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::remote::Round;
@@ -31,6 +33,7 @@ pub(in crate::shard) fn start(hub: &Rc<Hub>, shards: usize) {
     spawn(tiering.clone().run_regular());
     spawn(tiering.clone().run_wanted());
     spawn(tiering.clone().run_probes());
+    spawn(tiering.clone().run_trimming());
     if hub.id.index() == 0 {
         spawn(tiering.clone().run_deletion_orders());
         spawn(tiering.clone().run_clearing());
@@ -56,7 +59,7 @@ impl Tiering {
             let [mut bytes, mut lag_bytes, mut troubled] = [0; 3];
             for step in self.hub.partitions.all().chunks(PARTITIONS_PER_TURN) {
                 for hosted in step.iter().filter(|it| self.has_work(it)) {
-                    if is_due {
+                    if is_due || hosted.state.borrow().doubts_end() {
                         self.begin_round(hosted);
                     }
                     troubled += u64::from(hosted.remote.is_troubled.get());
@@ -113,6 +116,16 @@ impl Tiering {
         }
     }
 
+    async fn run_trimming(self: Rc<Self>) {
+        let mut next_checks = NextChecks::new();
+        while !self.hub.draining.get() {
+            sleep(Duration::from_millis(self.interval_ms())).await;
+            if let Err(trouble) = self.trim_index(&mut next_checks).await {
+                self.warn(REMOTE_LOG_METADATA, &trouble);
+            }
+        }
+    }
+
     /// Records the store and a takeover, and reports a wrong store or a clone before any partition has work.
     async fn run_ownership_checks(self: Rc<Self>) {
         let mut has_reported_clone = false;
@@ -148,7 +161,7 @@ impl Tiering {
     }
 
     /// The leader of a topic that is no longer tiered still deletes or reports its segments.
-    fn has_work(&self, hosted: &Hosted) -> bool {
+    pub(super) fn has_work(&self, hosted: &Hosted) -> bool {
         let state = hosted.state.borrow();
         let has_leftovers = || state.leads() && !self.remote.catalog().of(hosted.id).is_empty();
         state.unavailable().is_none()
@@ -191,15 +204,23 @@ impl Tiering {
 
     /// A deletion that fails does not hold up the copies.
     async fn round(&self, hosted: &Rc<Hosted>) -> Step {
-        self.catch_up(hosted.id).await?;
+        let epoch = hosted.state.borrow().leader_epoch();
+        if let Err(trouble) = self.catch_up(hosted.id).await {
+            // Too few brokers for the index must not keep producers out. The store then shows whether there are segments.
+            if !self.has_index() {
+                self.find_end(hosted, epoch).await?;
+            }
+            return Err(trouble);
+        }
         hosted.remote.readings.update(|it| it + 1);
         hosted.progress.notify();
         let completed = self.complete_epochs(hosted).await;
-        let completed = completed.and(self.resume_after_remote(hosted).await);
+        let completed = completed.and(self.find_end(hosted, epoch).await);
         let started = completed.and(self.find_start(hosted).await);
+        let knew_aborts = hosted.remote.knows_aborts.get();
         let corrected = self.remote.correct_aborts_once(hosted).await;
         let started = started.and(corrected.map_err(Trouble::Store));
-        if !hosted.remote.is_known.replace(true) {
+        if !hosted.remote.is_known.replace(true) || !knew_aborts {
             self.remote.wake_readers(hosted);
         }
         // Copies would record the wrong epochs.

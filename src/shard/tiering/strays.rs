@@ -152,6 +152,22 @@ impl Tiering {
         unknown
     }
 
+    /// Fails if the store has a finished segment without a record that begins after all recorded ones.
+    pub(super) async fn check_newest_is_indexed(&self, hosted: &Hosted) -> Step {
+        let _turn = turn(&self.chores).await;
+        let strays = self.strays(hosted, Some(State::Copying)).await?;
+        let finished = strays.iter().filter(|it| it.is_finished);
+        let last_stray = finished.map(|it| it.segment.start).max();
+        let last_copy = (self.remote.catalog().of(hosted.id).last_copy()).map(|it| it.start);
+        if last_stray <= last_copy {
+            return self.check_only_store().await;
+        }
+        Err(Trouble::Local(format!(
+            "the local log is empty, but the store has segments that {REMOTE_LOG_METADATA} does not list, so the partition is \
+             offline: run `ringlog cluster reindex`. To give up those records, move their objects out of the store"
+        )))
+    }
+
     /// Fails if the store has a finished segment without a record, with offsets between the log start and this one.
     pub(super) async fn check_nothing_before(&self, hosted: &Hosted, offset: Offset) -> Step {
         let _turn = turn(&self.chores).await;

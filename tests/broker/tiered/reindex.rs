@@ -5,7 +5,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::{confirm, filled, let_rounds_pass};
+use super::lost_logs::assert_offline;
+use super::{INDEX, confirm, filled, let_rounds_pass};
 use crate::common::broker::Kind;
 use crate::common::codes::CORRUPT_MESSAGE;
 use crate::common::tiered::{TOPIC, objects, time_of};
@@ -13,7 +14,6 @@ use crate::common::wire::{EARLIEST, LATEST};
 use crate::common::{Broker, Options, PATIENCE, topics, wait_until};
 use crate::released::ringlog;
 
-const INDEX: &str = "__remote_log_metadata";
 const OWNER_FILE: &str = "remote-storage-owner.json";
 
 /// The exit code, the plan of the first partition, and the messages.
@@ -159,12 +159,32 @@ fn a_partition_without_its_local_log_continues_after_the_bucket() {
 }
 
 #[test]
+fn a_partition_without_its_log_and_its_index_waits_for_the_command() {
+    let (mut broker, store) = filled(Options::default());
+    lose_index_and_log(&mut broker);
+    assert_offline(&broker);
+    broker.await_log(&["run `ringlog cluster reindex`"]);
+    assert_offline(&broker);
+    let status = ringlog(&broker, "status", "");
+    assert!(status.contains("are offline"), "{status}");
+    let (exit, plan, said) = reindex(&broker, &store, &["--yes"]);
+    assert_eq!((exit, &plan["continues_at"]), (0, &json!(50)), "{said}");
+    let mut connection = broker.connect();
+    connection.write_numbers(50..52);
+    assert_eq!(connection.read_numbers(0, false), Vec::from_iter(0..52));
+}
+
+#[test]
 fn segments_are_left_out_once_producers_have_reused_their_offsets() {
     let (mut broker, store) = filled(Options::default());
     let before = objects(&store);
     lose_index_and_log(&mut broker);
+    let folder = before.first().and_then(|it| it.parent()).expect("a folder");
+    let aside = store.with_file_name("aside");
+    fs::rename(folder, &aside).expect("writable");
     let mut connection = broker.connect();
     connection.write_numbers(100..103);
+    fs::rename(&aside, folder).expect("writable");
     let (exit, plan, said) = reindex(&broker, &store, &["--yes"]);
     let found = ["to_add", "left_out"].map(|it| plan[it].clone());
     assert_eq!((exit, found), (1, [json!(0), json!(5)]), "{said}");

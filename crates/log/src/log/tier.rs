@@ -49,6 +49,11 @@ impl Log {
         self.log_start_offset.max(self.first_base())
     }
 
+    /// False if all segments on this node's disk are empty.
+    pub fn has_local_records(&self) -> bool {
+        self.first_base() < self.log_end_offset
+    }
+
     /// True if the offset is part of the log, but only remote storage has it.
     pub fn is_remote(&self, offset: Offset) -> bool {
         (self.log_start_offset..self.first_base()).contains(&offset)
@@ -84,7 +89,7 @@ impl Log {
     /// True for an empty log that knows nothing of the records before it.
     pub fn is_rootless(&self) -> bool {
         let before = self.first_base().plus(-1);
-        self.log_end_offset == self.first_base() && self.epochs.epoch_for(before).is_none()
+        !self.has_local_records() && self.epochs.epoch_for(before).is_none()
     }
 
     /// The log has just begun anew, at the end of a remote segment.

@@ -74,6 +74,8 @@ pub struct Partition {
     leader_epoch: LeaderEpoch,
     leader_epoch_start: Offset,
     role: Role,
+    /// False if remote storage may have records after the end of this log. See [`doubts_end`](Self::doubts_end).
+    knows_end: bool,
     /// The partition's replicas on other nodes.
     replicas: Replicas,
     high_watermark: Offset,
@@ -129,6 +131,7 @@ impl Partition {
         let leader = Leader::new(now.mono, end, &replicas, roles::limits(log.config()));
         let mut partition = Partition {
             writes: WriteQueue::new(active.base_offset, active.size_bytes, end, reserved),
+            knows_end: log.has_local_records(),
             log,
             write_bytes_max: u64::MAX,
             entry_bytes_max: 0,
@@ -224,8 +227,9 @@ impl Partition {
 
     /// The error for requests that only a leader answers.
     pub fn refusal(&self) -> Option<ErrorCode> {
-        let follows = || (!self.leads()).then_some(ErrorCode::NotLeaderOrFollower);
-        self.unavailable().or_else(follows)
+        let serves = self.leads() && !self.doubts_end();
+        let not_leader = (!serves).then_some(ErrorCode::NotLeaderOrFollower);
+        self.unavailable().or(not_leader)
     }
 
     /// Forgets the exact positions of batches whose bytes have left memory; see [`Log::evict_recent`].

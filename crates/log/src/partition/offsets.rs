@@ -60,7 +60,12 @@ impl Partition {
         }
         let end = self.readable_end(isolation);
         let step = self.log.read(fetch_offset, max_bytes, end, min_one_batch);
-        let mut step = step.map_err(|error| error.code())?;
+        let mut step = step.map_err(|error| {
+            if self.doubts_end() {
+                return ErrorCode::NotLeaderOrFollower;
+            }
+            error.code()
+        })?;
         if let ReadStep::Cold(cold) = &mut step {
             if self.log.is_remote(fetch_offset) {
                 return Err(ErrorCode::OffsetMovedToTieredStorage);

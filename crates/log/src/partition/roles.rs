@@ -42,6 +42,11 @@ impl Role {
         }
     }
 
+    /// True for a follower whose log has all that its leader has committed.
+    fn has_caught_up(&self, log_end: Offset) -> bool {
+        matches!(self, Role::Follower { is_accepted: true, high_watermark, .. } if *high_watermark <= log_end)
+    }
+
     pub(super) fn leader(&self) -> Option<&Leader> {
         match self {
             Role::Leader(leader) => Some(leader),
@@ -88,6 +93,8 @@ impl Partition {
         }
         self.leader_epoch = epoch;
         self.leader_epoch_start = self.log.log_end_offset();
+        self.knows_end =
+            self.log.has_local_records() || self.role.has_caught_up(self.leader_epoch_start);
         self.log.inherit_producers();
         if self.begin_own_epoch(epoch) {
             out.push(Effect::WriteEpochs);

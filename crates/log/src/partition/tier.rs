@@ -8,9 +8,22 @@ use crate::log::{EpochEntry, Inheritance, Tier};
 #[doc(hidden)]
 impl Partition {
     pub fn set_tier(&mut self, tier: Option<Tier>, out: &mut Effects) {
+        self.knows_end |= self.log.has_local_records();
         if self.log.set_tier(tier) {
             out.push(Effect::WriteEpochs);
         }
+    }
+
+    /// True for a leader that may have lost its files, while remote storage has later records. It serves no request until
+    /// [`confirm_end`](Self::confirm_end): a write would reuse their offsets, and a reader would give up its position.
+    #[inline]
+    pub fn doubts_end(&self) -> bool {
+        !self.knows_end && self.log.tier().is_some() && self.leads()
+    }
+
+    /// Remote storage has no record that continues this log.
+    pub fn confirm_end(&mut self) {
+        self.knows_end = true;
     }
 
     /// The end of the segments whose files are complete and synced. Only those are copied, and deleted for their copies.

@@ -82,8 +82,8 @@ impl UncleanPlan {
         ];
         if self.0.iter().any(|it| it.place.0 == REMOTE_LOG_METADATA) {
             warnings.push(
-                "This includes the index of tiered storage. Stop the producers of the listed topics first, and run `ringlog cluster reindex` \
-                 afterwards, so that the records in the bucket keep their offsets.",
+                "This includes the index of tiered storage. Run `ringlog cluster reindex` afterwards, so that the records in the bucket \
+                 are served again.",
             );
         }
         warnings

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ringlog_client::Cluster;
 use ringlog_client::leaders::{EARLIEST, Isolation, LATEST, Topic};
-use ringlog_client::offsets::places;
+use ringlog_client::offsets::{Offsets, places};
 
 use crate::base::{LeaderEpoch, Offset, PartitionIndex, TopicPartition};
 use crate::commands::CommandError;
@@ -92,7 +92,7 @@ pub(super) fn survey<'a>(
     let mut plans = Vec::new();
     for (topic, local_starts, mut listed) in listings {
         let starts = offsets(cluster, topic, EARLIEST)?;
-        let ends = offsets(cluster, topic, LATEST)?;
+        let ends = local_ends(cluster, topic)?;
         for (index, local_start) in local_starts {
             let log = LogBounds {
                 start: starts[&index],
@@ -130,7 +130,22 @@ fn offsets(
     topic: &Topic,
     timestamp: i64,
 ) -> Result<BTreeMap<i32, Offset>, CommandError> {
-    let found = cluster.offsets([topic], timestamp)?;
+    of_each_partition(topic, &cluster.offsets([topic], timestamp)?)
+}
+
+/// The end of each leader's local log. A leader that waits for this command reports only the start of its empty log.
+fn local_ends(cluster: &mut Cluster, topic: &Topic) -> Result<BTreeMap<i32, Offset>, CommandError> {
+    let mut waiting = BTreeSet::new();
+    let mut ends = cluster.survey_offsets(std::slice::from_ref(topic), LATEST, &mut waiting)?;
+    let starts = cluster.offsets([topic], EARLIEST_LOCAL)?.into_iter();
+    ends.extend(starts.filter(|it| waiting.contains(&it.0)));
+    of_each_partition(topic, &ends)
+}
+
+fn of_each_partition(
+    topic: &Topic,
+    found: &Offsets,
+) -> Result<BTreeMap<i32, Offset>, CommandError> {
     let offset = |place| match found.get(&place) {
         Some(offset) => Ok((place.1, Offset(*offset))),
         None => Err(CommandError::Usage(format!(
