@@ -8,7 +8,7 @@ use ringlog::base::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TimestampMs}
 use ringlog::calls::shard::FetchPart;
 use ringlog::log::index::{OffsetIndexFile, encode_offsets};
 use ringlog::log::{BatchInfo, LogConfig, OffsetEntry, ReadStep, SparseIndex};
-use ringlog::partition::{Acks, Effect, Effects, Isolation, Partition};
+use ringlog::partition::{Acks, Effect, Effects, Isolation, Partition, Sender};
 use ringlog::protocol::messages::fetch::{FetchResponse, FetchableTopicResponse};
 use ringlog::protocol::{Encoded, ErrorCode, encode_response};
 use ringlog::shard::api::fetch_part::partition_data;
@@ -45,7 +45,8 @@ fn append_all(partition: &mut Partition, batches: &[BatchInfo]) {
     for (turn, some) in batches.chunks(APPENDS_PER_PUMP).enumerate() {
         for (place, batch) in some.iter().enumerate() {
             let token = (turn * APPENDS_PER_PUMP + place) as u64;
-            let appended = partition.append(NOW, batch, Acks::All, token, &mut asked);
+            let appended =
+                partition.append(NOW, batch, &Sender::BROKER, Acks::All, token, &mut asked);
             black_box(appended).expect("room for a batch");
         }
         partition.pump(&mut asked);

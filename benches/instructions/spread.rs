@@ -8,7 +8,7 @@ use ringlog::base::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId, TopicP
 use ringlog::log::journal::{self, Block, Entry, NameHash, Target};
 use ringlog::log::write_plan::Journaled;
 use ringlog::log::{BatchInfo, LogConfig, ReadStep};
-use ringlog::partition::{Acks, Effect, Effects, Isolation, Partition};
+use ringlog::partition::{Acks, Effect, Effects, Isolation, Partition, Sender};
 use ringlog::protocol::crc::crc32c_append;
 use ringlog::protocol::records::{BatchBuilder, BatchView};
 use ringlog::replication::{FollowerFetch, Replica, Replicas};
@@ -146,7 +146,14 @@ fn three_replicas(input: (Vec<[Partition; 3]>, Vec<Vec<u8>>)) -> Vec<[Partition;
     for bytes in &batches {
         let batch = BatchView::first(bytes).expect("a batch");
         for [leader, followers @ ..] in &mut all {
-            let appended = leader.append(NOW, &BatchInfo::from(&batch), Acks::All, 0, asked);
+            let appended = leader.append(
+                NOW,
+                &BatchInfo::from(&batch),
+                &Sender::BROKER,
+                Acks::All,
+                0,
+                asked,
+            );
             black_box(appended).expect("room for a batch");
             make_durable(leader, asked, more);
             for (node, follower) in (1..).zip(followers) {

@@ -127,10 +127,6 @@ class Trial:
             wait_for("the share group", HEAL_LIMIT, lambda: self.shares.confirmed)
         wait_for("all partitions to answer", HEAL_LIMIT, lambda: self.answers_since(0))
         wait_for("Java's clients", HEAL_LIMIT, lambda: len(self.java[1].committed) > 0)
-        # As in Kafka, a leader that does not know a producer accepts any sequence number. After a leader change, a later batch of
-        # Java's producer can overtake its first one, which then never succeeds (KAFKA-15591).
-        written = lambda: {partition for partition, _ in list(self.java[0].acknowledged.values())}
-        wait_for("Java's records in all partitions", HEAL_LIMIT, lambda: len(written()) == PARTITIONS)
 
     def answers_since(self, moment):
         return all(writer.has_answers_since(moment) for writer in self.writers)

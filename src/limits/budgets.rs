@@ -34,6 +34,10 @@ pub(crate) const REMOTE_SEGMENT_BYTES: usize = 400;
 /// From this use of their budget on, idle producers expire early. The warning comes before that.
 pub(crate) const IDLE_PRODUCERS_PERCENT: usize = 75;
 
+/// Followers and recovery may exceed the budget by this part before they evict producers. A follower finds producers idle later than its
+/// leader, and other leaders do not know how many it has.
+pub(crate) const PRODUCERS_OVERDRAFT_DIVISOR: usize = 4;
+
 /// The budget never sets a lower limit than this for the producers of a partition.
 pub(crate) const PRODUCERS_KEPT_MIN: usize = 16;
 
@@ -50,7 +54,7 @@ pub(crate) const SEGMENT_ABORTS_MAX: usize = 65_536;
 /// The segments that a shard rolls for that in one check. Each roll needs several syncs.
 pub(crate) const ABORT_ROLLS_PER_CHECK: usize = 32;
 
-/// The producers that a replay adds to a snapshot, as after a truncation. They take 32 MiB. Beyond that, it forgets the longest idle ones.
+/// The producers that a replay adds to those that the log had, as after a truncation. They take 32 MiB. Beyond that, it evicts the longest idle ones.
 pub(crate) const REPLAYED_PRODUCERS_MAX: usize = 131_072;
 
 /// A partition may always have this many remote segments. Retention deletes a segment only after its copy, so it would stop without them.

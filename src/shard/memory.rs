@@ -16,6 +16,7 @@ use crate::limits::{
     MEMORY_REFUSAL_EIGHTHS, MEMORY_TARGET_EIGHTHS, RESPONSE_MEMORY_DIVISOR, STATE_MEMORY_DIVISOR,
     TABLE_MEMORY_DIVISOR, TABLE_MEMORY_MIN_DIVISOR,
 };
+use crate::log::WriterCounts;
 
 /// Stands for an unknown limit. It is never near, and still fits into a gauge.
 const UNLIMITED: usize = isize::MAX as usize;
@@ -40,6 +41,8 @@ pub(crate) struct Memory {
     pub has_pinned_chunks: AtomicBool,
     /// The number of shards that claim a part of the budget for the tails of partitions without readers.
     pub unread_tail_claims: AtomicUsize,
+    /// The producers of all partitions, as far as their principals are known.
+    pub producers: Mutex<WriterCounts>,
     /// The shards with a request about many groups, for each [`Bulk`]. The first one has the turn.
     bulk_queues: [Mutex<Vec<ShardId>>; 2],
 }
@@ -82,6 +85,7 @@ impl Memory {
             copied: 0.into(),
             has_pinned_chunks: false.into(),
             unread_tail_claims: 0.into(),
+            producers: Default::default(),
             bulk_queues: Default::default(),
         }
     }

@@ -1,20 +1,22 @@
 //! Bounds the state that records leave in a partition's memory: its producers, and the aborted transactions of its active segment.
 //!
-//! Followers must accept every record, so this state cannot be refused. Instead, a regular check frees it. Both budgets hold for the
-//! whole broker, and the shards learn each other's use from the metrics.
+//! A leader rejects new producers at the limit, and a regular check frees the idle ones. Followers must accept every record, so the check
+//! also bounds what they have copied. Both budgets hold for the whole broker, and the shards learn each other's use from the metrics.
 
 use std::cmp::Reverse;
 use std::rc::Rc;
 
-use crate::base::MonoMs;
+use crate::base::{MonoMs, lock};
 use crate::io::executor::yield_to_io;
 use crate::limits::{
     ABORT_ROLLS_PER_CHECK, ACTIVE_ABORTS_BYTES_MAX, ACTIVE_ABORTS_MEMORY_DIVISOR,
     IDLE_PRODUCERS_PERCENT, PRODUCER_BYTES, PRODUCERS_CHECK_INTERVAL_MS, PRODUCERS_KEPT_MIN,
-    SEGMENT_ABORTS_MAX, SEGMENT_ABORTS_MIN, SURVEY_STEP,
+    PRODUCERS_OVERDRAFT_DIVISOR, SEGMENT_ABORTS_MAX, SEGMENT_ABORTS_MIN, SURVEY_STEP,
 };
+use crate::log::WriterCounts;
 use crate::log::transactions::AbortedTxn;
 use crate::node::metrics::{Cell, MemoryCells};
+use crate::partition::Partition;
 use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::hosted::Hosted;
@@ -23,7 +25,7 @@ const ABORT_BYTES: usize = size_of::<AbortedTxn>();
 
 pub(super) struct PartitionMemory {
     due: MonoMs,
-    /// True if the producers exceeded their budget at the previous check.
+    /// True if the producers exceeded their budget and its overdraft at the previous check.
     was_exceeded: bool,
     /// The highest use since the producers last fitted their budget.
     peak_bytes: usize,
@@ -39,27 +41,6 @@ struct Counts {
     /// The entries of its producers.
     producers: usize,
     aborts: usize,
-}
-
-impl Counts {
-    /// Forgets the idle producers, and then those beyond `max` entries. Only the latter counts as a refusal.
-    fn forget_producers(&mut self, shard: &Shard, max: usize) {
-        let mut state = self.hosted.state.borrow_mut();
-        state.forget_idle_producers();
-        let (producers, entries) = (
-            state.log().producers().len(),
-            state.log().producer_entries(),
-        );
-        if entries > max {
-            state.limit_producers((max * producers / entries).max(PRODUCERS_KEPT_MIN));
-        }
-        self.producers = state.log().producer_entries();
-        if self.producers < entries {
-            shard
-                .refusals
-                .count(Limit::ProducerMemory, self.hosted.name());
-        }
-    }
 }
 
 impl PartitionMemory {
@@ -86,22 +67,25 @@ impl PartitionMemory {
         publish(shard, &counts);
     }
 
-    /// Also applies the limit of producers for each partition.
+    /// Also frees the idle producers of the partitions that are near their own limit.
     async fn count(&mut self, shard: &Shard) -> Vec<Counts> {
         let (now, max) = (shard.now().mono, shard.config().limit(Limit::Producers));
-        let mut counts = Vec::new();
+        let (mut counts, mut writers) = (Vec::new(), WriterCounts::default());
+        let earlier = shard.partitions.counted_producers();
         self.most_producers = Default::default();
         for step in shard.partitions.all().chunks(SURVEY_STEP) {
             for hosted in step {
                 let mut state = hosted.state.borrow_mut();
                 state.age_producers(now);
+                if state.log().producers().len() > max * IDLE_PRODUCERS_PERCENT / 100 {
+                    state.forget_idle_producers();
+                }
                 let producers = state.log().producers().len();
                 if producers > self.most_producers.0 {
                     self.most_producers = (producers, hosted.name());
                 }
-                if producers > max {
-                    state.limit_producers(max);
-                    shard.refusals.count(Limit::Producers, hosted.name());
+                for (writer, count) in state.log().producers().writers().iter() {
+                    writers.add(writer, count);
                 }
                 counts.push(Counts {
                     hosted: hosted.clone(),
@@ -111,11 +95,13 @@ impl PartitionMemory {
             }
             yield_to_io().await;
         }
+        shard.partitions.recount_producers(&earlier, &writers);
         counts
     }
 
     fn size_producer_budget(&mut self, shard: &Shard) {
-        let used = of_shards(shard, |it| &it.producers).iter().sum();
+        let used: usize = of_shards(shard, |it| &it.producers).iter().sum();
+        let known = lock(&shard.partitions.memory.producers).total();
         // The memory of forgotten producers stays in the process. If it counted as another use, each cut would cause the next one.
         if self.peak_bytes <= self.producer_budget.1.max(used) {
             self.peak_bytes = used;
@@ -125,32 +111,45 @@ impl PartitionMemory {
             used,
             shard.config().limit_or(Limit::ProducerMemory, default),
         );
+        let room = &shard.partitions.producer_room;
+        room.default_bytes.set(Some(default));
+        room.unknown
+            .set((used / PRODUCER_BYTES).saturating_sub(known));
     }
 
-    /// Idle producers go before the budget is full, so that active ones are forgotten only as the last resort.
+    /// Idle producers go before the budget is full, so that new ones are rejected only as the last resort.
     async fn bound_producers(&mut self, shard: &Shard, counts: &mut [Counts]) {
         self.size_producer_budget(shard);
         let (used, max) = self.producer_budget;
         if used > max / 100 * IDLE_PRODUCERS_PERCENT {
-            forget_producers(shard, counts, usize::MAX).await;
+            forget_producers(counts, Partition::forget_idle_producers).await;
             publish(shard, counts);
         }
         // One check is no proof. Other shards may not have freed their idle producers yet, and a partition that has just moved counts twice.
+        let max = max.saturating_add(max / PRODUCERS_OVERDRAFT_DIVISOR);
         let shards = of_shards(shard, |it| &it.producers);
         let is_exceeded = shards.iter().sum::<usize>() > max;
         if std::mem::replace(&mut self.was_exceeded, is_exceeded) && is_exceeded {
             let own_max = fair_share(shards, max) / PRODUCER_BYTES;
             let each = fair_share(counts.iter().map(|it| it.producers).collect(), own_max);
-            forget_producers(shard, counts, each).await;
+            let shed = |state: &mut Partition| {
+                let log = state.log();
+                let (producers, entries) = (log.producers().len(), log.producer_entries());
+                if entries > each {
+                    state.shed_producers((each * producers / entries).max(PRODUCERS_KEPT_MIN));
+                }
+            };
+            forget_producers(counts, shed).await;
         }
     }
 }
 
-async fn forget_producers(shard: &Shard, counts: &mut [Counts], max: usize) {
+async fn forget_producers(counts: &mut [Counts], forget: impl Fn(&mut Partition)) {
     let mut work = 0;
     for it in counts {
         work += 1 + it.producers;
-        it.forget_producers(shard, max);
+        forget(&mut it.hosted.state.borrow_mut());
+        it.producers = it.hosted.state.borrow().log().producer_entries();
         if work >= SURVEY_STEP {
             work = 0;
             yield_to_io().await;

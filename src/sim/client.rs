@@ -65,8 +65,7 @@ impl Answer {
 }
 
 /// The errors after which a client of a cluster tries again.
-const MAY_COME_IN_CLUSTER: [ErrorCode; 5] = [
-    ErrorCode::NotEnoughReplicas,
+const MAY_COME_IN_CLUSTER: [ErrorCode; 4] = [
     ErrorCode::NotEnoughReplicasAfterAppend,
     ErrorCode::FencedLeaderEpoch,
     ErrorCode::UnknownLeaderEpoch,
@@ -92,6 +91,7 @@ pub fn has_succeeded(code: i16) -> bool {
             | ErrorCode::UnknownTopicId
             | ErrorCode::RequestTimedOut
             | ErrorCode::KafkaStorageError
+            | ErrorCode::NotEnoughReplicas
             | ErrorCode::NotCoordinator
             | ErrorCode::CoordinatorNotAvailable
             | ErrorCode::CoordinatorLoadInProgress,

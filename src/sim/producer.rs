@@ -163,8 +163,8 @@ impl Producer {
     /// A leader remembers the last batches of a producer only. So clients wait for an older one that has to be sent again,
     /// although later ones were acknowledged.
     ///
-    /// A leader that does not know the producer accepts any first number, as in Kafka. If it refuses the first batch and the reason
-    /// ends before the second, the first one can never be written. In a cluster, where that is not rare, the first batch goes alone.
+    /// In a cluster, the first batch goes alone. All simulated connections have the same port, so a leader that does not know the
+    /// producer could take a later batch from an abandoned connection for a retry.
     fn may_add(&self) -> bool {
         let Some(oldest) = self.open.iter().map(|batch| batch.index).min() else {
             return true;

@@ -23,6 +23,7 @@ use crate::common::{Broker, Options, PATIENCE, wait_until};
 /// The third record of a log that starts here has the offset 2^32.
 const START: i64 = (1 << 32) - 2;
 const HOUR_MS: i64 = 3_600_000;
+const NOT_ENOUGH_REPLICAS: i16 = 19;
 const OUT_OF_ORDER_SEQUENCE_NUMBER: i16 = 45;
 const INVALID_TXN_STATE: i16 = 48;
 
@@ -227,6 +228,9 @@ fn sequence_numbers_wrap_within_a_batch() {
         }
         Bytes::from(batch.build().unwrap())
     };
+    let mut connection = broker.connect();
+    let errors = [(); 2].map(|()| connection.produce("t", 0, three_from(i32::MAX - 4)).0);
+    assert_eq!(errors, [NOT_ENOUGH_REPLICAS, 0]);
     // All rounds after the first are duplicates.
     across_restarts(&mut broker, |connection| {
         for (sequence, at) in [(i32::MAX - 4, 1), (i32::MAX - 1, 4), (1, 7)].repeat(2) {
@@ -235,6 +239,8 @@ fn sequence_numbers_wrap_within_a_batch() {
                 (0, START + at)
             );
         }
+        // After a restart, only the retry shows that no earlier batch will fill the gap.
+        connection.produce("t", 0, three_from(5));
         assert_eq!(
             connection.produce("t", 0, three_from(5)).0,
             OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -252,8 +258,8 @@ fn the_first_batches_of_a_transaction_are_retried_in_order_across_a_wrap() {
     assert_eq!([i32::MAX, 0].map(&mut write), [INVALID_TXN_STATE; 2]);
     add_partition(&mut broker.connect(), "t", "a", &producer);
     assert_eq!(
-        [0, i32::MAX, 0].map(write),
-        [OUT_OF_ORDER_SEQUENCE_NUMBER, 0, 0]
+        [0, i32::MAX, i32::MAX, 0].map(write),
+        [OUT_OF_ORDER_SEQUENCE_NUMBER, NOT_ENOUGH_REPLICAS, 0, 0]
     );
 }
 

@@ -28,6 +28,7 @@ mod figures;
 mod host;
 mod host_limits;
 mod hostile;
+mod idempotence;
 mod journal;
 mod lifecycle;
 mod links;

@@ -60,9 +60,9 @@ limits! {
     FetchSessionMemory "fetch_session_memory", Some("ringlog.fetch.sessions.max.bytes"),
         "new consumers must list all their partitions in each fetch";
     Producers "producers", Some("ringlog.partition.producers.max"),
-        "the partition evicts idle producers of the principal that has the most producers, and stores their retries as duplicates";
+        "new producers of the principal that has the most must wait until others are idle";
     ProducerMemory "producer_memory", Some("ringlog.producers.max.bytes"),
-        "the partitions with the most producer state evict their longest-idle producers, whose retries can then be duplicated or stored out of order";
+        "new producers of the principal that has the most must wait until others are idle";
     RemoteSegments "remote_segments", Some("ringlog.remote.segments.max"),
         "segments stay on the local disk instead of moving to remote storage";
     Connections "connections", None,

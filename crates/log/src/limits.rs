@@ -15,7 +15,7 @@ pub const TOPIC_NAME_CHARS_MAX: usize = 249;
 /// Batches of one partition whose exact positions are kept in memory (32 bytes each); reads before them scan.
 pub const RECENT_BATCHES_MAX: usize = 2048;
 
-/// Producers that are about to begin a transaction in one partition. Beyond that, they have to ask again.
+/// Producers that are about to begin a transaction in one partition. Beyond that, the older half has to ask again.
 pub const PRODUCERS_MAX: usize = 65_536;
 
 /// The first reservation of a new segment. It is small, so that a thousand idle partitions do not fill a disk.
@@ -61,9 +61,16 @@ pub const COMPACTION_REST_MS_MAX: u64 = 100;
 /// it reads three bytes and writes up to two for each new one.
 pub const COMPACTION_LEAD: u64 = 8;
 
-/// Producers of one partition whose refused batches are remembered, with 64 bytes each. Beyond that, some are forgotten, and
-/// get Kafka's answers.
-pub const POSTPONED_PRODUCERS_MAX: usize = 256;
+/// Producers of one partition whose rejected batches are remembered, with 40 bytes each. Further producers that continue
+/// after a gap need more retries.
+pub const POSTPONED_PRODUCERS_MAX: usize = 512;
+
+/// Later batches wait so long for each retry of a rejected one. By default, clients back off for at most a second.
+pub(crate) const POSTPONED_BATCH_WAIT_MS: i64 = 5_000;
+
+/// A rejected batch that returns sooner on another connection is not taken for a retry. The client may have abandoned the first
+/// connection without an answer, and the broker reads what is left in both at the same time.
+pub(crate) const RECONNECTED_RETRY_MS: i64 = 1_000;
 
 /// The bytes of a partition that wait for their write to the segment while the journal has them. A larger write is not cheaper
 /// for each byte, and delays the journal's own writes for longer.

@@ -6,11 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::limits::{PRODUCER_BYTES, PRODUCERS_KEPT_MIN};
+use crate::limits::{PRODUCER_BYTES, PRODUCERS_KEPT_MIN, PRODUCERS_OVERDRAFT_DIVISOR};
 use crate::log::Producers;
 use crate::metadata::config::BrokerConfig;
 use crate::quota::limit::Limit;
 use crate::shard::memory::Memory;
+
+/// The overdraft as a part of the budget that includes it.
+const OVERDRAFT_PART: usize = PRODUCERS_OVERDRAFT_DIVISOR + 1;
 
 /// One partition's part of a budget that all its clones share.
 #[derive(Clone, Debug)]
@@ -34,15 +37,16 @@ impl Default for ProducerRoom {
 impl ProducerRoom {
     pub(super) fn of_broker(config: &BrokerConfig, partitions: usize) -> ProducerRoom {
         let bytes = config.limit_or(Limit::ProducerMemory, Memory::default().table_max(0));
-        ProducerRoom::new(bytes / PRODUCER_BYTES, partitions)
+        let max = bytes / PRODUCER_BYTES;
+        ProducerRoom::new(max + max / PRODUCERS_OVERDRAFT_DIVISOR, partitions)
     }
 
-    /// The guarantees can add half to the budget. The running broker then restores fair shares.
+    /// `max` includes the overdraft. The guarantees can add as much again.
     pub(super) fn new(max: usize, partitions: usize) -> ProducerRoom {
         ProducerRoom {
             used: Arc::default(),
             max,
-            guaranteed: (max / 2 / partitions.max(1)).max(PRODUCERS_KEPT_MIN),
+            guaranteed: (max / OVERDRAFT_PART / partitions.max(1)).max(PRODUCERS_KEPT_MIN),
             own: 0,
             stored: 0,
             forgotten: 0,
@@ -62,8 +66,8 @@ impl ProducerRoom {
         }
         let others = self.used.load(Relaxed) - self.own;
         let (before, free) = (producers.len(), self.max.saturating_sub(others));
-        // A replay adds at most half of what is left, so that one flooded partition leaves room for the others.
-        let room = free.min(free.midpoint(self.stored));
+        // All that the running broker has admitted fits, but a partition with many more leaves the overdraft for the others.
+        let room = free - free.saturating_sub(self.stored) / OVERDRAFT_PART;
         producers.keep_at_most(room.max(self.guaranteed));
         self.forgotten += before - producers.len();
         // The addition wraps, so it also subtracts.
@@ -76,8 +80,8 @@ impl ProducerRoom {
         if self.forgotten > 0 {
             tracing::warn!(
                 directory = %directory.display(), forgotten = self.forgotten, kept = self.own,
-                "recovery dropped the state of the longest idle producers of a partition, so their retries can be stored twice or out \
-                 of order: raise ringlog.producers.max.bytes, or give the broker more memory"
+                "recovery dropped the state of the longest idle producers of a partition, so their retries are rejected: \
+                 raise ringlog.producers.max.bytes, or give the broker more memory"
             );
         }
     }

@@ -11,6 +11,8 @@
 //!   is omitted.
 //! - If other replicas take longer than the request's timeout, their partitions are REQUEST_TIMED_OUT. The records stay.
 //! - `acks=0` has no response. If a partition fails, the connection is closed, as in Kafka.
+//! - A batch that may have overtaken an earlier one is NOT_ENOUGH_REPLICAS, which clients retry in order (KAFKA-15591). So is the
+//!   first batch of a producer whose principal has too many.
 //! - The registry may refuse the batches of a topic with INVALID_RECORD.
 //! - Batches for partitions of other shards go there in one message, as slices of the frame.
 //! - If a broker of Kafka has a replica, an idempotent batch is answered before the connection starts its next request.
@@ -37,6 +39,7 @@ use crate::protocol::messages::produce::{
     ProduceResponse, TopicProduceData, TopicProduceResponse,
 };
 use crate::protocol::records::BatchHeader;
+use crate::quota::limit::Limit;
 use crate::shard::Shard;
 use crate::shard::api::opening::{has_to_be_opened, open_ahead};
 use crate::shard::api::request::{Header, Request};
@@ -114,14 +117,16 @@ pub async fn handle(shard: Rc<Shard>, request: Request) -> Response {
         plan.follow_handovers(&shard);
     }
     let writer = match &**peer.principal.borrow() {
-        principal if principal.is_anonymous() => Writer::default(),
+        principal if principal.is_anonymous() => Writer::ANONYMOUS,
         principal => Writer::named(&principal.name),
     };
-    plan.send(&shard, writer, wake);
+    plan.send(&shard, writer, peer.source_port, wake);
     if plan.is_exclusive {
         peer.is_exclusive.set(true);
     }
-    plan.gather().await;
+    if let Some(limit) = plan.gather().await {
+        shard.refusals.count(limit, peer.principal().to_string());
+    }
     if plan.is_exclusive {
         peer.is_exclusive.set(false);
     }
@@ -380,10 +385,10 @@ impl Plan {
     }
 
     /// Passes the batches to their owners.
-    fn send(&mut self, shard: &Rc<Shard>, writer: Writer, wake: Wake) {
+    fn send(&mut self, shard: &Rc<Shard>, writer: Writer, port: u16, wake: Wake) {
         let fan_out = shard.fan_out(self.jobs.len(), wake);
         for (owner, mut appends) in self.jobs.drain(..) {
-            appends.writer = writer;
+            (appends.writer, appends.port) = (writer, port);
             self.calls
                 .push(shard.ask_in(fan_out.as_ref(), owner, appends));
         }
@@ -392,17 +397,21 @@ impl Plan {
         }
     }
 
-    async fn gather(&mut self) {
+    /// Collects the results. Returns the limit that has rejected a new producer, if any.
+    async fn gather(&mut self) -> Option<Limit> {
+        let mut limit = None;
         for call in &mut self.calls {
             // An owner that is shutting down returns no results. Missing results become errors in the response.
             let Some(mut appends) = call.await else {
                 continue;
             };
             for (place, result) in appends.places.iter().zip(appends.results.drain(..)) {
+                limit = limit.or(result.limit);
                 self.partitions[*place].result = Some(result);
             }
             APPENDS.keep(appends);
         }
+        limit
     }
 
     fn respond(&self, header: &Header, throttle_time_ms: i32) -> Response {

@@ -44,7 +44,7 @@ pub(super) fn advice(error: ErrorCode) -> Option<&'static str> {
         ErrorCode::InvalidTimestamp => "a timestamp is too far from the broker's clock",
         ErrorCode::UnsupportedCompressionType => "the client is too old for the compression",
         ErrorCode::NotEnoughReplicas => {
-            "fewer replicas are in sync than min.insync.replicas, or the transaction coordinator is unavailable"
+            "fewer replicas are in sync than min.insync.replicas, or the transaction coordinator is unavailable, or the producer must wait for an earlier batch or a limit"
         }
         ErrorCode::OffsetOutOfRange => "the offset is not in the log, perhaps because of retention",
         ErrorCode::InconsistentGroupProtocol => {

@@ -109,10 +109,7 @@ fn append(
     let bytes = batch.map_err(|_| ErrorCode::UnknownServerError)?;
     let view = BatchView::first(&bytes).map_err(|_| ErrorCode::UnknownServerError)?;
     let mut header = *view.header();
-    let admitted = hosted
-        .state
-        .borrow_mut()
-        .admit_own(&BatchInfo::from(&header));
+    let admitted = hosted.state.borrow().admit_own();
     admitted.map_err(|error| error.code())?;
     let (sender, committed) = oneshot();
     let token = partitions.storage.acks.open(AckSink::Own(sender));

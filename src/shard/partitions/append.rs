@@ -12,16 +12,17 @@ use crate::base::{Now, PartitionIndex, TimestampMs, free_lists};
 use crate::io::clock;
 use crate::io::timer::in_time;
 use crate::limits::{INFLATED_BATCH_BYTES_MAX, LOG_BATCH_BYTES_MAX, RECORD_ERRORS_PER_REQUEST_MAX};
-use crate::log::{AppendPlan, BatchInfo, Writer};
+use crate::log::{AppendPlan, BatchInfo, Duplicate, Producers};
 use crate::metadata::Topic;
 use crate::node::calls::shard::envelopes::Appends;
 use crate::node::calls::shard::{Checked, ProduceItem, ProduceJob, ProduceResult, Reply};
-use crate::partition::{Acks, AppendError, Appended, Effects};
+use crate::partition::{Acks, AppendError, Appended, Effects, Sender};
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{
     BatchError, BatchHeader, BatchView, HEADER_BYTES, Origin, ValidBatch, ValidateOptions,
     recompress, validate, validate_except_checksum, validate_inflated,
 };
+use crate::quota::limit::Limit;
 use crate::shard::calls::oneshot::{Receiver, oneshot};
 use crate::shard::hosted::Hosted;
 use crate::shard::hosted::tails::StagedBatch;
@@ -61,11 +62,17 @@ fn append_all(
     gather.open.set(items.len() + 1);
     let mut errors_left = RECORD_ERRORS_PER_REQUEST_MAX;
     let (now, first_token) = (clock::now(), acks.next_token());
+    let writer = appends.writer;
+    let sender = Sender {
+        writer,
+        port: appends.port,
+        admit: &|producers: &Producers| partitions.admit_producer(writer, producers),
+    };
     for (place, item) in items.drain(..).enumerate() {
         let token = acks.open(AckSink::Produce(gather.clone(), place));
         // The acknowledgement may come during the append. If it is an error, that stays.
         (gather.results.borrow_mut()).push(ProduceResult::failed(ErrorCode::None));
-        let appended = append_item(partitions, appends.writer, &appends.job, item, token, now);
+        let appended = append_item(partitions, &sender, &appends.job, item, token, now);
         let mut result = appended.unwrap_or_else(|refused| {
             acks.forget(token);
             gather.close_one();
@@ -109,7 +116,7 @@ pub(crate) fn keep_errors<E>(errors: &mut Vec<E>, left: &mut usize) {
 /// Appends one batch. An error is its final result.
 fn append_item(
     partitions: &Rc<Partitions>,
-    writer: Writer,
+    sender: &Sender<'_>,
     job: &ProduceJob,
     item: ProduceItem,
     token: u64,
@@ -123,11 +130,19 @@ fn append_item(
         return Err(ProduceResult::failed(ErrorCode::InvalidTopicException));
     }
     if partitions.storage.is_behind(&hosted) {
-        return Err(ProduceResult {
+        let result = ProduceResult {
             message: Some("The disk is too slow for the load: retry later.".to_owned()),
             ..ProduceResult::failed(ErrorCode::RequestTimedOut)
-        });
+        };
+        return Err(postpone(&hosted, &item.records, sender, now, result));
     }
+    // With acks=0, the client gets no response. But its request stays in flight until the batch is written, which
+    // limits the memory that a client can use.
+    let acks = if job.acks == -1 {
+        Acks::All
+    } else {
+        Acks::Leader
+    };
     let partition = item.partition.partition;
     let staged = match item.checked {
         Some(_) => None,
@@ -138,39 +153,92 @@ fn append_item(
         None => {
             let check = || check(&topic, partition, now.wall, job.version, &item.records);
             let checked = item.checked.map_or_else(check, |checked| *checked);
-            let (batch, bytes) = checked.map_err(|error| refused(&hosted, error))?;
-            (batch, bytes, None)
+            match checked {
+                Ok((batch, bytes)) => (batch, bytes, None),
+                Err(error) => {
+                    drop(topic);
+                    let result = match stored_before(&hosted, &item.records, &error) {
+                        Some(info) => repeat(partitions, &hosted, &info, sender, acks, token, now),
+                        None => Err(refused(&hosted, error)),
+                    };
+                    return result.map_err(|it| postpone(&hosted, &item.records, sender, now, it));
+                }
+            }
         }
     };
     if topic.config.link.is_some() {
-        admit_to_linked(&hosted, &batch)?;
+        let admitted = hosted.state.borrow().admit_own();
+        admitted.map_err(|error| postpone(&hosted, &bytes, sender, now, refused_by_link(error)))?;
     }
     drop(topic);
     batch.appended_at(now.wall);
-    // With acks=0, the client gets no response. But its request stays in flight until the batch is written, which
-    // limits the memory that a client can use.
-    let acks = if job.acks == -1 {
-        Acks::All
-    } else {
-        Acks::Leader
-    };
     let bytes = &bytes[..batch.size_bytes()];
     let accepted = Accepted {
         batch,
         bytes,
         staged,
     };
-    let stored = store(partitions, &hosted, accepted, acks, token, now)?;
-    if writer != Writer::default() {
-        (hosted.state.borrow_mut()).count_producer_for(batch.header.producer_id, writer);
-    }
-    Ok(stored)
+    store(partitions, &hosted, accepted, sender, acks, token, now)
 }
 
+/// The rejected batch, if it repeats a stored one. Its schema or its topic's rules may have changed since the first attempt.
 #[cold]
-fn admit_to_linked(hosted: &Hosted, batch: &ValidBatch) -> Result<(), ProduceResult> {
-    let admitted = hosted.state.borrow_mut().admit_own(&BatchInfo::from(batch));
-    admitted.map_err(refused_by_link)
+fn stored_before(hosted: &Hosted, records: &[u8], error: &BatchError) -> Option<BatchInfo> {
+    let batch = BatchInfo::from(&BatchHeader::parse(records).ok()?);
+    let is_intact = error.code != ErrorCode::CorruptMessage;
+    (is_intact && hosted.state.borrow().log().has_stored(&batch)).then_some(batch)
+}
+
+/// Acknowledges such a batch like the original.
+#[cold]
+fn repeat(
+    partitions: &Rc<Partitions>,
+    hosted: &Rc<Hosted>,
+    batch: &BatchInfo,
+    sender: &Sender<'_>,
+    acks: Acks,
+    token: u64,
+    now: Now,
+) -> Result<ProduceResult, ProduceResult> {
+    let mut effects = Effects::new();
+    let appended =
+        (hosted.state.borrow_mut()).append(now, batch, sender, acks, token, &mut effects);
+    let Appended::Duplicate(duplicate) = appended.map_err(|it| ProduceResult::failed(it.code()))?
+    else {
+        unreachable!("the log has the batch");
+    };
+    let result = repeated(partitions, hosted, duplicate);
+    partitions.storage.apply(hosted, &mut effects);
+    Ok(result)
+}
+
+fn repeated(partitions: &Partitions, hosted: &Rc<Hosted>, duplicate: Duplicate) -> ProduceResult {
+    // The original may not have asked for the sync that this request waits for.
+    partitions.storage.mark_dirty(hosted);
+    partitions.metrics.duplicate_batches.increment();
+    // Kafka returns the timestamp of a duplicate, even if the producer's clock has set it.
+    stored(hosted, duplicate.base_offset.get(), duplicate.timestamp.0)
+}
+
+/// Passes a rejection on. If the client will send the batch again, the producer's later batches must wait for it.
+#[cold]
+fn postpone(
+    hosted: &Hosted,
+    records: &[u8],
+    sender: &Sender<'_>,
+    now: Now,
+    result: ProduceResult,
+) -> ProduceResult {
+    use ErrorCode as E;
+    let is_retried = matches!(
+        result.error,
+        E::RequestTimedOut | E::NotLeaderOrFollower | E::NotEnoughReplicas
+    );
+    if is_retried && let Ok(header) = BatchHeader::parse(records) {
+        let batch = BatchInfo::from(&header);
+        hosted.state.borrow_mut().postpone(now.mono, &batch, sender);
+    }
+    result
 }
 
 pub(crate) fn refused_by_link(error: AppendError) -> ProduceResult {
@@ -301,6 +369,7 @@ fn store(
         bytes,
         staged,
     }: Accepted<'_>,
+    sender: &Sender<'_>,
     acks: Acks,
     token: u64,
     now: Now,
@@ -310,7 +379,7 @@ fn store(
     let appended = hosted
         .state
         .borrow_mut()
-        .append(now, &info, acks, token, &mut effects);
+        .append(now, &info, sender, acks, token, &mut effects);
     let appended = appended.map_err(|error| {
         let expected = matches!(
             error.code(),
@@ -319,6 +388,13 @@ fn store(
         ProduceResult {
             message: Some(error.to_string()),
             log_start_offset: if expected { -1 } else { hosted.log_start() },
+            limit: match error {
+                AppendError::TooManyProducers => Some(Limit::Producers),
+                AppendError::NoProducerMemory | AppendError::EvictedProducer => {
+                    Some(Limit::ProducerMemory)
+                }
+                _ => None,
+            },
             ..ProduceResult::failed(error.code())
         }
     })?;
@@ -335,11 +411,7 @@ fn store(
         }
         Appended::Duplicate(duplicate) => {
             drop(staged);
-            // The original may not have asked for the sync that this request waits for.
-            partitions.storage.mark_dirty(hosted);
-            partitions.metrics.duplicate_batches.increment();
-            // Kafka returns the timestamp of a duplicate, even if the producer's clock has set it.
-            stored(hosted, duplicate.base_offset.get(), duplicate.timestamp.0)
+            repeated(partitions, hosted, duplicate)
         }
     };
     partitions.storage.apply(hosted, &mut effects);
@@ -397,7 +469,15 @@ impl Hosted {
             bytes,
             staged: None,
         };
-        match store(partitions, self, accepted, Acks::All, token, now) {
+        match store(
+            partitions,
+            self,
+            accepted,
+            &Sender::BROKER,
+            Acks::All,
+            token,
+            now,
+        ) {
             Ok(_) => Ok(receiver),
             Err(refused) => {
                 partitions.storage.acks.forget(token);

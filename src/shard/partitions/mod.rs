@@ -10,6 +10,7 @@ pub(crate) mod lag;
 pub(crate) mod link_status;
 pub(crate) mod lookups;
 pub(crate) mod pieces;
+mod producer_room;
 pub(crate) mod read;
 pub(crate) mod remote;
 pub(crate) mod settings;
@@ -43,6 +44,7 @@ pub struct Partitions {
     pub metrics: Metrics,
     pub storage: Rc<Storage>,
     pub(crate) memory: Arc<Memory>,
+    pub(crate) producer_room: producer_room::ProducerRoom,
     /// Set if the broker has remote storage.
     pub(crate) remote: OnceCell<Rc<Remote>>,
     /// The cluster's state. It changes in one step with the hosted partitions, so a request that it routes to this shard
@@ -65,6 +67,7 @@ impl Partitions {
             storage: Storage::new(start, metrics.clone()),
             metrics,
             memory: start.memory.clone(),
+            producer_room: Default::default(),
             remote: OnceCell::new(),
             image: RefCell::new(start.image.clone()),
             hosted: RefCell::default(),

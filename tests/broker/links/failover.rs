@@ -21,6 +21,7 @@ use crate::common::{Options, PATIENCE, client, deps};
 
 /// The offsets that a failover skips by default, after the source's last known end.
 const GAP: i64 = 1_000_000;
+const NOT_ENOUGH_REPLICAS: i16 = 19;
 
 #[test]
 fn a_failover_from_a_frozen_source_aborts_transactions_and_reuses_no_offset() {
@@ -65,7 +66,9 @@ fn a_failover_from_a_frozen_source_aborts_transactions_and_reuses_no_offset() {
     assert_eq!(partition["aborted"], aborted);
 
     // A producer of the source continues, although the copy lacks its last sequence numbers.
-    let (error, offset) = target.connect().produce("t", 0, numbered(21, "moved"));
+    let mut moved = target.connect();
+    let [first, (error, offset)] = [(); 2].map(|()| moved.produce("t", 0, numbered(21, "moved")));
+    assert_eq!(first.0, NOT_ENOUGH_REPLICAS);
     assert_eq!((error, offset), (0, source_end + GAP));
     let mut expected = vec![
         (0, "first".to_owned()),

@@ -5,20 +5,17 @@ use kafka_protocol::messages::{
     ApiVersionsRequest, ConsumerGroupDescribeRequest, GroupId, ListTransactionsRequest,
     ShareFetchRequest,
 };
-use kafka_protocol::records::Compression;
 
 use super::LIMIT;
 use crate::common::alerts::assert_fire;
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, SHARE_SESSION_LIMIT_REACHED};
 use crate::common::groups::{consumer_join, find_request, share_reset_request};
-use crate::common::metrics::{get, value};
+use crate::common::metrics::get;
 use crate::common::sasl::log_in;
 use crate::common::transactions::init_request;
-use crate::common::wire::{
-    Connection, Heard, batch, decode_records, encode_records, fetch_request, text,
-};
-use crate::common::{Broker, Options, PATIENCE, wait_for, wait_until};
+use crate::common::wire::{Connection, Heard, batch, fetch_request, text};
+use crate::common::{Broker, Options, wait_for, wait_until};
 
 pub const POLICY_VIOLATION: i16 = 44;
 const IDS: &str = "ringlog.transactional.ids.max.bytes";
@@ -237,60 +234,6 @@ fn the_number_of_unfinished_logins_is_a_setting() {
     assert_eq!(silent[0].hear(LIMIT), Heard::Closed);
     broker.await_log(&["100% of a limit is in use", LOGINS]);
     broker.await_log(&["is reached", LOGINS]);
-}
-
-fn first_batch_of(connection: &mut Connection, partition: i32, producer_id: i64) -> (i16, i64) {
-    let mut records = decode_records(batch(&[b"x"]));
-    let record = &mut records[0];
-    (record.producer_id, record.producer_epoch, record.sequence) = (producer_id, 0, 0);
-    connection.produce("t", partition, encode_records(&records, Compression::None))
-}
-
-#[test]
-fn a_partition_forgets_the_producers_of_the_tenant_with_the_most() {
-    let broker = with_logins("ringlog.partition.producers.max", 3);
-    let (mut ann, mut admin) = (log_in(&broker, "ann"), log_in(&broker, "admin"));
-    ann.create_topic("t", 1, &[]);
-    assert_eq!(first_batch_of(&mut admin, 0, 0), (0, 0));
-    for producer in 1..4 {
-        assert_eq!(first_batch_of(&mut ann, 0, producer), (0, producer));
-    }
-    await_metric(
-        &broker,
-        r#"ringlog_limit_refusals_total{limit="producers"} 1"#,
-    );
-    assert_eq!(first_batch_of(&mut admin, 0, 0), (0, 0), "a duplicate");
-    assert_eq!(first_batch_of(&mut ann, 0, 3), (0, 3), "a duplicate");
-    assert_eq!(first_batch_of(&mut ann, 0, 1), (0, 4));
-}
-
-#[test]
-fn the_fullest_partitions_forget_producers_beyond_the_budget() {
-    const BUDGET: &str = "ringlog.producers.max.bytes";
-    let broker = Broker::start_kind(Kind::Ringlog, Options::default());
-    let mut client = broker.connect();
-    client.create_topic("t", 3, &[]);
-    for (partition, producers) in [(0, 20), (1, 200), (2, 200)] {
-        for id in 0..producers {
-            assert_eq!(first_batch_of(&mut client, partition, id), (0, id));
-        }
-    }
-    let used = || value(&broker.page(), r#"ringlog_memory_bytes{use="producers"}"#);
-    wait_until("the producers to count", LIMIT, || used() > Some(100_000.0));
-    client.configure(BROKER_RESOURCE, "", BUDGET, Some("50000"));
-    wait_until("the budget to hold", PATIENCE, || {
-        used().is_some_and(|it| it <= 50_000.0)
-    });
-    broker.await_log(&["is reached", BUDGET]);
-    assert_eq!(first_batch_of(&mut client, 0, 0), (0, 0), "a duplicate");
-    for partition in [1, 2] {
-        assert_eq!(
-            first_batch_of(&mut client, partition, 199),
-            (0, 199),
-            "a duplicate"
-        );
-        assert_eq!(first_batch_of(&mut client, partition, 0), (0, 200));
-    }
 }
 
 #[test]

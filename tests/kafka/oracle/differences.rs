@@ -209,6 +209,11 @@ pub const NAMED: &[Named] = &[
         },
     },
     Named {
+        name: "no batch overtakes an earlier one",
+        reason: "Kafka stores any first batch of an unknown producer, and then rejects the earlier ones (KAFKA-15591). Ringlog has it retried.",
+        covers: |d| (d.is(ApiKey::Produce) || d.is(ApiKey::Fetch)) && d.about(", out of turn"),
+    },
+    Named {
         name: "batches are not cut",
         reason: "Where a bound falls within a batch, Kafka sends the batch's beginning and every client throws it away.",
         covers: |d| d.is(ApiKey::Fetch) && d.path.ends_with("records.cut_bytes"),

@@ -23,6 +23,15 @@ pub enum Append {
     Duplicate(Duplicate),
 }
 
+/// What a batch is that the log does not reject.
+#[derive(Clone, Copy)]
+pub(crate) enum Verdict {
+    /// It continues its producer's sequence, or has no producer.
+    Next,
+    NewProducer,
+    Duplicate(Duplicate),
+}
+
 /// The position of an appended batch, and the values to write into its header.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AppendPlan {
@@ -92,19 +101,38 @@ impl Log {
         batch: &BatchInfo,
         leader_epoch: LeaderEpoch,
     ) -> Result<Append, AppendError> {
+        Ok(match self.judge(batch)? {
+            Verdict::Duplicate(duplicate) => Append::Duplicate(duplicate),
+            _ => Append::Planned(self.append_judged(now, batch, leader_epoch)),
+        })
+    }
+
+    #[inline]
+    pub(crate) fn judge(&self, batch: &BatchInfo) -> Result<Verdict, AppendError> {
         self.check_shape(batch)?;
         if !batch.has_producer() {
-            let plan = self.store(now, batch, self.log_end_offset, leader_epoch);
-            return Ok(Append::Planned(plan));
+            return Ok(Verdict::Next);
         }
-        if let Some(duplicate) = self.find_duplicate(batch) {
-            return Ok(Append::Duplicate(duplicate));
+        match self.find_duplicate(batch) {
+            Some(duplicate) => Ok(Verdict::Duplicate(duplicate)),
+            None => self.check_producer(batch),
         }
-        self.check_producer(batch)?;
-        let plan = self.store(now, batch, self.log_end_offset, leader_epoch);
-        self.keep_inherited(batch.producer_id);
-        self.producers.record(batch, plan.base_offset);
-        Ok(Append::Planned(plan))
+    }
+
+    /// Appends a batch that [`judge`](Self::judge) has found to be new.
+    #[inline]
+    pub(crate) fn append_judged(
+        &mut self,
+        now: Now,
+        batch: &BatchInfo,
+        leader_epoch: LeaderEpoch,
+    ) -> AppendPlan {
+        let base_offset = self.log_end_offset;
+        if batch.has_producer() {
+            self.keep_inherited(batch.producer_id);
+            self.producers.record(batch, base_offset);
+        }
+        self.store(now, batch, base_offset, leader_epoch)
     }
 
     /// Notes that a producer wants to begin a transaction here. `None` if the transaction has begun already.
@@ -218,11 +246,6 @@ impl Log {
         self.find_duplicate(batch).is_some()
     }
 
-    /// True if the batch is new, and its producer may write it now.
-    pub fn is_next(&self, batch: &BatchInfo) -> bool {
-        !self.has_stored(batch) && self.check_producer(batch).is_ok()
-    }
-
     fn find_duplicate(&self, batch: &BatchInfo) -> Option<Duplicate> {
         let stored = self.producers.find_duplicate(batch);
         let stored = stored.or_else(|| self.find_inherited(batch))?;
@@ -234,18 +257,14 @@ impl Log {
         })
     }
 
-    fn check_producer(&self, batch: &BatchInfo) -> Result<(), AppendError> {
-        if !batch.has_producer() {
-            return Ok(());
-        }
+    fn check_producer(&self, batch: &BatchInfo) -> Result<Verdict, AppendError> {
         if batch.transactional {
             self.producers.check_epoch(batch)?;
         }
         if !self.producers.fits_transaction(batch) {
             return Err(AppendError::NoTransaction);
         }
-        self.producers.check(batch)?;
-        Ok(())
+        Ok(self.producers.check(batch)?)
     }
 
     fn store(

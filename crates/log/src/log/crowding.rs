@@ -1,85 +1,102 @@
-//! Chooses the producers that a partition forgets if it has too many. A forgotten producer's retry would be stored twice, so
-//! those of the principal with the most go first.
+//! Counts producers by their principals. A producer that may still retry must not be forgotten, so a principal that has too many
+//! gets no new ones.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::protocol::crc::crc32c_of;
 
 /// The principal of a producer, as a checksum of its name. Two names with the same one merely share their room.
-///
-/// The default stands for anonymous clients, and for producers that were loaded or copied: Kafka's files store no principal.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Writer(u32);
 
 impl Writer {
+    /// The broker itself, and the producers that were loaded or copied: Kafka's files store no principal.
+    pub const UNKNOWN: Writer = Writer(0);
+    pub const ANONYMOUS: Writer = Writer(1);
+
     pub fn named(name: &str) -> Writer {
-        Writer(crc32c_of(&[name.as_bytes()]))
+        Writer(crc32c_of(&[name.as_bytes()]).max(2))
     }
 }
 
-/// The producers to forget so that `max` are left. Each is `None` if it must stay, and the smallest is the longest idle.
-///
-/// A writer never loses its equal share, even if the producers that must stay exceed `max`.
-pub(super) fn to_forget<P: Ord>(
-    producers: impl ExactSizeIterator<Item = (Writer, Option<P>)>,
-    max: usize,
-) -> Vec<P> {
-    let count = producers.len().saturating_sub(max);
-    let mut by_writer = BTreeMap::<Writer, (usize, Vec<P>)>::new();
-    for (writer, producer) in producers {
-        let (own, idle) = by_writer.entry(writer).or_default();
-        *own += 1;
-        idle.extend(producer);
-    }
-    let share = max / by_writer.len().max(1);
-    // Each candidate has the number of producers that its writer would still have when its turn comes.
-    let mut candidates = Vec::new();
-    for (own, idle) in by_writer.into_values() {
-        let oldest = smallest(idle, own.saturating_sub(share).min(count));
-        candidates.extend((0..=own).rev().map(Reverse).zip(oldest));
-    }
-    let chosen = smallest(candidates, count).into_iter();
-    chosen.map(|(_, producer)| producer).collect()
+/// The number of producers of each known principal.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct WriterCounts {
+    by_writer: BTreeMap<Writer, usize>,
+    total: usize,
 }
 
-/// So many of the smallest, in order. A partition may have millions, so the others are not sorted.
-fn smallest<T: Ord>(mut all: Vec<T>, count: usize) -> Vec<T> {
-    if count < all.len() {
-        all.select_nth_unstable(count);
-        all.truncate(count);
+impl WriterCounts {
+    pub fn add(&mut self, writer: Writer, count: usize) {
+        if writer != Writer::UNKNOWN {
+            *self.by_writer.entry(writer).or_default() += count;
+            self.total += count;
+        }
     }
-    all.sort_unstable();
-    all
+
+    pub fn remove(&mut self, writer: Writer, count: usize) {
+        if let Some(own) = self.by_writer.get_mut(&writer) {
+            *own -= count;
+            self.total -= count;
+            if *own == 0 {
+                self.by_writer.remove(&writer);
+            }
+        }
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (Writer, usize)> {
+        self.by_writer.iter().map(|(it, count)| (*it, *count))
+    }
+
+    pub fn total(&self) -> usize {
+        self.total
+    }
+
+    /// True if the writer may have another producer. `used` includes the producers without a principal. These count as one more
+    /// principal within its allowance, so that a flood does not lock everybody out after a restart or an election.
+    pub fn has_room(&self, writer: Writer, used: usize, max: usize) -> bool {
+        let own = self.by_writer.get(&writer).copied().unwrap_or(0);
+        let unknown = used.saturating_sub(self.total);
+        let others = self.total - own + unknown.min(max - max.div_ceil(10));
+        // Otherwise each restart would make room for more.
+        let is_overdrawn = used >= max.saturating_add(max.div_ceil(2));
+        own < allowance(max, others) && !is_overdrawn
+    }
+}
+
+/// A principal may use 90% of the room that the others leave, and the last place if it has no other.
+pub(crate) fn allowance(max: usize, others: usize) -> usize {
+    let free = max.saturating_sub(others);
+    (free - free.div_ceil(10)).max(free.min(1))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Takes the producers of each writer. 0 stands for one that must stay.
-    fn forgotten(writers: &[&[u8]], max: usize) -> Vec<u8> {
-        let all = writers.iter().zip(0..).flat_map(|(own, writer)| {
-            (own.iter()).map(move |it| (Writer(writer), Some(*it).filter(|it| *it > 0)))
-        });
-        to_forget(Vec::from_iter(all).into_iter(), max)
+    /// The producers that each of three writers gets in turn.
+    fn admitted(unknown: usize, max: usize) -> [usize; 3] {
+        let mut counts = WriterCounts::default();
+        ["a", "b", "c"].map(Writer::named).map(|writer| {
+            let before = counts.total();
+            while counts.has_room(writer, unknown + counts.total(), max) {
+                counts.add(writer, 1);
+            }
+            counts.total() - before
+        })
     }
 
     #[test]
-    fn the_writer_with_the_most_loses_its_oldest() {
-        let writers: [&[u8]; 3] = [&[1], &[3, 2], &[7, 6, 5, 4]];
-        assert!(forgotten(&writers, 7).is_empty());
-        assert_eq!(forgotten(&writers, 5), [4, 5]);
-        assert_eq!(forgotten(&writers, 4), [4, 5, 2]);
+    fn each_principal_leaves_room_for_the_next() {
+        assert_eq!(admitted(0, 1000), [900, 90, 9]);
+        assert_eq!(admitted(0, 3), [2, 1, 0]);
+        assert_eq!(admitted(0, 1), [1, 0, 0]);
     }
 
     #[test]
-    fn among_equal_writers_only_the_oldest_goes() {
-        assert_eq!(forgotten(&[&[3], &[1], &[2]], 2), [1]);
-    }
-
-    #[test]
-    fn open_transactions_push_out_nobody_else() {
-        assert_eq!(forgotten(&[&[1], &[0, 0, 0, 0, 2]], 3), [2]);
+    fn producers_without_a_principal_leave_room_until_the_limit_is_overdrawn() {
+        assert_eq!(admitted(500, 1000), [450, 45, 4]);
+        assert_eq!(admitted(1200, 1000), [90, 9, 1]);
+        assert_eq!(admitted(1500, 1000), [0, 0, 0]);
     }
 }

@@ -5,10 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use super::BatchInfo;
+use super::{BatchInfo, is_later_sequence};
 use crate::base::{Offset, ProducerEpoch, ProducerId};
 use crate::limits::PRODUCERS_MAX;
-use crate::protocol::records::decrement_sequence;
 
 /// A producer with the first batch of a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,15 +32,16 @@ struct Entry {
     is_only_epoch: bool,
     /// The earliest sequence number that the producer has tried.
     first_sequence: i32,
+    /// The number of entries before this one.
+    rank: usize,
 }
 
 impl Entry {
-    /// Sequence numbers wrap from `i32::MAX` to 0, so the shorter distance decides the order.
     fn is_after_first(&self, sequence: i32) -> bool {
-        if self.is_only_epoch || sequence < 0 {
+        if self.is_only_epoch {
             return sequence > 0;
         }
-        (1..=i32::MAX / 2).contains(&decrement_sequence(sequence, self.first_sequence))
+        is_later_sequence(sequence, self.first_sequence)
     }
 }
 
@@ -51,10 +51,12 @@ pub(super) struct Joining(BTreeMap<(ProducerId, ProducerEpoch), Entry>);
 
 impl Joining {
     pub(super) fn begin(&mut self, producer: JoiningProducer, fresh: Ticket) -> Ticket {
-        if self.0.len() >= PRODUCERS_MAX {
-            self.0.clear(); // These producers have to try again.
+        // The newer half stays, so that a flood does not fail the transactions that wait for their coordinators now.
+        while self.0.len() >= PRODUCERS_MAX {
+            self.0.retain(|_, it| it.rank >= PRODUCERS_MAX / 2);
+            (self.0.values_mut()).for_each(|it| it.rank -= PRODUCERS_MAX / 2);
         }
-        let sequence = producer.sequence.max(0);
+        let (sequence, rank) = (producer.sequence.max(0), self.0.len());
         let entry = self.0.entry((producer.id, producer.epoch));
         let entry = entry.or_insert(Entry {
             ticket: fresh,
@@ -62,6 +64,7 @@ impl Joining {
             is_only_epoch: producer.is_only_epoch,
             // A new epoch begins at 0.
             first_sequence: if producer.is_only_epoch { 0 } else { sequence },
+            rank,
         });
         if !entry.is_after_first(sequence) {
             entry.first_sequence = sequence;

@@ -51,16 +51,18 @@ mod truncate;
 pub mod waypoints;
 pub mod write_plan;
 
+pub(crate) use append::Verdict;
 pub use append::{Append, AppendError, AppendPlan, Duplicate};
 pub use batch::BatchInfo;
 pub use config::{Durability, LogConfig};
-#[doc(hidden)]
-pub use crowding::Writer;
+pub(crate) use crowding::allowance;
+pub use crowding::{Writer, WriterCounts};
 #[doc(hidden)]
 pub use dating::Dating;
 pub use joining::{JoiningProducer, Ticket};
 pub use leader_epochs::{EpochEnd, EpochEntry, LeaderEpochs};
 pub use producer_snapshot::{SnapshotError, fuzz_producer_snapshot};
+pub(crate) use producer_state::is_later_sequence;
 pub use producer_state::{ProducerEntry, ProducerError, Producers, StoredBatch};
 pub use read::{ColdRead, ReadError, ReadPlan, ReadStep};
 pub use recent::{RecentBatch, RecentBatches};
@@ -267,10 +269,10 @@ impl Log {
         &mut self.producers
     }
 
-    /// Forgets producers that have been idle for `producer.id.expiration.ms`.
-    pub fn expire_producers(&mut self, now: Now) {
+    /// Forgets the producers whose batches are all below `idle_below`, and older than `producer.id.expiration.ms`.
+    pub fn expire_producers(&mut self, now: Now, idle_below: Offset) {
         let expiration_ms = self.config.producer_id_expiration_ms;
-        self.forget_producers(|it| it.expire(now.wall, expiration_ms));
+        self.forget_producers(|it| it.expire(now.wall, expiration_ms, idle_below));
     }
 
     pub(crate) fn limit_producers(&mut self, max: usize) {
@@ -279,10 +281,6 @@ impl Log {
 
     pub(crate) fn forget_producers_below(&mut self, offset: Offset) {
         self.forget_producers(|it| it.forget_below(offset));
-    }
-
-    pub(crate) fn count_producer_for(&mut self, id: crate::base::ProducerId, writer: Writer) {
-        self.producers.count_for(id, writer);
     }
 
     /// Advances the log start offset to `offset`, at most to the end of the log. Returns true if it changed. The next

@@ -6,13 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
 use super::BatchInfo;
-use super::crowding::{Writer, to_forget};
+use super::append::Verdict;
+use super::crowding::{Writer, WriterCounts};
 use super::joining::Joining;
 use super::transactions::AbortedTxn;
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::limits::PARTITION_PRODUCERS_MAX;
 use crate::protocol::ErrorCode;
-use crate::protocol::records::{EndTxnMarker, NO_SEQUENCE, NO_TIMESTAMP, decrement_sequence};
+use crate::protocol::records::{
+    EndTxnMarker, NO_SEQUENCE, NO_TIMESTAMP, decrement_sequence, increment_sequence,
+};
 
 /// The batches that are remembered for each producer to detect duplicates. A producer may have this number of batches
 /// in flight.
@@ -65,7 +68,7 @@ impl ProducerEntry {
             last_timestamp,
             txn_first_offset: None,
             batches: [None; BATCHES_REMEMBERED],
-            writer: Writer::default(),
+            writer: Writer::UNKNOWN,
         }
     }
 
@@ -96,6 +99,10 @@ impl ProducerEntry {
         self.coordinator_epoch = coordinator_epoch;
         self.last_timestamp = marker.max_timestamp;
         self.txn_first_offset.take()
+    }
+
+    fn has_batch_from(&self, offset: Offset) -> bool {
+        self.last_batch().is_some_and(|it| it.last_offset >= offset)
     }
 
     fn begin_epoch(&mut self, epoch: ProducerEpoch) {
@@ -170,6 +177,26 @@ impl ProducerError {
     }
 }
 
+/// The bounds of the producers that were evicted although they may still retry.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Evicted {
+    lowest_id: ProducerId,
+    highest_id: ProducerId,
+    last_timestamp: TimestampMs,
+    last_offset: Offset,
+}
+
+impl Evicted {
+    fn merge(self, other: Evicted) -> Evicted {
+        Evicted {
+            lowest_id: self.lowest_id.min(other.lowest_id),
+            highest_id: self.highest_id.max(other.highest_id),
+            last_timestamp: self.last_timestamp.max(other.last_timestamp),
+            last_offset: self.last_offset.max(other.last_offset),
+        }
+    }
+}
+
 /// The producers of one partition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Producers {
@@ -179,6 +206,8 @@ pub struct Producers {
     pub(super) joining: Joining,
     /// The open transactions by their first offsets, because each marker asks for the oldest one.
     open: BTreeSet<(Offset, ProducerId)>,
+    writers: WriterCounts,
+    evicted: Option<Evicted>,
 }
 
 impl Producers {
@@ -199,6 +228,11 @@ impl Producers {
     /// True if no producer is known.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
+    }
+
+    /// The principals of the producers that this replica has admitted as the leader.
+    pub fn writers(&self) -> &WriterCounts {
+        &self.writers
     }
 
     /// The stored batch that `batch` repeats, if it is one of the last batches of its producer.
@@ -232,10 +266,43 @@ impl Producers {
         }
     }
 
+    /// Decides what a producer's batch is, unless it repeats a stored one.
+    pub(super) fn check(&self, batch: &BatchInfo) -> Result<Verdict, ProducerError> {
+        let entry = self.get(batch.producer_id);
+        self.check_sequence(batch, entry)?;
+        Ok(entry.map_or(Verdict::NewProducer, |_| Verdict::Next))
+    }
+
+    /// True if sequence numbers are missing before the batch, and its producer has no batch from `since` on.
+    pub(crate) fn leaves_first_gap(&self, batch: &BatchInfo, since: Offset) -> bool {
+        let entry = self.get(batch.producer_id);
+        let current = entry.filter(|it| it.epoch == batch.producer_epoch);
+        let is_gap = match current.and_then(ProducerEntry::last_batch) {
+            Some(last) => is_later_sequence(
+                batch.base_sequence,
+                increment_sequence(last.last_sequence, 1),
+            ),
+            None => batch.base_sequence > 0,
+        };
+        is_gap && entry.is_none_or(|it| !it.has_batch_from(since))
+    }
+
+    /// True if the batch of an unknown producer may be a retry of a stored one. A retry has the timestamps of the original.
+    pub(crate) fn may_repeat_evicted(&self, batch: &BatchInfo) -> bool {
+        self.evicted.is_some_and(|it| {
+            (it.lowest_id..=it.highest_id).contains(&batch.producer_id)
+                && batch.base_timestamp <= it.last_timestamp
+                && batch.base_sequence != NO_SEQUENCE
+        })
+    }
+
     /// Checks that the batch is the next one of its producer (`ProducerAppendInfo.maybeValidateDataBatch`). An unknown
     /// producer may begin with any sequence number, since its earlier batches may have been deleted.
-    pub fn check(&self, batch: &BatchInfo) -> Result<(), ProducerError> {
-        let entry = self.get(batch.producer_id);
+    fn check_sequence(
+        &self,
+        batch: &BatchInfo,
+        entry: Option<&ProducerEntry>,
+    ) -> Result<(), ProducerError> {
         not_fenced(batch, entry)?;
         let (producer_id, sequence) = (batch.producer_id, batch.base_sequence);
         let out_of_order = |last_sequence| ProducerError::OutOfOrder {
@@ -408,59 +475,97 @@ impl Producers {
         }
     }
 
-    /// Notes whose producer this is, if it is known.
-    pub(super) fn count_for(&mut self, id: ProducerId, writer: Writer) {
+    /// Notes whose new producer this is.
+    pub(crate) fn count_for(&mut self, id: ProducerId, writer: Writer) {
         if let Some(entry) = self.entries.get_mut(&id) {
+            self.writers.remove(entry.writer, 1);
+            self.writers.add(writer, 1);
             entry.writer = writer;
         }
     }
 
-    /// Forgets the longest idle producers of the writers with the most, if there are too many. It forgets a sixteenth more, so
-    /// that the search is rare. Producers with an open transaction stay: their markers need the start of it.
+    /// Evicts the longest idle producers if there are too many, and a sixteenth more, so that the search is rare. This is the last
+    /// resort for batches that cannot be rejected. Until the evicted producers are idle, a batch that may repeat one of theirs is
+    /// rejected instead of stored twice.
     ///
     /// Offsets say who is idle, because clients choose their timestamps. Producers whose marker has begun a new epoch go first:
     /// they have no batch to repeat.
-    #[doc(hidden)]
     pub fn keep_at_most(&mut self, max: usize) {
         if self.entries.len() <= max.max(self.open.len() + self.open.len() / 16) {
             return;
         }
-        // One producer with a marker stays. Otherwise, `reach` would not know that a truncation can reopen a transaction.
-        let marked = self.iter().filter(|(_, e)| e.coordinator_epoch >= 0);
-        let witness = marked
-            .max_by_key(|(_, e)| e.last_timestamp)
-            .map(|(id, _)| id);
-        let all = self.entries.iter().map(|(id, e)| {
-            let last_use = (e.last_batch().map(|b| b.last_offset), e.last_timestamp);
-            let may_go = e.txn_first_offset.is_none() && Some(*id) != witness;
-            (e.writer, may_go.then_some((last_use, *id)))
-        });
-        for (_, id) in to_forget(all, max - max / 16) {
-            self.entries.remove(&id);
+        let (count, may_go) = (self.entries.len() - (max - max / 16), self.may_go());
+        let candidates = self.iter().filter(|(id, entry)| may_go(*id, entry));
+        let last_offset = |entry: &ProducerEntry| entry.last_batch().map(|it| it.last_offset);
+        let mut oldest = Vec::from_iter(candidates.map(|(id, entry)| (last_offset(entry), id)));
+        // A partition may have millions, so they are not sorted.
+        if count < oldest.len() {
+            oldest.select_nth_unstable(count);
+            oldest.truncate(count);
+        }
+        for (_, id) in oldest {
+            let Some(entry) = self.entries.remove(&id) else {
+                continue;
+            };
+            self.writers.remove(entry.writer, 1);
+            let batches = entry.batches().map(|it| Evicted {
+                lowest_id: id,
+                highest_id: id,
+                last_timestamp: it.timestamp,
+                last_offset: it.last_offset,
+            });
+            self.evicted = batches.chain(self.evicted).reduce(Evicted::merge);
         }
     }
 
-    /// Forgets the producers whose latest batch is `expiration_ms` old, unless they have an open transaction.
-    pub(super) fn expire(&mut self, now: TimestampMs, expiration_ms: i64) {
-        self.entries.retain(|_, e| {
-            e.txn_first_offset.is_some() || now.0.saturating_sub(e.last_timestamp.0) < expiration_ms
+    /// Takes over the evictions of the state that this one replaces, because a snapshot does not store them.
+    pub(super) fn inherit_evicted(&mut self, replaced: &Producers, log_end: Offset) {
+        let both = self.evicted.into_iter().chain(replaced.evicted);
+        self.evicted = both.reduce(Evicted::merge).map(|it| Evicted {
+            last_offset: it.last_offset.min(log_end.plus(-1)),
+            ..it
         });
     }
 
-    /// Forgets the producers without a batch from `offset` on. Transactional ones stay, because their epochs fence older instances.
-    pub(super) fn forget_below(&mut self, offset: Offset) {
-        self.entries.retain(|_, e| {
-            let is_transactional = e.txn_first_offset.is_some() || e.coordinator_epoch >= 0;
-            is_transactional || e.last_batch().is_none_or(|it| it.last_offset >= offset)
+    /// The producers without a batch from this offset on will not retry any more.
+    pub(crate) fn expire_evicted(&mut self, idle_below: Offset) {
+        self.evicted.take_if(|it| it.last_offset < idle_below);
+    }
+
+    /// Forgets the producers whose latest batch is `expiration_ms` old and below `idle_below`, unless they have an open transaction.
+    pub(super) fn expire(&mut self, now: TimestampMs, expiration_ms: i64, idle_below: Offset) {
+        self.retain(|_, it| {
+            it.txn_first_offset.is_some()
+                || now.0.saturating_sub(it.last_timestamp.0) < expiration_ms
+                || it.has_batch_from(idle_below)
         });
+    }
+
+    /// Forgets the producers without a batch from `offset` on. The coordinator still fences the older instances of transactional ones.
+    pub(super) fn forget_below(&mut self, offset: Offset) {
+        let may_go = self.may_go();
+        self.retain(|id, it| it.has_batch_from(offset) || !may_go(id, it));
+    }
+
+    /// Selects the producers that may be forgotten early. The marker of an open transaction needs its start. And one producer with a
+    /// marker stays, or [`reach`](Self::reach) would not know that a truncation can reopen a transaction.
+    fn may_go(&self) -> impl Fn(ProducerId, &ProducerEntry) -> bool + use<> {
+        let marked = self.iter().filter(|(_, it)| it.coordinator_epoch >= 0);
+        let witness = marked.max_by_key(|(_, it)| it.last_timestamp);
+        let witness = witness.map(|(id, _)| id);
+        move |id, entry| entry.txn_first_offset.is_none() && Some(id) != witness
+    }
+
+    fn retain(&mut self, stays: impl Fn(ProducerId, &ProducerEntry) -> bool) {
+        for (_, gone) in self.entries.extract_if(.., |id, it| !stays(*id, it)) {
+            self.writers.remove(gone.writer, 1);
+        }
     }
 
     /// True if a remembered batch, or the marker of a transaction, may be at or after `offset`.
     pub(super) fn reach(&self, offset: Offset) -> bool {
-        self.entries.values().any(|producer| {
-            let last = producer.last_batch();
-            producer.coordinator_epoch >= 0 || last.is_some_and(|it| it.last_offset >= offset)
-        })
+        let mut all = self.entries.values();
+        all.any(|it| it.coordinator_epoch >= 0 || it.has_batch_from(offset))
     }
 
     pub(super) fn invariants(&self) {
@@ -468,10 +573,13 @@ impl Producers {
             .iter()
             .filter_map(|(id, it)| Some((it.txn_first_offset?, id)));
         assert_eq!(self.open, open.collect::<BTreeSet<_>>());
+        let mut writers = WriterCounts::default();
         for entry in self.entries.values() {
+            writers.add(entry.writer, 1);
             let ascending = |a: &&StoredBatch, b: &&StoredBatch| a.last_offset < b.last_offset;
             assert!(entry.batches().is_sorted_by(ascending), "{entry:?}");
         }
+        assert_eq!(self.writers, writers);
     }
 }
 
@@ -486,6 +594,11 @@ fn not_fenced(batch: &BatchInfo, entry: Option<&ProducerEntry>) -> Result<(), Pr
         });
     }
     Ok(())
+}
+
+/// Sequence numbers wrap from `i32::MAX` to 0, so the shorter distance decides the order.
+pub(crate) fn is_later_sequence(sequence: i32, other: i32) -> bool {
+    sequence >= 0 && other >= 0 && (1..=i32::MAX / 2).contains(&decrement_sequence(sequence, other))
 }
 
 /// True if `next` comes right after `last`. After `i32::MAX` comes 0.

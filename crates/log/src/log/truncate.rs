@@ -24,6 +24,8 @@ pub struct Truncation {
     /// True if batches of idempotent producers are removed. Their state must then be loaded from the last snapshot and
     /// the batches after it.
     pub loses_producers: bool,
+    /// The number of producers before the truncation. The loaded state must have room for them.
+    pub producer_count: usize,
     pub config: LogConfig,
 }
 
@@ -63,6 +65,7 @@ impl Log {
             index: segment.filter(is_active).map(|_| self.active.index.clone()),
             deleted,
             loses_producers: self.producers.reach(target),
+            producer_count: self.producers.len(),
             config: self.config.clone(),
         }
     }
@@ -82,7 +85,8 @@ impl Log {
         self.copied_end = self.copied_end.min(base);
         self.recent = RecentBatches::default();
         self.epochs.truncate_from_end(remains.end);
-        if let Some(producers) = remains.producers {
+        if let Some(mut producers) = remains.producers {
+            producers.inherit_evicted(&self.producers, remains.end);
             self.producers = producers;
         }
     }

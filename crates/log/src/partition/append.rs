@@ -2,11 +2,11 @@
 
 use thiserror::Error;
 
-use super::{Effect, Effects, Partition};
+use super::{Effect, Effects, Partition, Sender};
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::log::{
-    self, Append, AppendPlan, BatchInfo, Duplicate, Durability, JoiningProducer, Ticket,
+    self, AppendPlan, BatchInfo, Duplicate, Durability, JoiningProducer, Ticket, Verdict,
 };
 use crate::protocol::ErrorCode;
 use crate::protocol::records::EndTxnMarker;
@@ -69,6 +69,21 @@ pub enum AppendError {
     #[doc(hidden)]
     #[error("the promotion of the partition is not replicated yet")]
     Promoting,
+    #[error("an earlier batch of the producer may still arrive: retry the oldest batch first")]
+    Overtaking,
+    #[error(
+        "the principal has too many producers in this partition: reuse producers, or raise ringlog.partition.producers.max"
+    )]
+    TooManyProducers,
+    #[error(
+        "the principal has too many producers on this broker: reuse producers, or raise ringlog.producers.max.bytes"
+    )]
+    NoProducerMemory,
+    /// See [`Producers::keep_at_most`](log::Producers::keep_at_most).
+    #[error(
+        "the batch may be stored already, but the broker had no memory for its producer: raise ringlog.producers.max.bytes"
+    )]
+    EvictedProducer,
 }
 
 impl AppendError {
@@ -78,7 +93,13 @@ impl AppendError {
             AppendError::Unavailable(code) => *code,
             AppendError::NoSpace => ErrorCode::KafkaStorageError,
             AppendError::NotNext => ErrorCode::CorruptMessage,
-            AppendError::NotEnoughReplicas | AppendError::Promoting => ErrorCode::NotEnoughReplicas,
+            // All clients retry this error in the same producer epoch, and know that the attempt has stored nothing.
+            AppendError::NotEnoughReplicas
+            | AppendError::Promoting
+            | AppendError::Overtaking
+            | AppendError::TooManyProducers
+            | AppendError::NoProducerMemory
+            | AppendError::EvictedProducer => ErrorCode::NotEnoughReplicas,
             AppendError::ReadOnly => ErrorCode::PolicyViolation,
             AppendError::Busy => ErrorCode::RequestTimedOut,
         }
@@ -92,44 +113,46 @@ impl Partition {
         &mut self,
         now: Now,
         batch: &BatchInfo,
+        sender: &Sender<'_>,
         acks: Acks,
         token: u64,
         out: &mut Effects,
     ) -> Result<Appended, AppendError> {
         if let Err(error) = self.check_open(acks).and_then(|()| self.check_place(batch)) {
-            if !matches!(error, AppendError::Unavailable(_)) {
-                self.postponed.note(batch, error, &self.log);
-            }
+            self.postpone(now.mono, batch, sender);
             return Err(error);
         }
-        if !self.postponed.is_empty() {
-            self.postponed.admit(batch, &self.log)?;
-        }
-        let appended = self.log.append(now, batch, self.leader_epoch);
-        match appended.map_err(|error| self.refused(batch, error))? {
-            Append::Planned(plan) => {
-                if batch.transactional {
-                    let first = &mut self.transactions.first_unstable;
-                    first.get_or_insert(plan.base_offset);
+        let is_new_producer = match self.log.judge(batch) {
+            Ok(Verdict::Next) => false,
+            Ok(Verdict::NewProducer) => {
+                self.admit_producer(now.mono, batch, sender)?;
+                true
+            }
+            Ok(Verdict::Duplicate(duplicate)) => {
+                self.postponed.resolve(batch.producer_id);
+                match has(Defect::DuplicateIsNotAwaited) {
+                    true => out.ack(token, Ok(())),
+                    false => self.park(duplicate.last_offset.next(), acks, token, out),
                 }
-                Ok(self.stored(plan, acks, token, out))
+                return Ok(Appended::Duplicate(duplicate));
             }
-            Append::Duplicate(duplicate) if has(Defect::DuplicateIsNotAwaited) => {
-                out.ack(token, Ok(()));
-                Ok(Appended::Duplicate(duplicate))
+            Err(error) => {
+                if error.code() == ErrorCode::OutOfOrderSequenceNumber {
+                    self.check_overtaking(now.mono, batch, sender)?;
+                }
+                return Err(error.into());
             }
-            Append::Duplicate(duplicate) => {
-                self.park(duplicate.last_offset.next(), acks, token, out);
-                Ok(Appended::Duplicate(duplicate))
-            }
+        };
+        self.postponed.resolve(batch.producer_id);
+        let plan = self.log.append_judged(now, batch, self.leader_epoch);
+        if is_new_producer {
+            (self.log.producers_mut()).count_for(batch.producer_id, sender.writer);
         }
-    }
-
-    /// A batch that has only overtaken a postponed one gets the same error as that one.
-    fn refused(&self, batch: &BatchInfo, error: log::AppendError) -> AppendError {
-        let is_out_of_order = error.code() == ErrorCode::OutOfOrderSequenceNumber;
-        let awaited = self.postponed.awaited(batch, &self.log);
-        awaited.filter(|_| is_out_of_order).unwrap_or(error.into())
+        if batch.transactional {
+            let first = &mut self.transactions.first_unstable;
+            first.get_or_insert(plan.base_offset);
+        }
+        Ok(self.stored(plan, acks, token, out))
     }
 
     /// A retry needs no place. If it were refused while smaller batches are accepted, the log would soon forget it.

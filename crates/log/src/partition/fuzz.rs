@@ -7,9 +7,9 @@ mod disk;
 mod endings;
 mod producers;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use super::{Acks, AppendError, Appended, Effect, Effects, Isolation, Partition};
+use super::{Acks, AppendError, Appended, Effect, Effects, Isolation, Partition, Sender};
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::log::write_plan::{IoFailed, Journaled, ReserveError};
 use crate::log::{BatchInfo, Durability, LogConfig, ReadPlan, ReadStep, ScanFrom, Truncation};
@@ -85,8 +85,6 @@ struct World {
     /// A truncation in progress.
     truncation: Option<Truncation>,
     waiting: BTreeMap<u64, Waiting>,
-    /// The producers whose last batch was refused. Their next ones may get the same error.
-    postponed: BTreeSet<ProducerId>,
     watching: BTreeMap<u64, Offset>,
     /// The ends of the batches that were acknowledged as written, and as durable.
     acked_written: Offset,
@@ -135,7 +133,6 @@ impl World {
             disk: Disk::default(),
             truncation: None,
             waiting: BTreeMap::new(),
-            postponed: BTreeSet::new(),
             watching: BTreeMap::new(),
             acked_written: Offset::ZERO,
             acked_durable: Offset::ZERO,
@@ -174,13 +171,17 @@ impl World {
             || !self.partition.writes().has_place(info.size_bytes);
         let expected = self.producers.judge(&info);
         let end = self.partition.log().log_end_offset();
-        let result = self
-            .partition
-            .append(self.now, &info, acks, token, &mut self.effects);
+        let result = self.partition.append(
+            self.now,
+            &info,
+            &Sender::BROKER,
+            acks,
+            token,
+            &mut self.effects,
+        );
         let end_offset = match result {
             Ok(Appended::Stored { plan, .. }) => {
                 assert!(!refused);
-                self.postponed.remove(&info.producer_id);
                 assert_eq!(expected, Ok(None));
                 assert_eq!(plan.base_offset, end);
                 self.store(info, plan.segment, plan.position, end)
@@ -199,11 +200,14 @@ impl World {
                 assert_eq!(expected, Err(error.code()));
                 return;
             }
-            Err(_) if refused => {
-                (self.postponed).extend(info.has_producer().then_some(info.producer_id));
-                return;
+            Err(_) if refused => return,
+            Err(error) => {
+                assert_eq!(error, AppendError::Overtaking);
+                let is_gap = expected == Err(ErrorCode::OutOfOrderSequenceNumber);
+                let producers = self.partition.log().producers();
+                let is_new = producers.get(info.producer_id).is_none();
+                return assert!(is_gap || is_new && info.base_sequence > 0);
             }
-            Err(_) => return assert!(self.postponed.contains(&info.producer_id)),
         };
         if acks != Acks::None {
             self.waiting.insert(token, Waiting { acks, end_offset });
@@ -460,7 +464,8 @@ impl World {
         self.now.wall.0 += ms;
         self.now.mono = self.now.mono.plus_ms(ms);
         self.partition.tick(self.now, &mut self.effects);
-        self.partition.expire_producers(self.now);
+        let log = &mut self.partition.log;
+        log.expire_producers(self.now, log.log_end_offset());
         self.producers
             .expire(self.now.wall, self.config.producer_id_expiration_ms);
     }

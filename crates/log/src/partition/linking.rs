@@ -10,7 +10,7 @@ use crate::limits::OFFSET_GAP_MAX;
 use crate::linking::batches::{Expected, flipped};
 use crate::linking::position::{Position, SourceLog, cut_at, locate, own_start};
 use crate::linking::{Cut, Fault, Linkage, Progress, Stage};
-use crate::log::{AppendPlan, BatchInfo};
+use crate::log::AppendPlan;
 use crate::protocol::ErrorCode;
 use crate::protocol::records::{BatchBuilder, BatchHeader, BatchView, EndTxnMarker};
 
@@ -94,17 +94,14 @@ impl Partition {
     }
 
     /// Refuses a producer's batch or a marker while only the link may write. Call it before an append to a linked topic.
-    #[doc(hidden)]
-    pub fn admit_own(&mut self, batch: &BatchInfo) -> Result<(), AppendError> {
+    pub fn admit_own(&self) -> Result<(), AppendError> {
         if self.refusal().is_some() || self.is_writable() {
             return Ok(());
         }
-        if self.is_copy() {
-            return Err(AppendError::ReadOnly);
+        match self.is_copy() {
+            true => Err(AppendError::ReadOnly),
+            false => Err(AppendError::Promoting),
         }
-        self.postponed
-            .note(batch, AppendError::Promoting, &self.log);
-        Err(AppendError::Promoting)
     }
 
     fn is_writable(&self) -> bool {

@@ -20,25 +20,6 @@ impl Partition {
         }
     }
 
-    /// Forgets producers whose latest records are older than `producer.id.expiration.ms`. As in Kafka, the timestamps
-    /// of the records count. So this must be called rarely, or an idempotent producer could not write records with old
-    /// timestamps.
-    pub fn expire_producers(&mut self, now: Now) {
-        self.log.expire_producers(now);
-    }
-
-    /// Forgets idle producers if there are more than `max`.
-    #[doc(hidden)]
-    pub fn limit_producers(&mut self, max: usize) {
-        self.log.limit_producers(max);
-    }
-
-    /// Notes whose producer this is, for that limit.
-    #[doc(hidden)]
-    pub fn count_producer_for(&mut self, id: crate::base::ProducerId, writer: crate::log::Writer) {
-        self.log.count_producer_for(id, writer);
-    }
-
     /// Starts to sync all appended records in their segments. [`is_settled`](Self::is_settled) returns true once they are durable.
     pub fn flush(&mut self, out: &mut Effects) {
         if self.unavailable().is_none() {

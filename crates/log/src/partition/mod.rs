@@ -48,6 +48,7 @@ pub use link_status::{AbortedByPromotion, LinkedStatus};
 #[doc(hidden)]
 pub use linking::GapStep;
 pub use offsets::{EpochCheck, Isolation, Offsets};
+pub use postponed::Sender;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, Now, Offset};

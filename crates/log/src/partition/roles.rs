@@ -96,6 +96,8 @@ impl Partition {
         self.knows_end =
             self.log.has_local_records() || self.role.has_caught_up(self.leader_epoch_start);
         self.log.inherit_producers();
+        // The driver may have rejected older batches than those that are noted.
+        self.postponed = Default::default();
         if self.begin_own_epoch(epoch) {
             out.push(Effect::WriteEpochs);
         }

@@ -4,6 +4,7 @@ use crate::base::testing::Random;
 mod beginnings;
 mod link_target;
 mod linking;
+mod overtaking;
 mod roles;
 mod rules;
 mod transactions;

@@ -160,6 +160,7 @@ impl Partition {
         self.high_watermark = self.high_watermark.clamp(self.log.local_start(), end);
         self.high_watermark_place = self.log.place_of(self.high_watermark);
         self.role.truncated(end);
+        self.idle_marks.truncated(end);
         self.leader_epoch_start = self.leader_epoch_start.min(end);
         out.push(Effect::WriteEpochs);
         if let Some(epoch) = truncating.leads_next {

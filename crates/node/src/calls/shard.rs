@@ -24,6 +24,7 @@ use crate::partition::Isolation;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::describe_producers::ProducerState;
 use crate::protocol::records::{BatchError, EndTxnMarker, ValidBatch};
+use crate::quota::limit::Limit;
 use crate::share_state::StateError;
 use crate::{share_state, transaction};
 use envelopes::{Appends, Reads, SharedWatch};
@@ -281,6 +282,8 @@ pub struct ProduceResult {
     pub record_errors: Vec<(i32, Option<String>)>,
     /// The error message.
     pub message: Option<String>,
+    /// The limit that has rejected the batch's producer.
+    pub limit: Option<Limit>,
 }
 
 impl ProduceResult {
@@ -292,6 +295,7 @@ impl ProduceResult {
             log_start_offset: -1,
             record_errors: Vec::new(),
             message: None,
+            limit: None,
         }
     }
 }

@@ -13,7 +13,7 @@ fn a_replay_keeps_the_newest_producers_that_fit() {
         bytes
     };
     let room = ProducerRoom::new(800, 4);
-    for expected in [400..=400, 180..=200, 90..=110, 90..=100] {
+    for expected in [400..=400, 300..=320, 60..=80, 38..=40] {
         let bench = Bench::new();
         bench.write(0, FileKind::Log, &Vec::from_iter((0..400).flat_map(batch)));
         let job = Job {

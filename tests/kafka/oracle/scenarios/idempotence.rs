@@ -39,7 +39,8 @@ const STEPS: &[Step] = &[
 
 /// Sequence numbers that continue with zero after the largest one.
 const WRAP: &[Step] = &[
-    ("not from zero, unknown producer", 0, i32::MAX - 1, 2),
+    ("an unknown producer, out of turn", 0, i32::MAX - 1, 2),
+    ("its retry, out of turn", 0, i32::MAX - 1, 2),
     ("zero after the largest", 0, 0, 1),
     ("the largest again", 0, i32::MAX - 1, 2),
     ("one after zero", 0, 1, 1),
@@ -47,9 +48,10 @@ const WRAP: &[Step] = &[
 
 /// The order in which a new leader can receive a producer's first batches (KAFKA-15591).
 const OVERTAKEN: &[Step] = &[
-    ("the second batch, unknown producer", 0, 3, 2),
-    ("the first batch, overtaken", 0, 0, 3),
-    ("the third batch", 0, 5, 1),
+    ("the second batch, out of turn", 0, 3, 2),
+    ("the first batch, out of turn", 0, 0, 3),
+    ("the second batch again, out of turn", 0, 3, 2),
+    ("the third batch, out of turn", 0, 5, 1),
 ];
 
 pub fn run(pair: &mut Pair) {
@@ -59,13 +61,17 @@ pub fn run(pair: &mut Pair) {
     for version in pair.versions(ApiKey::Produce) {
         steps(pair, version, "ip", STEPS);
         steps(pair, version, "iw", WRAP);
-        steps(pair, version, "io", OVERTAKEN);
+        let topic = send_steps(pair, version, "io", OVERTAKEN);
+        pair.ask("what lies there, out of turn", |side| {
+            fetch_request(side, 12, Fetch::from(&topic, 0, 0))
+        });
         steps(
             pair,
             version,
             "ix",
             &[
-                ("across the wrap", 0, i32::MAX, 3),
+                ("across the wrap, out of turn", 0, i32::MAX, 3),
+                ("its retry, out of turn", 0, i32::MAX, 3),
                 ("behind the wrap", 0, 2, 1),
             ],
         );
@@ -80,6 +86,14 @@ pub fn run(pair: &mut Pair) {
 }
 
 fn steps(pair: &mut Pair, version: i16, prefix: &str, steps: &[Step]) {
+    let topic = send_steps(pair, version, prefix, steps);
+    pair.ask("what lies there", |side| {
+        fetch_request(side, 12, Fetch::from(&topic, 0, 0))
+    });
+}
+
+/// Sends the batches of a new producer to a new topic, and returns its name.
+fn send_steps(pair: &mut Pair, version: i16, prefix: &str, steps: &[Step]) -> String {
     let topic = format!("{prefix}-{version}");
     pair.create_topic(&topic, 1, &[]);
     new_producer(pair, "a new producer", None, 60_000);
@@ -95,9 +109,7 @@ fn steps(pair: &mut Pair, version: i16, prefix: &str, steps: &[Step]) {
             )
         });
     }
-    pair.ask("what lies there", |side| {
-        fetch_request(side, 12, Fetch::from(&topic, 0, 0))
-    });
+    topic
 }
 
 /// Two batches in one request, with and without producer ids.

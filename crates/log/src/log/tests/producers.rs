@@ -129,7 +129,7 @@ fn idle_producers_are_forgotten() {
             ..LogConfig::default()
         });
         store(&mut log, at(0), &produced(1, 0, 0, 1));
-        log.expire_producers(at(now));
+        log.expire_producers(at(now), Offset(1));
         assert_eq!(log.producers().len(), left, "{now}");
     }
 }
@@ -248,6 +248,19 @@ fn producers_are_bounded() {
         "the longest idle is gone"
     );
     assert!(producers.get(ProducerId(max)).is_some());
+    let may_repeat = |producers: &Producers, id, time| {
+        producers.may_repeat_evicted(&BatchInfo {
+            base_timestamp: TimestampMs(time),
+            ..produced(id, 0, 0, 1)
+        })
+    };
+    assert!(may_repeat(&producers, 0, max));
+    assert!(!may_repeat(&producers, 0, max + 1), "a later batch");
+    assert!(!may_repeat(&producers, max + 1, 0), "a later producer");
+    for (idle_below, expected) in [(max / 16, true), (max / 16 + 1, false)] {
+        producers.expire_evicted(Offset(idle_below));
+        assert_eq!(may_repeat(&producers, 0, max), expected);
+    }
 }
 
 /// The first batch of a transaction is only accepted after the coordinator was asked, and before the next marker. With an

@@ -64,7 +64,7 @@ fn a_new_leader_continues_the_epochs_of_the_source() {
 #[test]
 fn only_the_link_writes_to_a_copy() {
     let mut target = Target::leader_with(&[records(0, 3)]);
-    let refused = target.partition.admit_own(&produced());
+    let refused = target.partition.admit_own();
     assert_eq!(refused, Err(AppendError::ReadOnly));
     assert_eq!(AppendError::ReadOnly.code(), ErrorCode::PolicyViolation);
     assert_eq!(target.partition.next_promotion_batch(now()), None);
@@ -320,7 +320,7 @@ fn writes_wait_until_the_whole_promotion_is_committed() {
     let mut target = with_open_transactions();
     target.commit();
     target.begin_promotion(100);
-    let admit = |target: &mut Target| target.partition.admit_own(&produced());
+    let admit = |target: &mut Target| target.partition.admit_own();
     assert_eq!(admit(&mut target), Err(AppendError::Promoting));
     target.promote();
     for committed in [6, 8] {
@@ -381,8 +381,8 @@ fn a_producer_with_an_id_of_the_source_is_new_to_a_promoted_copy() {
     target.promote();
     target.commit();
     let (partition, out) = (&mut target.partition, &mut target.out);
-    assert_eq!(partition.admit_own(&produced()), Ok(()));
-    let appended = partition.append(now(), &produced(), Acks::None, 0, out);
+    assert_eq!(partition.admit_own(), Ok(()));
+    let appended = partition.append(now(), &produced(), &Sender::BROKER, Acks::None, 0, out);
     assert!(matches!(appended, Ok(Appended::Stored { .. })));
 }
 

@@ -269,6 +269,8 @@ fn an_expired_producer_may_use_its_inherited_sequence_numbers_again() {
     bench.append(Acks::None);
     let mut later = now();
     later.wall.0 += 2 * LogConfig::default().producer_id_expiration_ms;
+    later.mono = MonoMs(1 << 40);
+    bench.partition.age_producers(now().mono);
     bench.partition.expire_producers(later);
     for sequence in 0..3 {
         let appended = bench.append_again(sequence, Acks::None, 99);

@@ -10,7 +10,7 @@ pub(super) fn now() -> Now {
     }
 }
 
-fn batch(sequence: i32) -> BatchInfo {
+pub(super) fn batch(sequence: i32) -> BatchInfo {
     BatchInfo {
         size_bytes: 100,
         last_offset_delta: 0,
@@ -56,7 +56,9 @@ impl Bench {
         token: u64,
     ) -> Result<Appended, AppendError> {
         let (batch, out) = (batch(sequence), &mut self.out);
-        let appended = self.partition.append(now(), &batch, acks, token, out);
+        let appended = self
+            .partition
+            .append(now(), &batch, &Sender::BROKER, acks, token, out);
         self.partition.pump(out);
         self.partition.invariants();
         appended
@@ -388,7 +390,7 @@ fn what_was_written_before_the_disk_was_full_can_be_read() {
             ..batch(1)
         };
         let (partition, out) = (&mut bench.partition, &mut bench.out);
-        let appended = partition.append(now(), &large, Acks::Leader, 1, out);
+        let appended = partition.append(now(), &large, &Sender::BROKER, Acks::Leader, 1, out);
         assert!(matches!(appended, Ok(Appended::Stored { .. })));
         partition.pump(out);
         if reader_is_first {
@@ -515,23 +517,19 @@ fn flushes_come_by_count_and_by_time() {
 }
 
 #[test]
-fn producers_of_old_records_are_remembered_until_they_are_looked_for() {
+fn producers_of_old_records_are_remembered_until_they_are_idle() {
     let mut bench = Bench::new(LogConfig {
         producer_id_expiration_ms: 1000,
         ..LogConfig::default()
     });
     bench.append(Acks::None);
-    let later = Now {
-        wall: TimestampMs(5000),
-        mono: MonoMs(4000),
-    };
-    bench.partition.tick(later, &mut bench.out);
-    let gap = bench.append_again(7, Acks::None, 1);
-    let refused = gap.map_err(|error| error.code()).err();
-    assert_eq!(refused, Some(ErrorCode::OutOfOrderSequenceNumber));
-    bench.partition.expire_producers(later);
-    let anew = bench.append_again(7, Acks::None, 2);
-    assert!(matches!(anew, Ok(Appended::Stored { .. })), "{anew:?}");
+    for (mono, known) in [(0, 1), (999, 1), (1000, 0)] {
+        bench.partition.expire_producers(Now {
+            wall: TimestampMs(5000),
+            mono: MonoMs(mono),
+        });
+        assert_eq!(bench.partition.log().producers().len(), known, "{mono}");
+    }
 }
 
 #[test]

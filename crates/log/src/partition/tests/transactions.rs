@@ -49,7 +49,9 @@ impl Bench {
         let ticket = bench.partition.join_transaction(joining).unwrap();
         bench.partition.confirm_transaction(joining, ticket);
         let (first, out) = (batch(0, false), &mut bench.out);
-        let appended = bench.partition.append(now(), &first, Acks::None, 0, out);
+        let appended = bench
+            .partition
+            .append(now(), &first, &Sender::BROKER, Acks::None, 0, out);
         assert!(appended.is_ok());
         bench.partition.pump(&mut bench.out);
         bench.reserved();
@@ -145,7 +147,7 @@ fn a_truncation_finds_the_marker_although_producers_were_forgotten() {
     let mut bench = Bench::with_transaction();
     bench.append(Acks::None);
     assert_eq!(bench.mark(1), Ok(true));
-    bench.partition.limit_producers(1);
+    bench.partition.log.limit_producers(1);
     for minutes in [0, 10] {
         bench.partition.age_producers(MonoMs(minutes * 60_000));
     }
@@ -166,9 +168,10 @@ fn inherited_batches_are_forgotten_with_their_producer() {
     bench.partition.log.inherit_producers();
     bench.append(Acks::None);
     assert_eq!(bench.partition.log().producer_entries(), 2);
+    bench.partition.age_producers(MonoMs(0));
     bench.partition.expire_producers(Now {
         wall: TimestampMs(1 << 40),
-        ..now()
+        mono: MonoMs(1 << 40),
     });
     assert_eq!(bench.partition.log().producer_entries(), 0);
 }

@@ -21,6 +21,8 @@ pub struct Appends {
     pub job: ProduceJob,
     /// The principal for which the producers count.
     pub writer: Writer,
+    /// The port of the client's end of its connection.
+    pub port: u16,
     /// The index of each item in the request.
     pub places: Vec<usize>,
     pub results: Vec<ProduceResult>,
@@ -47,7 +49,8 @@ impl Recyclable for Appends {
                 internal_allowed: false,
                 items: Vec::new(),
             },
-            writer: Writer::default(),
+            writer: Writer::UNKNOWN,
+            port: 0,
             places: Vec::new(),
             results: Vec::new(),
             capacity,
