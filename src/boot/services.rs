@@ -120,8 +120,7 @@ impl Bound {
                     .into_iter()
                     .map(|(socket, _, has_tls)| (socket, has_tls))
                     .collect(),
-                gate: Gate::of_service(name, image.clone(), audit.clone())
-                    .map_err(|why| BootError::Certificates(why.to_string()))?,
+                gate: Gate::of_service(name, image.clone(), audit.clone()),
                 connections_max: descriptors / 2,
             };
             if name == "registry" {

@@ -74,9 +74,6 @@ pub const DENIED_NAME_CHARS_MAX: usize = 256;
 /// before the old ones expire.
 pub const CERTIFICATE_CHECK_MS: u64 = 10_000;
 
-/// The longest time for which an admin connection waits for a renewed certificate. Health probes give up after a second.
-pub const ADMIN_RELOAD_MS_MAX: u64 = 200;
-
 /// The shortest time between two lines in the log about failed logins at the admin port.
 pub const ADMIN_REFUSAL_LOG_MS_MIN: u64 = 1000;
 

@@ -8,16 +8,13 @@ use super::def::{ConfigDef, InvalidValue, Status};
 use super::dynamic::DynamicConfigs;
 use super::guards::{self, UnsupportedSetting};
 use super::remote;
-use super::security::{JAAS, OF_LISTENER, without_prefixes};
+use super::security::{ENABLED_MECHANISMS, JAAS, OF_LISTENER, without_prefixes};
 use super::table::cruise_control::REPORTERS;
 use super::table::{broker_config_def, family};
 use super::unknown::is_ignored;
 
 /// Settings that Kafka can change at run time, but Ringlog reads only at the start.
 pub const READ_AT_START: [&str; 2] = ["listener.security.protocol.map", "listeners"];
-
-/// The only setting of authentication that can change at run time.
-pub const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
 
 /// True for the settings of keystores and truststores. With the prefix of a listener, they can change at run time.
 pub fn is_of_store(name: &str) -> bool {

@@ -112,9 +112,7 @@ pub use authorizer::{AUTHORIZER, STANDARD as STANDARD_AUTHORIZER};
 pub use broker::{BrokerConfig, ConfigWarning, FetchZeroCopy};
 #[doc(hidden)]
 pub use changed::StoredSettingsError;
-pub use changed::{
-    ENABLED_MECHANISMS, READ_AT_START, is_of_authentication, is_of_store, store_def,
-};
+pub use changed::{READ_AT_START, is_of_authentication, is_of_store, store_def};
 #[doc(hidden)]
 pub use client::{ClientSecurityError, read_client_security};
 pub use cluster::FetchLimits;
@@ -151,7 +149,7 @@ pub use peers::{PeerSecurity, Peers};
 pub use quorum::SPLIT_CLUSTER;
 #[doc(hidden)]
 pub use releases::{NEW_METADATA_VERSION, SCRAM_SINCE, metadata_version_named};
-pub use security::{ListenerSecurity, Logins, SecurityProtocol};
+pub use security::{ENABLED_MECHANISMS, ListenerSecurity, Logins, SecurityProtocol};
 pub use share_settings::{
     DEAD_LETTER_AFTER_MS, DEAD_LETTER_SKIP, ShareGroupSettings, ShareOffsetReset,
     ShareStateSettings,

@@ -17,7 +17,8 @@ use crate::sasl::{Mechanism, Passwords};
 /// The prefix of settings for one listener, before its name.
 pub(super) const OF_LISTENER: &str = "listener.name.";
 
-const ENABLED: &str = "sasl.enabled.mechanisms";
+/// The only setting of authentication that can change at run time.
+pub const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
 
 /// The setting with the users of a mechanism.
 pub(super) const JAAS: &str = "sasl.jaas.config";
@@ -290,7 +291,7 @@ impl Settings<'_> {
     }
 
     fn logins(&self) -> Result<Logins, ConfigProblem> {
-        let mut names = self.items(ENABLED)?;
+        let mut names = self.items(ENABLED_MECHANISMS)?;
         // To offer fewer mechanisms lets nobody else in. See `misleading` for the warning.
         if names.iter().any(|it| Mechanism::by_name(it).is_some()) {
             names.retain(|it| Mechanism::by_name(it).is_some());
@@ -299,10 +300,10 @@ impl Settings<'_> {
             let unknown = || {
                 let known = Mechanism::ALL.map(Mechanism::name).join(", ");
                 let why = format!(
-                    "{ENABLED} of the listener {} has {name}, which Ringlog does not support: choose from {known}",
+                    "{ENABLED_MECHANISMS} of the listener {} has {name}, which Ringlog does not support: choose from {known}",
                     self.listener
                 );
-                self.problem(ENABLED, why)
+                self.problem(ENABLED_MECHANISMS, why)
             };
             let mechanism = Mechanism::by_name(name).ok_or_else(unknown)?;
             let login_ms_max = self.number(Some(mechanism), "connections.max.reauth.ms")?;
@@ -312,10 +313,10 @@ impl Settings<'_> {
             names.iter().map(mechanism).collect::<Result<_, _>>()?;
         if mechanisms.is_empty() {
             let why = format!(
-                "{ENABLED} is empty, so nobody could authenticate on the listener {}",
+                "{ENABLED_MECHANISMS} is empty, so nobody could authenticate on the listener {}",
                 self.listener
             );
-            return Err(self.problem(ENABLED, why));
+            return Err(self.problem(ENABLED_MECHANISMS, why));
         }
         let has_plain = mechanisms.iter().any(|(it, _)| *it == Mechanism::Plain);
         let has_gssapi = mechanisms.iter().any(|(it, _)| *it == Mechanism::Gssapi);
@@ -410,7 +411,9 @@ pub(super) fn misleading(
                     "{name} has a comma before User:, which makes it part of a name: separate users with a semicolon"
                 )
             }
-            _ if name.ends_with(ENABLED) && listeners.values().any(|it| it.logins.is_some()) => {
+            _ if name.ends_with(ENABLED_MECHANISMS)
+                && listeners.values().any(|it| it.logins.is_some()) =>
+            {
                 let mut mechanisms = text.split(',').map(str::trim);
                 let unknown =
                     mechanisms.find(|it| !it.is_empty() && Mechanism::by_name(it).is_none())?;
@@ -461,7 +464,7 @@ mod tests {
                 "set listener.name.sasl_ssl.ssl.client.auth",
             ),
             ("super.users", "User:a, User:b", "semicolon"),
-            (ENABLED, "NTLM,SCRAM-SHA-512", "has NTLM"),
+            (ENABLED_MECHANISMS, "NTLM,SCRAM-SHA-512", "has NTLM"),
         ] {
             let pairs = [
                 ("listeners", "SASL_SSL://:1"),
@@ -518,20 +521,23 @@ mod tests {
         const JAAS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
         for (settings, part) in [
             (&[][..], "uses GSSAPI, which is Kafka's default"),
-            (&[(ENABLED, "NTLM")], "has NTLM"),
-            (&[(ENABLED, "")], "nobody could authenticate"),
-            (&[(ENABLED, "PLAIN")], JAAS),
-            (&[(ENABLED, "PLAIN"), ("sasl.jaas.config", PLAIN)], JAAS),
+            (&[(ENABLED_MECHANISMS, "NTLM")], "has NTLM"),
+            (&[(ENABLED_MECHANISMS, "")], "nobody could authenticate"),
+            (&[(ENABLED_MECHANISMS, "PLAIN")], JAAS),
+            (
+                &[(ENABLED_MECHANISMS, "PLAIN"), ("sasl.jaas.config", PLAIN)],
+                JAAS,
+            ),
             (
                 &[
-                    (ENABLED, "PLAIN"),
+                    (ENABLED_MECHANISMS, "PLAIN"),
                     (JAAS, "a.B required user_a=\"secret\";"),
                 ],
                 "PlainLoginModule",
             ),
             (
                 &[
-                    (ENABLED, "PLAIN"),
+                    (ENABLED_MECHANISMS, "PLAIN"),
                     (JAAS, "a.PlainLoginModule user_a=\"secret\";"),
                 ],
                 "'required'",

@@ -15,12 +15,12 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use ringlog_security::audit::{Audit, Decisions};
-use ringlog_security::tls::{TlsConfigError, build_server_config};
+use ringlog_security::tls::in_use;
 use rustls::ServerConfig;
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::spawn_blocking;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
@@ -29,9 +29,9 @@ use crate::audit::{Actor, Event};
 use crate::base::lock;
 use crate::certificates::{Rules, subject};
 use crate::io::tls::faults::explained;
-use crate::limits::{ADMIN_REFUSAL_LOG_MS_MIN, ADMIN_RELOAD_MS_MAX, CERTIFICATE_CHECK_MS};
+use crate::limits::ADMIN_REFUSAL_LOG_MS_MIN;
 use crate::metadata::ClusterImage;
-use crate::metadata::config::{BrokerConfig, ListenerSecurity, Logins, Tls};
+use crate::metadata::config::{BrokerConfig, ListenerSecurity, Logins};
 use crate::protocol::ApiKey;
 use crate::provider;
 use crate::sasl::client::Account;
@@ -50,18 +50,12 @@ enum Port {
 pub struct Gate {
     port: Port,
     image: watch::Receiver<Arc<ClusterImage>>,
-    certificate: Arc<Certificate>,
+    /// The TLS settings of a port without a listener.
+    fixed_tls: Option<Arc<ServerConfig>>,
     /// Only one password is checked at a time, because that uses a whole core.
     derivations: Arc<Semaphore>,
     last_logged: Mutex<Option<Instant>>,
     audit: Option<Arc<Audit>>,
-}
-
-struct Certificate {
-    /// `None` while the port has no TLS.
-    config: Mutex<Option<Arc<ServerConfig>>>,
-    /// The time of the last reading of the files. It is locked during the next one.
-    read_at: Arc<tokio::sync::Mutex<Instant>>,
 }
 
 /// The connection of a request. The server adds it to each one.
@@ -148,8 +142,8 @@ impl Gate {
     pub fn of_admin_port(
         image: watch::Receiver<Arc<ClusterImage>>,
         audit: Option<Arc<Audit>>,
-    ) -> Result<Gate, TlsConfigError> {
-        Gate::of_port(Port::Admin, image, audit)
+    ) -> Gate {
+        Gate::new(Port::Admin, None, image, audit)
     }
 
     /// The gate of the `registry` or the `proxy`. Its sockets decide on TLS.
@@ -157,8 +151,8 @@ impl Gate {
         name: &'static str,
         image: watch::Receiver<Arc<ClusterImage>>,
         audit: Option<Arc<Audit>>,
-    ) -> Result<Gate, TlsConfigError> {
-        Gate::of_port(Port::Service(name), image, audit)
+    ) -> Gate {
+        Gate::new(Port::Service(name), None, image, audit)
     }
 
     /// A gate without users or ACLs, whose TLS settings never change. Everyone who completes the handshake is admitted.
@@ -167,55 +161,28 @@ impl Gate {
         Gate::new(Port::Fixed(name), tls, image, None)
     }
 
-    fn of_port(
-        port: Port,
-        image: watch::Receiver<Arc<ClusterImage>>,
-        audit: Option<Arc<Audit>>,
-    ) -> Result<Gate, TlsConfigError> {
-        let tls = port.tls(image.borrow().settings());
-        let tls = tls.as_ref().map(build_server_config).transpose()?;
-        Ok(Gate::new(port, tls, image, audit))
-    }
-
     fn new(
         port: Port,
         tls: Option<ServerConfig>,
         image: watch::Receiver<Arc<ClusterImage>>,
         audit: Option<Arc<Audit>>,
     ) -> Gate {
-        let certificate = Certificate {
-            config: Mutex::new(tls.map(Arc::new)),
-            read_at: Arc::new(Instant::now().into()),
-        };
         Gate {
             port,
             image,
-            certificate: Arc::new(certificate),
+            fixed_tls: tls.map(Arc::new),
             derivations: Arc::new(Semaphore::new(1)),
             last_logged: Mutex::default(),
             audit,
         }
     }
 
-    /// The settings for a new connection with TLS. The files are read again if that is due, and if the disk is quick.
-    pub async fn tls(&self) -> Option<Arc<ServerConfig>> {
-        let certificate = &self.certificate;
-        let is_missing = lock(&certificate.config).is_none();
-        if let Ok(mut read_at) = certificate.read_at.clone().try_lock_owned()
-            && (is_missing || read_at.elapsed() >= Duration::from_millis(CERTIFICATE_CHECK_MS))
-            && let Some(tls) = self.port.tls(self.image().settings())
-        {
-            let certificate = certificate.clone();
-            let reading = spawn_blocking(move || {
-                // The listener has the same files, and reports their defects.
-                if let Ok(new) = build_server_config(&tls) {
-                    *lock(&certificate.config) = Some(Arc::new(new));
-                }
-                *read_at = Instant::now();
-            });
-            let _ = timeout(Duration::from_millis(ADMIN_RELOAD_MS_MAX), reading).await;
+    /// The settings for a new connection with TLS. `None` if the port has no TLS.
+    pub fn tls(&self) -> Option<Arc<ServerConfig>> {
+        match self.port.listener(self.image().settings()) {
+            Some(listener) => in_use::server(listener).map(|it| it.config),
+            None => self.fixed_tls.clone(),
         }
-        lock(&certificate.config).clone()
     }
 
     pub(crate) fn image(&self) -> Arc<ClusterImage> {
@@ -306,10 +273,6 @@ impl Port {
 
     fn security(self, config: &BrokerConfig) -> Option<&Arc<ListenerSecurity>> {
         config.security(self.listener(config)?)
-    }
-
-    fn tls(self, config: &BrokerConfig) -> Option<Tls> {
-        self.security(config)?.tls.clone()
     }
 }
 

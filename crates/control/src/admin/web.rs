@@ -89,7 +89,7 @@ pub fn spawn(
     image: watch::Receiver<Arc<ClusterImage>>,
     audit: Option<Arc<Audit>>,
 ) -> io::Result<()> {
-    let gate = Arc::new(Gate::of_admin_port(image.clone(), audit).map_err(io::Error::other)?);
+    let gate = Arc::new(Gate::of_admin_port(image.clone(), audit));
     pages.surveyor.vitals().follow(image.clone());
     spawn_thread("admin", listener, move |listener| async move {
         let console = console(pages.clone(), image);
@@ -114,7 +114,7 @@ pub fn answer_probes(
     audit: Option<Arc<Audit>>,
 ) -> io::Result<oneshot::Sender<()>> {
     let image = watch::channel(Arc::new(ClusterImage::empty(Arc::new(config.clone())))).1;
-    let gate = Arc::new(Gate::of_admin_port(image, audit).map_err(io::Error::other)?);
+    let gate = Arc::new(Gate::of_admin_port(image, audit));
     let (needed, is_needless) = oneshot::channel();
     // The next request must reach the server with the pages.
     let last = [(header::CONNECTION, "close")];

@@ -159,7 +159,7 @@ async fn secure(
     let mut first = [0];
     socket.peek(&mut first).await?;
     if first == [TLS_HANDSHAKE]
-        && let Some(tls) = origin.gate.tls().await
+        && let Some(tls) = origin.gate.tls()
     {
         return Ok(Box::new(origin.shake_hands(tls, socket).await?));
     }
