@@ -148,6 +148,7 @@ impl Report {
         troubles.extend(nearly_full(&disks));
         troubles.extend(super::replication::shortage(cluster, &health));
         troubles.extend(super::tiers::trouble(cluster, &health));
+        troubles.extend(super::split::rejected_certificates(cluster));
         if hides_topics {
             troubles
                 .push("this user may not describe all topics, so others may be offline".to_owned());

@@ -50,14 +50,13 @@ pub(super) fn segment_sizes(
     Ok(segments.map(|it| u64::from(it.size_bytes)).collect())
 }
 
-/// The problems of tiered storage and of certificates, as sentences.
+/// The problems of tiered storage, as sentences.
 pub(super) fn trouble(cluster: &mut Cluster, health: &Health) -> Vec<String> {
     let all = [
         store_failures(cluster, &health.topics),
         index_shortage(cluster, health),
     ];
-    let of_certificates = super::split::rejected_certificates(cluster);
-    all.into_iter().flatten().chain(of_certificates).collect()
+    all.into_iter().flatten().collect()
 }
 
 /// A sentence if `__remote_log_metadata` survives fewer failures than a topic whose records it describes.
