@@ -193,7 +193,7 @@ fn a_keystore_that_cannot_work_is_refused_with_advice() {
 fn each_byte_of_a_version_1_certificate_counts() {
     use rustls::pki_types::UnixTime;
     use rustls::server::danger::ClientCertVerifier;
-    let trust = Trust::new(stores::trusted(&store("root.pem")).unwrap()).unwrap();
+    let trust = Trust::new(Stores::default().trusted(&store("root.pem")).unwrap()).unwrap();
     let verifier = Clients {
         trust,
         is_required: true,
@@ -216,7 +216,12 @@ fn each_byte_of_a_version_1_certificate_counts() {
 #[test]
 fn an_entry_counts_only_with_its_key() {
     let shown_with = |owner: &str| {
-        let first = |name| Identities::read(&store(name)).unwrap().0.remove(0);
+        let first = |name| {
+            Identities::read(&Stores::default(), &store(name))
+                .unwrap()
+                .0
+                .remove(0)
+        };
         let (chain, key) = (first("keytool.pem").cert.clone(), first(owner).key.clone());
         Arc::new(SingleCertAndKey::from(CertifiedKey::new(chain, key)))
     };
