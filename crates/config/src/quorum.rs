@@ -1,6 +1,6 @@
 //! What the controller of a cluster asks of a node's settings.
 
-use std::net::IpAddr;
+use core::net::IpAddr;
 
 use super::broker::BrokerConfig;
 use super::listener::Listener;
