@@ -11,8 +11,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use super::Journal;
-use super::erasure::{Residue, erase};
-use super::files::{Files, Free, Member, State, Used, renew};
+use super::erasure::erase;
+use super::files::{Files, Free, Member, Residue, State, Used, renew};
 use super::stagger::DiskShare;
 use crate::base::MonoMs;
 use crate::base::defects::{Defect, has};

@@ -9,47 +9,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::Journal;
-use super::files::{Files, Free};
+use super::files::{Files, Free, Residue};
 use crate::base::MonoMs;
 use crate::io::chunk::ChunkPool;
 use crate::io::clock;
 use crate::io::disk::DiskRing;
 use crate::io::segment_file::SegmentFile;
-use crate::limits::{
-    JOURNAL_AGE_MS_MAX, JOURNAL_ERASE_DELAY_MS, JOURNAL_ERASE_STEP_BYTES, PAGE_BYTES,
-};
+use crate::limits::{JOURNAL_ERASE_DELAY_MS, JOURNAL_ERASE_STEP_BYTES, PAGE_BYTES};
 use crate::shard::storage::Storage;
-
-/// The blocks that earlier laps have left in a file.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Residue {
-    end: u32,
-    /// None of them was written before this time.
-    since: MonoMs,
-    /// The time of the file's last checkpoint.
-    freed: MonoMs,
-}
-
-impl Residue {
-    /// The residue after a lap, and the part of the earlier residue that has to be erased right away.
-    pub(super) fn after(
-        earlier: Option<Residue>,
-        began: MonoMs,
-        end: u32,
-        freed: MonoMs,
-    ) -> (Residue, Range<u32>) {
-        let own = Residue {
-            end,
-            since: began,
-            freed,
-        };
-        match earlier.filter(|it| it.end > end) {
-            Some(old) if old.since.plus_ms(JOURNAL_AGE_MS_MAX) <= freed => (own, end..old.end),
-            Some(old) => (Residue { freed, ..old }, end..end),
-            None => (own, end..end),
-        }
-    }
-}
 
 impl Files {
     pub(super) fn has_records(&self) -> bool {
@@ -111,20 +78,4 @@ pub(super) async fn erase(
         disk.completion().await?;
     }
     Ok((end > range.start).then_some(end))
-}
-
-#[test]
-fn what_shorter_laps_leave_is_erased_once_it_is_old() {
-    let (first, overdue) = Residue::after(None, MonoMs(0), 900, MonoMs(10));
-    assert!(first.end == 900 && overdue.is_empty());
-    let (second, overdue) = Residue::after(Some(first), MonoMs(10), 500, MonoMs(20));
-    assert!((second.end, second.since) == (900, MonoMs(0)) && overdue.is_empty());
-    let late = MonoMs(0).plus_ms(JOURNAL_AGE_MS_MAX);
-    let (third, overdue) = Residue::after(Some(second), MonoMs(20), 300, late);
-    assert_eq!(
-        (third.end, third.since, overdue),
-        (300, MonoMs(20), 300..900)
-    );
-    let (longer, overdue) = Residue::after(Some(second), MonoMs(20), 950, late);
-    assert!((longer.end, longer.since) == (950, MonoMs(20)) && overdue.is_empty());
 }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
@@ -12,7 +13,6 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::contention::Contention;
-use super::erasure::Residue;
 use super::{Journal, space};
 use crate::base::{MonoMs, Offset, TopicPartition};
 use crate::io::chunk::ChunkPool;
@@ -21,8 +21,8 @@ use crate::io::segment_file::SegmentFile;
 use crate::io::volume::volume_of;
 use crate::io::{blocking, clock, files, random};
 use crate::limits::{
-    CONTENDED_WAIT_MS_MAX, JOURNAL_BLOCK_BYTES_MAX, JOURNAL_FILE_BYTES, JOURNAL_FILLS_MAX,
-    JOURNAL_FREE_BYTES_MIN, JOURNAL_RETRY_MS, PAGE_BYTES,
+    CONTENDED_WAIT_MS_MAX, JOURNAL_AGE_MS_MAX, JOURNAL_BLOCK_BYTES_MAX, JOURNAL_FILE_BYTES,
+    JOURNAL_FILLS_MAX, JOURNAL_FREE_BYTES_MIN, JOURNAL_RETRY_MS, PAGE_BYTES,
 };
 use crate::log::files::{FRESH_SUFFIX, JOURNAL_SUFFIX};
 use crate::log::journal::{Lap, head};
@@ -81,6 +81,37 @@ pub(super) struct Member {
     pub hosted: Weak<Hosted>,
     /// The end of its last entry, once the file is closed.
     pub up_to: Offset,
+}
+
+/// The blocks that earlier laps have left in a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Residue {
+    pub end: u32,
+    /// None of them was written before this time.
+    pub since: MonoMs,
+    /// The time of the file's last checkpoint.
+    pub freed: MonoMs,
+}
+
+impl Residue {
+    /// The residue after a lap, and the part of the earlier residue that has to be erased right away.
+    pub(super) fn after(
+        earlier: Option<Residue>,
+        began: MonoMs,
+        end: u32,
+        freed: MonoMs,
+    ) -> (Residue, Range<u32>) {
+        let own = Residue {
+            end,
+            since: began,
+            freed,
+        };
+        match earlier.filter(|it| it.end > end) {
+            Some(old) if old.since.plus_ms(JOURNAL_AGE_MS_MAX) <= freed => (own, end..old.end),
+            Some(old) => (Residue { freed, ..old }, end..end),
+            None => (own, end..end),
+        }
+    }
 }
 
 impl Files {
@@ -285,4 +316,20 @@ fn many_writers_wait_for_the_first_two_files_for_a_limited_time() {
     assert_eq!(files.creation_wait_ms(Contention::FewWriters, 0), None);
     files.created = 2;
     assert_eq!(files.creation_wait_ms(many, 0), None);
+}
+
+#[test]
+fn what_shorter_laps_leave_is_erased_once_it_is_old() {
+    let (first, overdue) = Residue::after(None, MonoMs(0), 900, MonoMs(10));
+    assert!(first.end == 900 && overdue.is_empty());
+    let (second, overdue) = Residue::after(Some(first), MonoMs(10), 500, MonoMs(20));
+    assert!((second.end, second.since) == (900, MonoMs(0)) && overdue.is_empty());
+    let late = MonoMs(0).plus_ms(JOURNAL_AGE_MS_MAX);
+    let (third, overdue) = Residue::after(Some(second), MonoMs(20), 300, late);
+    assert_eq!(
+        (third.end, third.since, overdue),
+        (300, MonoMs(20), 300..900)
+    );
+    let (longer, overdue) = Residue::after(Some(second), MonoMs(20), 950, late);
+    assert!((longer.end, longer.since) == (950, MonoMs(20)) && overdue.is_empty());
 }
