@@ -11,7 +11,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use super::error::{Lockout, RenewalError};
 use super::expiry::now_seconds;
 use super::identities::Identities;
-use super::node::{ListenerTls, NodeTls};
+use super::node::{Change, ListenerTls, NodeTls, changes};
 use super::refusal::{Cause, refusal};
 use super::stores::Trusted;
 use super::trust::{Trust, is_for_host};
@@ -24,13 +24,6 @@ use crate::metadata::ClusterImage;
 use crate::metadata::config::{ClientCertificates, PeerTls, Tls};
 
 type Chain = [CertificateDer<'static>];
-
-/// A listener before and after a change of its stores.
-pub(super) struct Change<'a> {
-    pub old: ListenerTls<'a>,
-    pub new: ListenerTls<'a>,
-    pub image: &'a ClusterImage,
-}
 
 /// All checks. The last one connects to the other nodes.
 pub(super) fn check(
@@ -62,17 +55,6 @@ pub(super) fn check_usable(
         it.keeps(connects_to_itself)?;
         it.keeps(|listener| is_node(listener, image))
     })
-}
-
-/// The listeners whose stores differ.
-pub(super) fn changes<'a>(
-    before: &'a NodeTls,
-    after: &'a NodeTls,
-    image: &'a ClusterImage,
-) -> impl Iterator<Item = Change<'a>> {
-    let both = before.listeners().into_iter().zip(after.listeners());
-    let changed = both.filter(|(old, new)| old.contents() != new.contents());
-    changed.map(move |(old, new)| Change { old, new, image })
 }
 
 fn for_each(

@@ -11,6 +11,7 @@ use super::stores::{Content, Stores, is_default};
 use super::{client_config_from, server_config_from, verifying};
 use crate::access::Principal;
 use crate::certificates::{Rules, subject};
+use crate::metadata::ClusterImage;
 use crate::metadata::config::{BrokerConfig, Keystore, PeerTls, Tls};
 
 #[derive(Clone)]
@@ -27,6 +28,24 @@ pub(super) struct ListenerTls<'a> {
     pub server: Option<&'a Tls>,
     /// `None` unless the node connects to this listener on other nodes.
     pub client: Option<&'a PeerTls>,
+}
+
+/// A listener before and after a change of its stores.
+pub(super) struct Change<'a> {
+    pub old: ListenerTls<'a>,
+    pub new: ListenerTls<'a>,
+    pub image: &'a ClusterImage,
+}
+
+/// The listeners whose stores differ.
+pub(super) fn changes<'a>(
+    before: &'a NodeTls,
+    after: &'a NodeTls,
+    image: &'a ClusterImage,
+) -> impl Iterator<Item = Change<'a>> {
+    let both = before.listeners().into_iter().zip(after.listeners());
+    let changed = both.filter(|(old, new)| old.contents() != new.contents());
+    changed.map(move |(old, new)| Change { old, new, image })
 }
 
 impl NodeTls {

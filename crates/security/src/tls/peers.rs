@@ -8,8 +8,7 @@ use std::time::Duration;
 use rustls::{ClientConfig, StreamOwned};
 
 use super::error::Lockout;
-use super::lockout::{Change, changes};
-use super::node::{ListenerTls, NodeTls};
+use super::node::{Change, ListenerTls, NodeTls, changes};
 use super::start_session;
 use crate::io::dial::dial;
 use crate::io::resolver::resolve;
