@@ -3,6 +3,7 @@
 mod aborts;
 mod failed_writes;
 mod from_kafka;
+mod full_clusters;
 mod late_writes;
 mod old_metadata;
 mod replicas;

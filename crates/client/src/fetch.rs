@@ -167,6 +167,19 @@ pub fn fetch_from(
     })
 }
 
+/// The high watermark in the answer to a fetch. A new leader gives it even while it cannot tell whether more is committed.
+pub fn known_high_watermark(
+    cluster: &mut Cluster,
+    topic: &Topic,
+    index: i32,
+    offset: i64,
+) -> Result<i64, ClientError> {
+    let answer = fetch_from(cluster, topic, index, offset)?;
+    let response: FetchResponse<'_> = answer.read()?;
+    let parts = response.responses.iter().flat_map(|it| &it.partitions);
+    Ok(parts.map(|it| it.high_watermark).fold(offset, i64::max))
+}
+
 /// Fetches once from the partitions of one leader, with a limit for each. The first batch of the answer may be larger.
 pub fn fetch_up_to(
     cluster: &mut Cluster,

@@ -120,7 +120,17 @@ impl Cluster {
 
     /// The offset of a position in each partition of a topic that has a leader. It is never before the start or after the end.
     pub fn positions(&mut self, topic: &Topic, position: Position) -> Result<Offsets, ClientError> {
-        let mut ends = self.offsets([topic], LATEST)?;
+        let ends = self.offsets([topic], LATEST)?;
+        self.positions_up_to(topic, position, ends)
+    }
+
+    /// The same with ends that the caller has.
+    pub fn positions_up_to(
+        &mut self,
+        topic: &Topic,
+        position: Position,
+        mut ends: Offsets,
+    ) -> Result<Offsets, ClientError> {
         let found = match position {
             Position::Latest => return Ok(ends),
             Position::Earliest => self.offsets([topic], EARLIEST)?,

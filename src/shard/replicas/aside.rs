@@ -181,6 +181,14 @@ impl Replication {
             let info = info.filter(|_| is_here && (watched.is_incomplete || !hosted.is_closed()));
             let step = info.map(|info| next_step(info, me, watched));
             let directory = match step.unwrap_or(Step::Forget) {
+                // The followers' disks may be full, too. They then leave first, and this leader keeps its exact high watermark.
+                Step::Leave
+                    if !watched.is_damaged
+                        && !watched.is_withheld
+                        && !hosted.state.borrow().may_hand_over_leadership() =>
+                {
+                    continue;
+                }
                 Step::Leave => LOST,
                 Step::Mark => INCOMPLETE,
                 Step::Repair => {

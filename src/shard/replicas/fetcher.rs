@@ -36,7 +36,7 @@ use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
 use crate::shard::replicas::Replication;
 use crate::shard::replicas::late::Copied;
-use crate::shard::replicas::offsets::{EARLIEST, leaders_offsets};
+use crate::shard::replicas::offsets::{EARLIEST, high_watermarks, leaders_offsets};
 use crate::shard::replicas::remote;
 use crate::shard::replicas::session::Session;
 use crate::shard::replicas::stream::seats::{Returned, Seat, Streams};
@@ -335,10 +335,20 @@ impl Leader {
         }
         if !stalled.is_empty() {
             let ids: Vec<_> = stalled.iter().map(|it| (it.id, it.epoch)).collect();
-            let starts = leaders_offsets(&partitions.image(), link, &ids, EARLIEST).await?;
+            let image = partitions.image();
+            let starts = leaders_offsets(&image, link, &ids, EARLIEST).await?;
+            let may_drop = |it: &&Asked| {
+                let state = it.hosted.state.borrow();
+                // Any other replica may be joining the ISR, with the records that it has reported.
+                let info = image.partition(it.id.topic, it.id.partition);
+                info.is_some_and(|info| info.is_aside(image.settings().node_id))
+                    && (starts.get(&it.id)).is_some_and(|start| state.may_drop_deleted(*start))
+            };
+            let ids = Vec::from_iter(stalled.iter().filter(may_drop).map(|it| (it.id, it.epoch)));
+            let committed = high_watermarks(&image, link, &ids).await?;
             for asked in stalled {
                 if let Some(start) = starts.get(&asked.id) {
-                    asked.delete_below(partitions, *start);
+                    asked.delete_below(partitions, *start, committed.get(&asked.id).copied());
                 }
             }
         }

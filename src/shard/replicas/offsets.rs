@@ -19,6 +19,12 @@ pub(super) const EARLIEST_LOCAL: i64 = -4;
 /// The end of the leader's log.
 pub(super) const LATEST: i64 = -1;
 
+/// The replica id of a client.
+const CONSUMER: i32 = -1;
+
+/// The offset or the error code of each partition.
+type Answers = BTreeMap<TopicPartition, Result<Offset, i16>>;
+
 /// One of these offsets for each partition that the broker at the other end leads in this epoch.
 pub(super) async fn leaders_offsets(
     image: &ClusterImage,
@@ -26,10 +32,27 @@ pub(super) async fn leaders_offsets(
     asked: &[(TopicPartition, LeaderEpoch)],
     timestamp: i64,
 ) -> io::Result<BTreeMap<TopicPartition, Offset>> {
-    let answers = ask(image, link, asked, timestamp).await?.into_iter();
-    Ok(answers
+    let me = image.settings().node_id.get();
+    Ok(found(ask(image, link, asked, timestamp, me).await?))
+}
+
+/// The high watermarks that the leader is sure of. It gives them only to consumers.
+pub(super) async fn high_watermarks(
+    image: &ClusterImage,
+    link: &mut Link,
+    asked: &[(TopicPartition, LeaderEpoch)],
+) -> io::Result<BTreeMap<TopicPartition, Offset>> {
+    if asked.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    Ok(found(ask(image, link, asked, LATEST, CONSUMER).await?))
+}
+
+fn found(answers: Answers) -> BTreeMap<TopicPartition, Offset> {
+    let answers = answers.into_iter();
+    answers
         .filter_map(|(id, it)| Some((id, it.ok()?)))
-        .collect())
+        .collect()
 }
 
 /// The same for a follower that cannot go on without the answer. A missing right is [`io::ErrorKind::PermissionDenied`].
@@ -39,7 +62,8 @@ pub(super) async fn leaders_offset(
     asked: (TopicPartition, LeaderEpoch),
     timestamp: i64,
 ) -> io::Result<Option<Offset>> {
-    match ask(image, link, &[asked], timestamp)
+    let me = image.settings().node_id.get();
+    match ask(image, link, &[asked], timestamp, me)
         .await?
         .remove(&asked.0)
     {
@@ -53,13 +77,13 @@ pub(super) async fn leaders_offset(
     }
 }
 
-/// The offset or the error code of each partition.
 async fn ask(
     image: &ClusterImage,
     link: &mut Link,
     asked: &[(TopicPartition, LeaderEpoch)],
     timestamp: i64,
-) -> io::Result<BTreeMap<TopicPartition, Result<Offset, i16>>> {
+    replica_id: i32,
+) -> io::Result<Answers> {
     let mut by_name: BTreeMap<&str, Vec<ListOffsetsPartition>> = BTreeMap::new();
     for (id, epoch) in asked {
         if let Some(topic) = image.topic_by_id(id.topic) {
@@ -74,7 +98,7 @@ async fn ask(
     let topics = by_name.into_iter();
     let topics = topics.map(|(name, partitions)| ListOffsetsTopic { name, partitions });
     let request = ListOffsetsRequest {
-        replica_id: image.settings().node_id.get(),
+        replica_id,
         topics: topics.collect(),
         ..ListOffsetsRequest::default()
     };

@@ -14,7 +14,7 @@ use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TimestampMs};
 use crate::io::blocking;
 use crate::io::clock;
-use crate::io::files::{Draft, is_shortage, remove_file, replace, sync_parent};
+use crate::io::files::{Draft, is_full, is_shortage, remove_file, replace, sync_parent};
 use crate::io::segment_file::SegmentFile;
 use crate::io::timer::sleep;
 use crate::log::files::{
@@ -107,6 +107,7 @@ impl Storage {
                 .state
                 .borrow_mut()
                 .on_truncated(now, result, &mut effects);
+            storage.count_unwritten(&hosted);
             storage.recovery_point_moved(&hosted);
             storage.apply(&hosted, &mut effects);
             if was_damaged {
@@ -245,7 +246,14 @@ fn truncate_files(
         kept::keep(directory, op, now);
     }
     let point = format_recovery_point(recovery_point);
-    replace(&directory.join(RECOVERY_POINT), point.as_bytes())?;
+    let point_file = directory.join(RECOVERY_POINT);
+    match replace(&point_file, point.as_bytes()) {
+        // Without the file, the recovery point is 0 too. This truncation may be the only way to free the disk.
+        Err(error) if is_full(&error) && recovery_point == Offset::ZERO => {
+            remove_file(&point_file)?
+        }
+        written => written?,
+    }
     remove_file(&directory.join(WAYPOINTS))?;
     // For recovery, a snapshot proves that the log was synced up to its offset.
     let is_void = |name: &&FileName| name.offset > remains.end || op.segment.is_none();

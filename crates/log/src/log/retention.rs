@@ -97,8 +97,8 @@ impl Log {
     }
 
     fn delete_below_start(&mut self, now: Now, bounds: Bounds, done: &mut Retention) {
-        let start = self.log_start_offset;
-        let below = |_: &Segment, next: Option<Offset>| next.is_some_and(|next| next <= start);
+        let (start, end) = (self.log_start_offset, self.log_end_offset);
+        let below = |_: &Segment, next: Option<Offset>| next.unwrap_or(end) <= start;
         self.delete_oldest(now, bounds, DeleteReason::LogStart, below, done);
     }
 

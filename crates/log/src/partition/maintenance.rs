@@ -78,6 +78,7 @@ impl Partition {
         if self.unavailable().is_some() || is_busy {
             return; // The next check comes soon enough.
         }
+        self.expire_committed(now, out);
         let epochs = self.log.epochs().entries().first().copied();
         // Nobody reads expired records, so they need no sync for readers.
         let written = self.role.committed(self.writes.kept().0);

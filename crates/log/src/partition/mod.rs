@@ -21,6 +21,7 @@ mod append;
 mod compaction;
 mod completion;
 mod effects;
+mod full_disks;
 mod fuzz;
 mod handover;
 mod idle_producers;

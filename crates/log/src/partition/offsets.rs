@@ -212,7 +212,8 @@ impl Partition {
     /// Checks that the latest offsets are known. A new leader does not know them until the high watermark reaches its
     /// first offset (OFFSET_NOT_AVAILABLE).
     pub fn check_offsets_available(&self) -> Result<(), ErrorCode> {
-        if self.leader_epoch_start > self.high_watermark {
+        if self.leader_epoch_start > self.high_watermark && !self.is_committed_as_far_as_possible()
+        {
             return Err(ErrorCode::OffsetNotAvailable);
         }
         Ok(())

@@ -18,6 +18,8 @@ pub(super) struct Truncating {
     stays_below: Offset,
     /// The records below the target are removed, too.
     begins_anew: bool,
+    /// Nobody needs the records, so they are neither written first nor kept.
+    discards: bool,
     /// Set if it begins anew after a remote segment.
     pub inheritance: Option<Box<Inheritance>>,
     /// The driver is changing the files.
@@ -65,6 +67,14 @@ impl Partition {
         has_own && end <= leader_start && !has(Defect::CutKeepsProducers)
     }
 
+    /// Begins anew at `start`, without any need for disk space.
+    pub(super) fn discard_all(&mut self, start: Offset, out: &mut Effects) {
+        if let Some(truncating) = self.await_truncation(start, true) {
+            truncating.discards = true;
+            self.pump(out);
+        }
+    }
+
     pub(super) fn remove(
         &mut self,
         target: Offset,
@@ -72,20 +82,29 @@ impl Partition {
         inheritance: Option<Box<Inheritance>>,
         out: &mut Effects,
     ) {
+        if let Some(truncating) = self.await_truncation(target, begins_anew) {
+            truncating.inheritance = inheritance;
+            self.pump(out);
+        }
+    }
+
+    /// `None` if this replica cannot be truncated now.
+    fn await_truncation(&mut self, target: Offset, begins_anew: bool) -> Option<&mut Truncating> {
         if self.leads() || self.unavailable().is_some() || self.truncating.is_some() {
-            return;
+            return None;
         }
         let cut = self.plan(target, begins_anew).segment;
         self.truncating = Some(Truncating {
             target,
             stays_below: cut.map_or(Offset::ZERO, |segment| segment.base_offset),
             begins_anew,
-            inheritance,
+            discards: false,
+            inheritance: None,
             is_under_way: false,
             leads_next: None,
         });
         self.admit_to_journal();
-        self.pump(out);
+        self.truncating.as_mut()
     }
 
     fn plan(&self, target: Offset, begins_anew: bool) -> Truncation {
@@ -112,7 +131,9 @@ impl Partition {
         // The driver has to get rid of the journal's entries, or a replay would bring the records back.
         let journaled = self.writes.journaled_offset();
         self.writes.want_segment_sync(journaled);
-        let is_at_rest = self.writes.is_at_rest() && self.replacing.is_none();
+        let discards = self.truncating.as_ref().is_some_and(|it| it.discards);
+        let is_written = self.writes.is_at_rest() || discards && self.writes.is_idle();
+        let is_at_rest = is_written && self.replacing.is_none();
         let is_synced = journaled <= self.writes.synced_offset();
         let may_begin = self.unavailable().is_none() && is_at_rest && is_synced;
         let Some(truncating) = &mut self.truncating else {
@@ -127,7 +148,7 @@ impl Partition {
         let is_all = target <= self.log.log_start_offset() && target < self.log.log_end_offset();
         out.push(Effect::Truncate(Box::new(Truncate {
             op: self.plan(target, begins_anew),
-            is_committed: target < self.high_watermark || is_all,
+            is_committed: !discards && (target < self.high_watermark || is_all),
         })));
         true
     }
@@ -150,6 +171,7 @@ impl Partition {
         if let Some(inheritance) = truncating.inheritance {
             self.log.inherit(*inheritance);
         }
+        self.to_seal.clear();
         self.transactions.truncated(&self.log);
         self.trim_evicted_aborts();
         self.idle_marks = Default::default(); // New batches reuse the offsets.

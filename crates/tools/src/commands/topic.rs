@@ -4,8 +4,9 @@ mod create;
 mod delete;
 mod outcome;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
+use std::slice;
 
 use clap::{Args, Subcommand};
 use ringlog_client::Cluster;
@@ -13,7 +14,8 @@ use ringlog_client::admin::lags::{self, Readers};
 use ringlog_client::admin::settings::{Resource, Setting, describe_visible, overrides};
 use ringlog_client::admin::sizes::{SizeScope, total_size};
 use ringlog_client::admin::tiers::{ENABLE, is_tiered};
-use ringlog_client::leaders::{EARLIEST, Place, Topic};
+use ringlog_client::fetch::known_high_watermark;
+use ringlog_client::leaders::{EARLIEST, LATEST, Place, Topic};
 use ringlog_client::offsets::{Offsets, places, total_records, unknown_ends};
 use ringlog_client::topics::{delete_before, grow};
 use ringlog_client::total::Total;
@@ -330,8 +332,18 @@ fn trim(
     let (name, yes) = (&asked.name, asked.yes);
     let topic = narrow(cluster.topic(name)?, &asked.partition)?;
     let starts = cluster.offsets([&topic], EARLIEST)?;
-    let mut wanted = cluster.positions(&topic, asked.before.unwrap_or(Position::Latest))?;
-    check_led(&topic, &starts).and(check_led(&topic, &wanted))?;
+    check_led(&topic, &starts)?;
+    // With full disks, a new leader may learn its end only after a trim has made room for its followers.
+    let mut ends = cluster.survey_offsets(slice::from_ref(&topic), LATEST, &mut BTreeSet::new())?;
+    let mut lower_bounds = Offsets::new();
+    for (place, start) in starts.iter().filter(|it| !ends.contains_key(it.0)) {
+        let end = known_high_watermark(cluster, &topic, place.1, *start)?;
+        lower_bounds.insert(place.clone(), end);
+    }
+    ends.extend(lower_bounds.clone());
+    let before = asked.before.unwrap_or(Position::Latest);
+    let mut wanted = cluster.positions_up_to(&topic, before, ends)?;
+    check_led(&topic, &wanted)?;
     for (place, offset) in &mut wanted {
         let shifted = asked.by.map(|by| starts[place].saturating_add(by));
         *offset = shifted.unwrap_or(*offset).min(*offset).max(starts[place]);
@@ -349,8 +361,14 @@ fn trim(
     if !server.is_confirmed(yes, &plan)? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    for ((_, index), offset) in wanted {
-        delete_before(cluster, &topic, index, offset)?;
+    for ((_, index), offset) in &wanted {
+        delete_before(cluster, &topic, *index, *offset)?;
     }
-    Ok(ExitCode::SUCCESS)
+    match lower_bounds.iter().find(|it| wanted[it.0] == *it.1) {
+        Some(((name, index), end)) => Err(CommandError::Usage(format!(
+            "deleted the records of {name}-{index} before offset {end}, but it may have later ones, because too few replicas are in \
+             sync: run this command again when they have returned"
+        ))),
+        None => Ok(ExitCode::SUCCESS),
+    }
 }

@@ -114,21 +114,25 @@ impl Asked {
     }
 
     /// Takes over the start of the leader's log without a fetch. The next retention pass deletes the segments below it.
-    pub(super) fn delete_below(&self, partitions: &Rc<Partitions>, start: Offset) {
+    pub(super) fn delete_below(
+        &self,
+        partitions: &Rc<Partitions>,
+        start: Offset,
+        committed: Option<Offset>,
+    ) {
         let (mut state, mut effects) = (self.hosted.state.borrow_mut(), Effects::new());
         if state.leads() || state.leader_epoch() != self.epoch || state.is_truncating() {
             return;
         }
         state.take_over_start(start, &mut effects);
-        // Retention leaves the last segment. A truncation removes that one, but needs some space, so it comes second.
-        let log = state.log();
-        let is_obsolete = log.log_end_offset() < start && log.segments().count() == 1;
-        let is_at_rest = state.writes().is_at_rest() || state.has_deferred() && state.is_still();
-        let begins_anew = is_obsolete && log.size_bytes() > 0 && is_at_rest;
+        let begins_anew = state.drop_deleted(start, committed, &mut effects);
         drop(state);
         partitions.storage.apply(&self.hosted, &mut effects);
         if begins_anew {
-            self.hosted.continue_at(partitions, start);
+            tracing::info!(
+                partition = %self.hosted.name(), offset = start.get(),
+                "the leader has deleted all committed records of this replica: freeing their space"
+            );
         }
     }
 }
