@@ -51,7 +51,12 @@ fn a_missing_segment_is_damage_at_every_start() {
 #[test]
 fn a_segment_without_any_file_is_damage_if_it_can_be_copied() {
     type Change = fn(&mut Job);
-    let cases: [(i64, Change, _); 9] = [
+    fn accept(job: &mut Job) {
+        fs::write(job.directory.join("00000000000000000100.gap"), "").unwrap();
+    }
+    let cases: [(i64, Change, _); 11] = [
+        (100, accept, (0, vec![])),
+        (200, accept, (0, vec![(200, 300)])),
         (100, |_| {}, (0, vec![(100, 200)])),
         (200, |job| job.clean_end = None, (0, vec![(200, 300)])),
         (100, |job| job.can_copy = false, (0, vec![])),

@@ -161,6 +161,21 @@ fn a_copy_of_the_directory_does_not_replace_a_broker() {
 }
 
 #[test]
+fn a_broker_on_a_new_address_is_fenced_after_those_that_stay_away() {
+    let mut it = Controller::new();
+    let mut elsewhere = it.0.head.registration(BROKER).unwrap().clone();
+    elsewhere.end_points.push(Default::default());
+    it.0.change(vec![elsewhere.into()]).unwrap();
+    it.1 = Sessions::begin(&it.0.head, |_| MonoMs(0), |node| node == BROKER);
+    assert_eq!(it.register(1, 9, 1), ErrorCode::DuplicateBrokerRegistration);
+    for (now, expected) in [(2001, false), (60_000, false), (60_001, true)] {
+        it.0.now.mono = MonoMs(now);
+        it.1.expire(&mut it.0, 0).unwrap();
+        assert_eq!(it.is_fenced(), expected, "{now}");
+    }
+}
+
+#[test]
 fn after_a_crash_of_all_the_broker_that_stays_away_is_fenced_first() {
     let mut it = Controller::new();
     it.1 = Sessions::begin(&it.0.head, |_| MonoMs(0), |_| true);

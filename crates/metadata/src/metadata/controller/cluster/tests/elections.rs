@@ -2,12 +2,13 @@
 
 use super::*;
 use crate::base::MonoMs;
-use crate::limits::{ABSENT_REPLICA_WAIT_MS, LOG_END_WAIT_MS};
+use crate::limits::{ABSENT_REPLICA_WAIT_MS, LOG_END_WAIT_MS, REPORTED_EPOCHS_MAX};
 use crate::metadata::own_incarnation;
 use crate::protocol::messages::RinglogLogEndsRequest;
 use crate::protocol::messages::ringlog_log_ends::{ReplicaEpoch, ReplicaLogEnd};
 
 const NEW_DISK: TopicId = TopicId([0xee; 16]);
+const DAY_MS: i64 = 86_400_000;
 
 /// A partition on the Ringlog brokers 1 to 3, led by the first.
 struct Scene {
@@ -101,7 +102,7 @@ fn after_a_crash_of_all_the_most_complete_replica_is_elected_cleanly() {
         // The disks of the last leader and of a follower were rolled back.
         scene.restart(1, 10);
         scene.restart(2, 10);
-        assert_eq!(scene.leader_after(ABSENT_REPLICA_WAIT_MS - 1), -1);
+        assert_eq!(scene.leader_after(DAY_MS), -1);
         scene.restart(3, 100);
         assert_eq!(scene.leader_after(0), 3);
         assert_eq!(scene.cluster.state(), (3, vec![3], vec![]));
@@ -138,14 +139,64 @@ fn a_replica_that_was_out_of_sync_wins_only_if_it_continues_the_trusted_log() {
 }
 
 #[test]
-fn one_synced_replica_is_enough_after_a_wait() {
-    let mut scene = Scene::new(&[TWO_IN_SYNC]);
+fn a_replica_that_is_too_far_ahead_to_compare_is_not_truncated() {
+    let mut scene = Scene::new(&[]);
     scene.cluster.fence(&[1, 2, 3]);
-    scene.restart(1, 10);
-    assert_eq!(scene.leader_after(LOG_END_WAIT_MS), -1, "it had left early");
-    scene.restart(2, 100);
-    assert_eq!(scene.leader_after(0), -1);
-    assert_eq!(scene.leader_after(ABSENT_REPLICA_WAIT_MS), 2);
+    scene.restart_with(1, directory(1), |it| {
+        let epochs = (5..).take(REPORTED_EPOCHS_MAX).map(|epoch| ReplicaEpoch {
+            epoch,
+            start_offset: epoch.into(),
+        });
+        it.epochs = epochs.collect();
+        (it.last_epoch, it.end_offset) = (4 + REPORTED_EPOCHS_MAX as i32, 100);
+    });
+    scene.restart(2, 3);
+    scene.restart(3, 3);
+    assert_eq!(scene.leader_after(DAY_MS), -1);
+    assert_eq!(scene.force(), Some(1));
+}
+
+#[test]
+fn only_news_of_the_absent_replica_or_an_operator_end_the_wait() {
+    type Ending = fn(&mut Scene);
+    let endings: [(Ending, i32); 5] = [
+        (|it| it.restart(1, 100), 1),
+        (|it| it.restart(1, 5), 3),
+        (|it| it.restart_with(1, NEW_DISK, |_| {}), 3),
+        (|it| it.cluster.decide(|it| it.unregister(1).unwrap()), 3),
+        (|it| assert_eq!(it.force(), Some(3)), 3),
+    ];
+    for (number, (end, expected)) in endings.into_iter().enumerate() {
+        for min_in_sync in ["1", "2"] {
+            let mut scene = Scene::new(&[("min.insync.replicas", min_in_sync)]);
+            // The absent replica is not even eligible.
+            scene.cluster.fence(&[1, 2, 3]);
+            scene.restart(2, 9);
+            scene.restart(3, 10);
+            assert_eq!(scene.leader_after(DAY_MS), -1);
+            end(&mut scene);
+            assert_eq!(scene.leader_after(0), expected, "{number} {min_in_sync}");
+        }
+    }
+}
+
+#[test]
+fn a_running_broker_is_awaited_until_it_reports() {
+    let mut scene = Scene::new(&[]);
+    scene.cluster.fence(&[1, 2, 3]);
+    scene.cluster.unfence(1);
+    scene.restart(2, 10);
+    scene.restart(3, 10);
+    assert_eq!(scene.leader_after(DAY_MS), -1);
+}
+
+#[test]
+fn a_topic_that_allows_unclean_elections_waits_only_briefly() {
+    let mut scene = Scene::new(&[("unclean.leader.election.enable", "true")]);
+    scene.fence_all();
+    scene.restart(2, 10);
+    assert_eq!(scene.leader_after(ABSENT_REPLICA_WAIT_MS - 1), -1);
+    assert_eq!(scene.leader_after(1), 2);
 }
 
 #[test]
@@ -161,7 +212,9 @@ fn a_crashed_replica_needs_synced_and_intact_records_on_its_own_disk() {
     for (number, (durability, disk, change)) in cases.into_iter().enumerate() {
         let mut scene = Scene::new(&[TWO_IN_SYNC, ("ringlog.durability", durability)]);
         scene.cluster.fence(&[1, 2, 3]);
+        scene.restart(1, 0);
         scene.restart_with(2, disk, change);
+        scene.restart_with(3, TopicId([0xef; 16]), |_| {});
         assert_eq!(scene.leader_after(LOG_END_WAIT_MS), -1, "{number}");
         scene.restart(3, 100);
         assert_eq!(scene.leader_after(LOG_END_WAIT_MS), 3, "{number}");
@@ -176,6 +229,8 @@ fn a_crashed_replica_is_outdated_once_the_others_can_commit() {
         scene.register(2, directory(2));
         scene.cluster.alter(isr, |_| {});
         scene.cluster.fence(&[3, 1]);
+        scene.restart_with(1, NEW_DISK, |_| {});
+        scene.restart_with(3, TopicId([0xef; 16]), |_| {});
         scene.restart(2, 100);
         assert_eq!(scene.leader_after(LOG_END_WAIT_MS), expected, "{isr:?}");
     }
@@ -223,6 +278,7 @@ fn the_last_leader_returns_if_a_follower_has_crashed_before_it_cleared_its_mark(
             for broker in order {
                 scene.restart(broker, 10);
             }
+            scene.restart(3, 0);
             assert_eq!(scene.leader_after(LOG_END_WAIT_MS), 1);
             assert_eq!(scene.cluster.state(), (1, vec![1], vec![]));
             assert!(!scene.cluster.is_recovering());
