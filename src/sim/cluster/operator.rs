@@ -180,7 +180,9 @@ pub(super) fn creation<'a>(
     replicas: Vec<i32>,
     settings: &[(&'a str, &'a str)],
 ) -> CreateTopicsRequest<'a> {
-    let settings = settings.iter().chain(&[("min.insync.replicas", "2")]);
+    let usual = ("min.insync.replicas", "2");
+    let is_usual = settings.iter().all(|it| it.0 != usual.0);
+    let settings = settings.iter().chain(is_usual.then_some(&usual));
     let topic = CreatableTopic {
         name,
         num_partitions: -1,

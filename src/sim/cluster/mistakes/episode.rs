@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::hosts::{CLONE_HOSTS, Hosts, Volume};
-use super::plan::{Bystanders, Mistake, MistakePlan};
+use super::plan::{Bystanders, Mistake, MistakePlan, StaleFiles};
 use super::quorum::QuorumWatch;
 use super::records::{Topic, call, find_in_bytes, find_in_files};
 use super::waits::{retry, wait_until};
@@ -111,7 +111,13 @@ impl Episode {
             self.hosts.start(host);
         }
         self.await_health().await;
-        self.create("replicated", &beginning_with(any_broker()), &[])
+        let settings: &[_] = match self.plan.mistake {
+            Mistake::StaleBrokers(StaleFiles::SnapshotWithoutEligibleLeaders) => &[],
+            // The election does not wait for the intact brokers, so the stale ones must know that they are stale.
+            Mistake::StaleBrokers(_) => &[("unclean.leader.election.enable", "true")],
+            _ => &[],
+        };
+        self.create("replicated", &beginning_with(any_broker()), settings)
             .await;
         let only_replica = match self.plan.mistake {
             // Whoever skips a journal accepts the loss for partitions without another replica.
@@ -156,6 +162,8 @@ impl Episode {
                 aside.volumes = self.replace_volumes(empty.collect()).await;
             }
             Mistake::RolledBack => aside.volumes = self.replace_volumes(snapshots).await,
+            Mistake::RunningSnapshots => self.restore_running_snapshots().await,
+            Mistake::LostSegment => self.return_without_segment().await,
             Mistake::Cloned => {
                 for (host, snapshot) in snapshots {
                     self.hosts
@@ -262,7 +270,7 @@ impl Episode {
         self.check_one_cluster();
     }
 
-    async fn try_brokers(&self, topic: &Topic) {
+    pub(super) async fn try_brokers(&self, topic: &Topic) {
         let is_judged =
             || !self.plan.may_rewind(&topic.replicas) && !self.quorum.borrow().has_forked;
         let clones = self.plan.affected.iter().map(|it| CLONE_HOSTS + it);
@@ -363,7 +371,12 @@ impl Episode {
         .await
     }
 
-    async fn create(&self, name: &'static str, replicas: &[i32], settings: &[(&str, &str)]) {
+    pub(super) async fn create(
+        &self,
+        name: &'static str,
+        replicas: &[i32],
+        settings: &[(&str, &str)],
+    ) {
         let request = creation(name, replicas.to_vec(), settings);
         let id = retry("a new topic", async || {
             self.ask_controller(&request).await;

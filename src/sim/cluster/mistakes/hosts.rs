@@ -21,6 +21,7 @@ use crate::shard::tiered::ownership::SIMULATED_HOST_FILE;
 use crate::sim::broker::Progress;
 use crate::sim::cluster::mix::Mix;
 use crate::sim::cluster::node::{self, DATA_DIRS, Plan};
+use crate::sim::cluster::replicas::{files, segments};
 
 /// A clone runs on the host with this number plus that of its original.
 pub(super) const CLONE_HOSTS: u32 = 200;
@@ -190,6 +191,20 @@ impl Hosts {
         let data_dir = self.plan(host).data_dir;
         let skip = || replay(&[&data_dir], 1, OnDamage::Skip, |_, _| {});
         executor::within(Process { host, life: 0 }, skip).expect("the damage is skipped");
+    }
+
+    /// Removes all files of a segment between two others, on a stopped broker.
+    pub(super) fn lose_segment(&self, host: u32, topic: &str) {
+        let volume = self.mount(host, self.empty_volume());
+        let directory = volume.0.join(DATA_DIRS[0]).join(format!("{topic}-0"));
+        let all = segments(&directory);
+        let lost = &all[random::between(1, all.len() as u64 - 2) as usize];
+        for file in files(&directory, "") {
+            if file.file_stem() == lost.file_stem() {
+                fs::remove_file(file).expect("the directory is ours");
+            }
+        }
+        self.mount(host, volume);
     }
 
     /// Formats a new data directory for a stopped broker, and moves only the directories of its partitions there.

@@ -13,6 +13,7 @@
 //! | mistakes with the bucket | [`bucket`] |
 //! | mistakes that are undone at once | [`excursions`] |
 //! | brokers that return with stale files | [`stale_brokers`] |
+//! | nodes that return in any order, on snapshots or with a gap | [`restarts`] |
 //! | the rule for producer ids | [`producer_ids`] |
 
 mod bucket;
@@ -24,6 +25,7 @@ mod producer_ids;
 mod quorum;
 mod records;
 mod repair;
+mod restarts;
 mod stale_brokers;
 mod waits;
 

@@ -16,6 +16,10 @@ pub(super) enum Mistake {
     RecoveredTooEarly,
     /// The volumes are replaced by older snapshots.
     RolledBack,
+    /// All nodes crash, and return in any order. The affected ones have snapshots of their running disks, from different times.
+    RunningSnapshots,
+    /// All brokers stop, and return in any order. One has lost a segment with all its files.
+    LostSegment,
     /// Copies of the volumes start on other hosts, beside the originals.
     Cloned,
     /// Each sync takes 0.7 seconds, and the active controller crashes.
@@ -119,6 +123,9 @@ impl MistakePlan {
         if seed % SEEDS_PER_EXCURSION == SEEDS_PER_EXCURSION / 2 {
             return MistakePlan::draw_for_brokers(layout.with_separate_controllers());
         }
+        if seed % SEEDS_PER_EXCURSION == SEEDS_PER_EXCURSION / 4 {
+            return MistakePlan::draw_restart(layout);
+        }
         let is_excursion = seed.is_multiple_of(SEEDS_PER_EXCURSION);
         let mistakes: &[Mistake] = if is_excursion { &EXCURSIONS } else { &MISTAKES };
         let mistake = mistakes[random::below(mistakes.len() as u64) as usize];
@@ -180,6 +187,31 @@ impl MistakePlan {
         }
     }
 
+    fn draw_restart(layout: Mix) -> MistakePlan {
+        let (mix, mistake, mut affected) = if random::one_in(4) {
+            let mix = layout.with_separate_controllers();
+            (mix, Mistake::LostSegment, vec![any_broker()])
+        } else {
+            (layout, Mistake::RunningSnapshots, Vec::new())
+        };
+        while affected.is_empty() {
+            let candidates = match random::one_in(2) {
+                true => mix.hosts(),
+                false => Vec::from_iter(1..=BROKERS),
+            };
+            let percent = [35, 65, 100][random::below(3) as usize];
+            affected.extend((candidates.into_iter()).filter(|_| random::below(100) < percent));
+        }
+        MistakePlan {
+            mix,
+            mistake,
+            affected,
+            bystanders: Bystanders::Crash,
+            names_cluster_id: false,
+            restarts_after_snapshot: false,
+        }
+    }
+
     /// False if the defect does no harm in this plan.
     pub(crate) fn may_show(&self, defect: Defect) -> bool {
         let is_stale = |cause| self.mistake == Mistake::StaleBrokers(cause);
@@ -198,6 +230,10 @@ impl MistakePlan {
                 self.mistake == Mistake::Wiped && self.bystanders == Bystanders::Crash
             }
             Defect::ElectionsIgnoreLogEnds => self.mistake == Mistake::RolledBack,
+            Defect::AbsentReplicasTimeOut | Defect::OnlyInSyncReplicasAreAwaited => {
+                self.mistake == Mistake::RunningSnapshots
+            }
+            Defect::GapsNeedALeader => self.mistake == Mistake::LostSegment,
             Defect::LocalGoesUnchecked => self.mistake == Mistake::WrongBucket,
             Defect::UnknownTopicsAreDeleted
             | Defect::UnrecordedUploadsAreDeleted
@@ -259,7 +295,10 @@ impl MistakePlan {
 
     pub(super) fn replaces_volumes(&self) -> bool {
         self.empties_volumes()
-            || matches!(self.mistake, Mistake::RolledBack | Mistake::StaleBrokers(_))
+            || matches!(
+                self.mistake,
+                Mistake::RolledBack | Mistake::RunningSnapshots | Mistake::StaleBrokers(_)
+            )
     }
 
     /// True if the intact voters are no majority.
@@ -283,13 +322,10 @@ impl MistakePlan {
     }
 
     /// True if a partition on these brokers may go on from an old state. A snapshot from the process that was running at the
-    /// mistake looks like the volume after a crash, so only a newer replica that is up can contradict it.
+    /// mistake looks like the volume after a crash, so only a newer replica can contradict it.
     pub(super) fn may_rewind(&self, replicas: &[u32]) -> bool {
-        let has_newer_replica = replicas.iter().any(|it| !self.is_affected(*it));
-        let is_contradicted = has_newer_replica && self.bystanders != Bystanders::ReturnLate;
         self.mistake == Mistake::RolledBack
-            && replicas.iter().any(|it| self.is_affected(*it))
             && !self.restarts_after_snapshot
-            && !is_contradicted
+            && replicas.iter().all(|it| self.is_affected(*it))
     }
 }

@@ -74,7 +74,9 @@ impl Episode {
             Mistake::ClonedCluster
             | Mistake::OldMetadata
             | Mistake::ShortRetention
+            | Mistake::RunningSnapshots
             | Mistake::DeposedLeader => {}
+            Mistake::LostSegment => self.await_repaired_gap().await,
             Mistake::SlowSyncs => {
                 assert!(
                     self.later_writes.get() > 0,

@@ -93,7 +93,7 @@ impl Episode {
         }
     }
 
-    async fn await_broker(&self, host: u32, is_active: bool) {
+    pub(super) async fn await_broker(&self, host: u32, is_active: bool) {
         retry("a broker to be fenced or unfenced", async || {
             let epoch = self.image().await.active_epoch(NodeId(host as i32));
             (epoch.is_some() == is_active).then_some(())
