@@ -60,7 +60,7 @@ pub(crate) fn snapshot_after(
         let why = format!("no snapshot has the producer state at offset {end}");
         return Err(io::Error::other(why));
     };
-    let producers = replay(directory, &names, segment, from, producers);
+    let producers = replay(directory, &names, segment, from, producers, 0);
     Ok(producers.map_err(io::Error::other)?.encode_snapshot())
 }
 
@@ -118,15 +118,16 @@ pub(super) fn names(directory: &Path) -> io::Result<Vec<FileName>> {
     Ok(names)
 }
 
-/// The state of the producers at the end of a segment, from the last snapshot and the batches after it.
+/// The state of the producers at the end of a segment, from the last snapshot and the batches after it. The log had `known` producers.
 pub(super) fn producers_at(
     directory: &Path,
     names: &[FileName],
     newest: &Segment,
     end: Offset,
+    known: usize,
 ) -> Result<Producers, LocateError> {
     let (from, producers) = last_snapshot(directory, names, end).unwrap_or_else(no_producers);
-    replay(directory, names, newest, from, producers)
+    replay(directory, names, newest, from, producers, known)
 }
 
 fn no_producers() -> (Offset, Producers) {
@@ -146,13 +147,14 @@ fn last_snapshot(directory: &Path, names: &[FileName], end: Offset) -> Option<(O
     })
 }
 
-/// Adds the batches from an offset up to the end of `newest`.
+/// Adds the batches from an offset up to the end of `newest`. It has room for at least `known` producers.
 fn replay(
     directory: &Path,
     names: &[FileName],
     newest: &Segment,
     from: Offset,
     mut producers: Producers,
+    known: usize,
 ) -> Result<Producers, LocateError> {
     let logs = names.iter().filter(|name| name.kind == FileKind::Log);
     let bases = logs.map(|name| name.offset);
@@ -160,7 +162,7 @@ fn replay(
     let first = bases
         .partition_point(|base| *base <= from)
         .saturating_sub(1);
-    let max = producers.len() + REPLAYED_PRODUCERS_MAX;
+    let max = producers.len().max(known) + REPLAYED_PRODUCERS_MAX;
     for base in bases.iter().skip(first) {
         let file = SegmentFile::open(&segment_path(directory, *base, FileKind::Log))?;
         let end = match *base == newest.base_offset {

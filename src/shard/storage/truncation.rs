@@ -326,7 +326,13 @@ fn remaining(
         remaining_part(&file, segment, &index, op.target, &op.config)?
     };
     let producers = match op.loses_producers {
-        true => Some(producers_at(directory, names, &active.segment, end)?),
+        true => Some(producers_at(
+            directory,
+            names,
+            &active.segment,
+            end,
+            op.producer_count,
+        )?),
         false => None,
     };
     Ok(Remains {

@@ -380,7 +380,7 @@ fn markers_count_when_producers_are_loaded_again() {
     for (size, expected) in [(open.len(), Some(Offset(0))), (log.len(), None)] {
         let mut newest = ActiveSegment::empty(Offset(0), TimestampMs(0)).segment;
         newest.size_bytes = size as u32;
-        let producers = producers_at(data.path(), &names, &newest, Offset(2)).unwrap();
+        let producers = producers_at(data.path(), &names, &newest, Offset(2), 0).unwrap();
         assert_eq!(producers.first_open_transaction(), expected);
     }
 }
