@@ -264,7 +264,10 @@ impl Log {
         if !self.producers.fits_transaction(batch) {
             return Err(AppendError::NoTransaction);
         }
-        Ok(self.producers.check(batch)?)
+        Ok(match self.producers.check(batch)? {
+            true => Verdict::Next,
+            false => Verdict::NewProducer,
+        })
     }
 
     fn store(

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
 use super::BatchInfo;
-use super::append::Verdict;
 use super::crowding::{Writer, WriterCounts};
 use super::joining::Joining;
 use super::transactions::AbortedTxn;
@@ -266,11 +265,11 @@ impl Producers {
         }
     }
 
-    /// Decides what a producer's batch is, unless it repeats a stored one.
-    pub(super) fn check(&self, batch: &BatchInfo) -> Result<Verdict, ProducerError> {
+    /// Checks a batch that repeats no stored one. Returns true if its producer is known.
+    pub(super) fn check(&self, batch: &BatchInfo) -> Result<bool, ProducerError> {
         let entry = self.get(batch.producer_id);
         self.check_sequence(batch, entry)?;
-        Ok(entry.map_or(Verdict::NewProducer, |_| Verdict::Next))
+        Ok(entry.is_some())
     }
 
     /// True if sequence numbers are missing before the batch, and its producer has no batch from `since` on.
