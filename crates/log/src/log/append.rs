@@ -127,12 +127,13 @@ impl Log {
         batch: &BatchInfo,
         leader_epoch: LeaderEpoch,
     ) -> AppendPlan {
-        let base_offset = self.log_end_offset;
+        // A roll takes a snapshot of the producers, which must not have this batch yet.
+        let plan = self.store(now, batch, self.log_end_offset, leader_epoch);
         if batch.has_producer() {
             self.keep_inherited(batch.producer_id);
-            self.producers.record(batch, base_offset);
+            self.producers.record(batch, plan.base_offset);
         }
-        self.store(now, batch, base_offset, leader_epoch)
+        plan
     }
 
     /// Notes that a producer wants to begin a transaction here. `None` if the transaction has begun already.
