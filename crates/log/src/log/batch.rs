@@ -2,7 +2,7 @@
 
 use crate::base::{ProducerEpoch, ProducerId, TimestampMs};
 use crate::protocol::records::{
-    BatchHeader, BatchView, NO_SEQUENCE, ValidBatch, increment_sequence,
+    BatchHeader, BatchView, NO_SEQUENCE, ValidBatch, decrement_sequence, increment_sequence,
 };
 
 /// The fields of a valid batch's header that the log uses.
@@ -81,4 +81,9 @@ impl From<&ValidBatch> for BatchInfo {
             ..BatchInfo::from(&batch.header)
         }
     }
+}
+
+/// Sequence numbers wrap from `i32::MAX` to 0, so the shorter distance decides the order.
+pub(crate) fn is_later_sequence(sequence: i32, other: i32) -> bool {
+    sequence >= 0 && other >= 0 && (1..=i32::MAX / 2).contains(&decrement_sequence(sequence, other))
 }

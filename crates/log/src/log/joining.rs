@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{BatchInfo, is_later_sequence};
+use super::batch::{BatchInfo, is_later_sequence};
 use crate::base::{Offset, ProducerEpoch, ProducerId};
 use crate::limits::PRODUCERS_MAX;
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use thiserror::Error;
 
-use super::BatchInfo;
+use super::batch::{BatchInfo, is_later_sequence};
 use super::crowding::{Writer, WriterCounts};
 use super::joining::Joining;
 use super::transactions::AbortedTxn;
@@ -593,11 +593,6 @@ fn not_fenced(batch: &BatchInfo, entry: Option<&ProducerEntry>) -> Result<(), Pr
         });
     }
     Ok(())
-}
-
-/// Sequence numbers wrap from `i32::MAX` to 0, so the shorter distance decides the order.
-pub(crate) fn is_later_sequence(sequence: i32, other: i32) -> bool {
-    sequence >= 0 && other >= 0 && (1..=i32::MAX / 2).contains(&decrement_sequence(sequence, other))
 }
 
 /// True if `next` comes right after `last`. After `i32::MAX` comes 0.
