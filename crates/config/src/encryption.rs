@@ -74,8 +74,8 @@ impl Settings<'_> {
         })
     }
 
-    /// The truststore for clients where none is named. A trace of one, such as a variable that nobody has set, must not let in the
-    /// customers of all public authorities. Kafka does not start then, either.
+    /// The truststore for clients where the settings name none, which Java's options must then name. With a trace of a setting,
+    /// such as a variable that nobody has set, another truststore was meant. Kafka does not start then, either.
     fn default_authorities(&self) -> Result<Keystore, ConfigProblem> {
         let mut traces = [
             "ssl.truststore.location",

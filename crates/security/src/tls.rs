@@ -60,10 +60,13 @@ fn server_config_from(stores: &Stores, settings: &Tls) -> Result<ServerConfig, T
     let builder = builder.map_err(|why| TlsConfigError::Incompatible(Fault(why)))?;
     let builder = match verifying(settings) {
         None => builder.with_no_client_auth(),
-        Some(store) => builder.with_client_cert_verifier(Arc::new(Clients {
-            trust: Trust::new(stores.trusted(store)?)?,
-            is_required: settings.client_certificates == ClientCertificates::Required,
-        })),
+        Some(store) => {
+            stores::check_chosen(store)?;
+            builder.with_client_cert_verifier(Arc::new(Clients {
+                trust: Trust::new(stores.trusted(store)?)?,
+                is_required: settings.client_certificates == ClientCertificates::Required,
+            }))
+        }
     };
     let mut config = builder.with_cert_resolver(Arc::new(identities.of_server(offer.provider)));
     // Clients stay connected, so a short second handshake is not worth a table that all cores share.
@@ -82,12 +85,7 @@ fn verifying(settings: &Tls) -> Option<&Keystore> {
 /// The points in which a listener does something else than its settings seem to say.
 fn listener_warnings(settings: &Tls) -> Vec<String> {
     let offer = Offer::new(&settings.versions, &settings.suites);
-    let of_trust = verifying(settings).and_then(stores::default_warning);
-    offer
-        .into_iter()
-        .flat_map(|it| it.warnings)
-        .chain(of_trust)
-        .collect()
+    offer.map(|it| it.warnings).unwrap_or_default()
 }
 
 /// The same for connections to other nodes.

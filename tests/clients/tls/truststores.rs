@@ -74,12 +74,11 @@ fn the_admin_port_verifies_its_clients() {
 
 #[test]
 fn the_environment_names_the_default_truststore() {
-    let (pem, jks) = (store("root.pem"), store("entry.jks"));
+    let jks = store("entry.jks");
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
     fs::write(&file, format!("-Djavax.net.ssl.trustStore={jks}")).unwrap();
     let path = file.path().display();
     for variables in [
-        format!("SSL_CERT_FILE={pem}"),
         format!("KAFKA_OPTS=-Djavax.net.ssl.trustStore={jks}"),
         format!("KAFKA_OPTS=\"-Da=$(printf '\\374') -Djavax.net.ssl.trustStore={jks}\""),
         format!("KAFKA_OPTS_FILE={path} ALLOW_PLAINTEXT_LISTENER=yes"),
@@ -88,12 +87,27 @@ fn the_environment_names_the_default_truststore() {
         let script = format!("exec env {variables} \"$@\"");
         let options = options.started_by(&["sh", "-c", &script, "sh"]);
         let broker = Broker::start_kind(Kind::Ringlog, options);
-        broker.await_log(&["WARN", "ssl.client.auth has no truststore"]);
         assert_eq!(metrics(&broker, "by-root.pem"), "HTTP/1.0 200");
         assert!(
             metrics(&broker, "keytool.pem").contains("alert"),
             "{variables}"
         );
+    }
+}
+
+#[test]
+fn the_cas_of_the_system_verify_no_clients() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let file = home.path().join("server.properties");
+    for wanted in ["required", "requested"] {
+        let settings = format!(
+            "listeners=SSL://127.0.0.1:0\nssl.client.auth={wanted}\nssl.keystore.location={}\n\
+             ssl.keystore.password={PASSWORD}\n",
+            store("chain.p12")
+        );
+        fs::write(&file, settings).expect("a writable file");
+        let said = refused(home.path(), &["--config", &file.to_string_lossy()]);
+        assert!(said.contains("set ssl.truststore.location"), "{said}");
     }
 }
 

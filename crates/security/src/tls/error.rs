@@ -24,6 +24,11 @@ pub enum TlsConfigError {
     NoIdentity { store: String, why: IdentityError },
     #[error("{store}: it has no certificate: add the certificate of your CA")]
     EmptyTruststore { store: String },
+    #[error(
+        "ssl.client.auth needs the CA certificates that verify clients: set ssl.truststore.location or \
+         ssl.truststore.certificates"
+    )]
+    NoClientAuthorities,
     #[error("{store}: certificate number {number} is malformed: remove it, or copy it again")]
     MalformedTrustEntry { store: String, number: usize },
     #[error("this host has no CA certificates: install them, or set ssl.truststore.location")]

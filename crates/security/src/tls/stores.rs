@@ -135,26 +135,23 @@ impl Stores {
     }
 }
 
-/// Says whom a listener lets in if its settings name no truststore.
-pub(super) fn default_warning(store: &Keystore) -> Option<String> {
-    let who = || match default() {
-        Some(store) => format!(
-            "every client with a certificate from a CA in {} is accepted",
-            name(&store, TRUST)
-        ),
-        None => "every client certificate is rejected".to_owned(),
-    };
-    is_default(store).then(|| {
-        format!(
-            "ssl.client.auth has no truststore, so {}: set ssl.truststore.location",
-            who()
-        )
-    })
+/// Fails if nobody has chosen the CAs that verify clients. Anyone can get a certificate from those of the operating system.
+pub(super) fn check_chosen(store: &Keystore) -> Result<(), TlsConfigError> {
+    let is_chosen = !is_default(store)
+        || Variables::of_process()
+            .java()
+            .get(JAVA_TRUSTSTORE)
+            .is_some();
+    is_chosen
+        .then_some(())
+        .ok_or(TlsConfigError::NoClientAuthorities)
 }
 
 pub(super) fn is_default(store: &Keystore) -> bool {
     matches!(&store.place, Place::File(path) if path == SYSTEM_AUTHORITIES)
 }
+
+const JAVA_TRUSTSTORE: &str = "javax.net.ssl.trustStore";
 
 /// The truststore where the settings name none: the one that Kafka's JVM would get, or else that of the operating system.
 fn default() -> Option<Keystore> {
@@ -165,7 +162,7 @@ fn default() -> Option<Keystore> {
         password: Secret(password.to_owned()),
         key_password: None,
     };
-    if let Some(path) = java.get("javax.net.ssl.trustStore") {
+    if let Some(path) = java.get(JAVA_TRUSTSTORE) {
         return Some(store(
             path,
             java.get("javax.net.ssl.trustStorePassword")
