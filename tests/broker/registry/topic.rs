@@ -279,7 +279,7 @@ fn a_deleted_topic_is_not_made_again_by_a_change() {
 fn the_console_does_not_delete_the_topic() {
     let broker = Broker::start(Options::default().with_registry());
     assert_eq!(broker.registry().register("a", r#""int""#), 1);
-    let console = Http::at(broker.admin()).with("x-ringlog-console", "1");
+    let console = Http::console(broker.admin());
     let (status, _) = console.call("POST /api/topic/delete", json!({"name": TOPIC}));
     assert_eq!(status, 400);
     assert_eq!(broker.registry().get("/subjects"), json!(["a"]));
