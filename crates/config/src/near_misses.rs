@@ -59,6 +59,19 @@ const RESTRICTIONS: [&str; 16] = [
     "ssl.truststore.location",
 ];
 
+/// The settings whose defaults delete records, keep fewer copies, or put them somewhere else.
+const SAFEGUARDS: [&str; 9] = [
+    "default.replication.factor",
+    "log.cleanup.policy",
+    "log.dirs",
+    "log.retention.bytes",
+    "log.retention.hours",
+    "log.retention.minutes",
+    "log.retention.ms",
+    "min.insync.replicas",
+    "offsets.retention.minutes",
+];
+
 fn is_plug_in(value: &str) -> bool {
     value.contains('.') && !value.starts_with("org.apache.kafka.")
 }
@@ -91,9 +104,17 @@ pub type Values<'a> = &'a dyn Fn(&str) -> Option<&'a str>;
 
 fn told(name: &str, meant: &str) -> String {
     let name = name.escape_debug();
+    let kind = kind_of(meant);
     format!(
-        "{name} looks like a security setting, but has no effect under this name: set {meant}, or remove it"
+        "{name} looks like {kind}, but has no effect under this name: set {meant}, or remove it"
     )
+}
+
+fn kind_of(setting: &str) -> &'static str {
+    match SAFEGUARDS.contains(&setting) {
+        true => "a setting that protects data",
+        false => "a security setting",
+    }
 }
 
 /// True if lines with this name are different settings, so that a later one replaces no earlier one.
@@ -118,8 +139,9 @@ pub(super) fn of_line(name: &str, text: &str, value: Values<'_>) -> Option<Strin
     Some(match inner == name {
         true => told(name, &meant),
         false => format!(
-            "This line looks like a security setting, but has no effect in this form: write {meant}=VALUE without quotes and without \
-             a word before it, or remove it"
+            "This line looks like {}, but has no effect in this form: write {meant}=VALUE without quotes and without a word \
+             before it, or remove it",
+            kind_of(&meant)
         ),
     })
 }
@@ -173,6 +195,7 @@ fn find(name: &str, text: &str, value: Values<'_>) -> Option<String> {
         .or_else(|| for_all(name, text, value))
         .or_else(|| for_authorizer(name, text, value))
         .or_else(|| for_providers(name, text, value))
+        .or_else(|| for_safeguard(name, text, value))
 }
 
 /// A name in lower case, with one dot between its words.
@@ -241,6 +264,16 @@ fn for_authorizer(name: &str, text: &str, value: Values<'_>) -> Option<String> {
     let is_kafkas = class.ends_with("standardauthorizer") || class.ends_with("aclauthorizer");
     let is_unset = value(AUTHORIZER).is_none_or(|it| it.trim().is_empty());
     (is_kafkas && is_unset).then(|| AUTHORIZER.to_owned())
+}
+
+/// Kafka's sample file has several of these settings, so only the same value makes a misspelled line harmless.
+fn for_safeguard(name: &str, text: &str, value: Values<'_>) -> Option<String> {
+    // With three letters, `log.file` would be a slip for `log.dirs`.
+    let near = SAFEGUARDS.into_iter().filter(|it| is_slip(name, it, 2));
+    let meant = near.min_by_key(|it| strsim::damerau_levenshtein(name, it))?;
+    let in_effect = value(meant).or_else(|| setting_def(meant)?.default);
+    (setting_def(name).is_none() && !text.is_empty() && in_effect.map(str::trim) != Some(text))
+        .then(|| meant.to_owned())
 }
 
 /// Without its providers, a reference would be the password.
@@ -454,6 +487,31 @@ mod tests {
             let error = told(&line).expect_err(&line);
             assert!(error.contains("set authorizer.class.name,"), "{error}");
             told(&format!("{line}\nauthorizer.class.name={class}")).expect(&line);
+        }
+    }
+
+    #[test]
+    fn a_slip_in_a_setting_that_protects_data_stops_the_start() {
+        for (line, meant) in [
+            ("log.retention.hour=-1", "log.retention.hours"),
+            (
+                "log.retention.hours=168\nlog.retention.hour=-1",
+                "log.retention.hours",
+            ),
+            ("log.cleanup.polcy=compact", "log.cleanup.policy"),
+            ("min.insync.replica=1000", "min.insync.replicas"),
+            ("log.dris=/data", "log.dirs"),
+        ] {
+            let error = told(line).expect_err(line);
+            assert!(error.contains(&format!("set {meant},")), "{error}");
+        }
+        for line in [
+            "log.retention.hour=168",
+            "log.retention.hour=-1\nlog.retention.hours=-1",
+            "log.dir=/data",
+            "log.file=/var/log/other",
+        ] {
+            told(line).expect(line);
         }
     }
 

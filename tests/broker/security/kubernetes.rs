@@ -262,6 +262,13 @@ fn an_emptied_secret_does_not_select_another_store_or_directory() {
 }
 
 #[test]
+fn a_missing_key_does_not_turn_authorization_off() {
+    let server = with_secret();
+    let error = provided(&environment(&server), "authorizer.class.name=${s:one:typo}").unwrap_err();
+    assert!(error.contains("authorizer.class.name needs"), "{error}");
+}
+
+#[test]
 fn each_object_is_requested_once_and_their_number_is_limited() {
     let server = with_secret();
     let variables = environment(&server);

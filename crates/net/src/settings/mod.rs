@@ -130,6 +130,10 @@ pub fn provide(given: &mut [Given], variables: &Variables) -> Result<Vec<String>
         if setting_def(name).is_some_and(|def| def.is_sensitive()) || DIRECTORIES.contains(&name) {
             return Need::Value;
         }
+        // An empty value would turn the protection off.
+        if name == "authorizer.class.name" {
+            return Need::Value;
+        }
         if let Some(need) = plugins.need(name) {
             return need;
         }

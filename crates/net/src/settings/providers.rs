@@ -48,7 +48,7 @@ pub(super) enum Need {
     MetricsPort,
     /// The provider must work. As in Kafka, a reference without a value stays as it is.
     Provider,
-    /// A reference without a value is an error, too. So is one without a provider, unless nothing hints at providers.
+    /// A reference without a value or without a provider is an error, too.
     Value,
 }
 
@@ -101,11 +101,9 @@ pub(super) fn resolve(
                     false if called.is_empty() => ReferenceError::NoProvider { place, name },
                     false => ReferenceError::UnknownProvider { place, name },
                 };
-                if need == Need::Value
-                    && (is_provider || !providers.is_empty() && !called.is_empty())
-                {
+                if need == Need::Value {
                     errors.push(told);
-                } else if need == Need::Value || is_provider {
+                } else if is_provider {
                     warnings.push(format!("{told}. It is treated as literal text"));
                 }
                 return None;

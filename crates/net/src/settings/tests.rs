@@ -301,6 +301,9 @@ fn a_reference_without_a_provider_is_never_a_password_or_a_directory() {
             ("", "${env:OUR_A}", "add env to config.providers"),
             ("config.providers.v.class=a.B\n", "${v:A}", "add v to"),
             (PROVIDERS, "${hush:/run/s:pw}", "not in config.providers"),
+            ("", "${hush:b}", "not in config.providers"),
+            ("", "${hush}", "unfilled template"),
+            (PROVIDERS, "${env.hush}", "unfilled template"),
         ] {
             let error = host
                 .broker(&format!("{providers}{name}=w/{reference}{PROTECTED}"))
@@ -308,14 +311,8 @@ fn a_reference_without_a_provider_is_never_a_password_or_a_directory() {
             assert!(error.contains(part) && !error.contains("hush"), "{error}");
         }
     }
-    // Without a sign of providers, it may be the password.
-    for line in ["ssl.key.password=a${hush:b}", "broker.rack=${env:OUR_A}"] {
-        let (_, warning) = host.broker(&format!("{line}{PROTECTED}")).unwrap();
-        assert!(
-            warning.contains("literal text") && !warning.contains("hush"),
-            "{warning}"
-        );
-    }
+    let (_, warning) = host.broker("broker.rack=${env:OUR_A}").unwrap();
+    assert!(warning.contains("literal text"), "{warning}");
 }
 
 #[test]
@@ -508,18 +505,6 @@ fn javas_options_for_tls_stop_the_start_or_are_warned_of() {
         warnings.len() == 3 && warnings[0].contains("revoked"),
         "{warnings:?}"
     );
-}
-
-#[test]
-fn an_unfilled_template_is_no_password_in_silence() {
-    let host = Host::with(&[], &[]);
-    for text in [
-        "ssl.key.password=${PW}",
-        "config.providers=env\nssl.key.password=${env.PW}",
-    ] {
-        let (_, warnings) = host.broker(&format!("{text}{PROTECTED}")).unwrap();
-        assert!(warnings.contains("without a provider") && !warnings.contains("PW"));
-    }
 }
 
 #[test]
