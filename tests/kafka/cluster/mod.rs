@@ -145,7 +145,10 @@ impl Cluster {
     fn script(&self, arguments: &[&str]) {
         let log = std::fs::File::create(self.home.path().join("script.log")).expect("writable");
         let controller = std::env::var("CONTROLLER_MAKE");
-        let status = Command::new("scripts/cluster.sh")
+        let mut script = Command::new("scripts/cluster.sh");
+        let settings = std::fs::read_to_string(self.home.path().join("settings"));
+        crate::common::metrics::open_metrics(&mut script, &settings.expect("the settings"));
+        let status = script
             .args(arguments)
             .env("CLUSTER_DIR", self.home.path())
             .env("CONTROLLERS", "1")
