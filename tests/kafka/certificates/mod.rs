@@ -106,7 +106,7 @@ fn certificates_and_settings_work_as_with_kafka() {
         let case = format!("{keystore} with {server}, and a client with {client}");
         check(
             case,
-            &[keys(keystore), ssl(server)],
+            &[keys(keystore), trust("ca.crt"), ssl(server)],
             &[trust("ca.crt"), ssl(client)],
             verdict,
         );
