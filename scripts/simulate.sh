@@ -99,9 +99,6 @@ mistake_proofs=(
     ClonesDeposeLeaders:108
     SlowSyncsAreNeverForgotten:46
     LaterEpochsWin:184
-    SkippedJournalsAreTrusted:248
-    MovedReplicasAreTrusted:152
-    EmptyStartsHideRollbacks:168
     LastInSyncIsTrusted:376
     LostIndexRaisesStart:24
     UnprovenStoresRaiseStart:8

@@ -117,9 +117,6 @@ defects! {
     ClonesDeposeLeaders: "Followers take a call from a clone of their leader for the leader's restart.";
     SlowSyncsAreNeverForgotten: "An idle controller does not notice that its disk is fast again.";
     LaterEpochsWin: "An election after a crash prefers a replica with a later epoch, although it lacks committed records.";
-    SkippedJournalsAreTrusted: "A replica may lead although `log replay --skip-damage` has dropped its newest records.";
-    MovedReplicasAreTrusted: "A replica may lead although it was moved by hand after a crash, without its journal.";
-    EmptyStartsHideRollbacks: "The controller forgets the last user of a data directory when the broker starts without it.";
     LastInSyncIsTrusted: "Without eligible leaders, a rolled-back replica leads because it is the last member of the ISR.";
     LostIndexRaisesStart: "The log start moves over remote records that the index lacks, without a listing of the store.";
     UnprovenStoresRaiseStart: "The log start moves over remote records that a store at a new address lacks.";

@@ -76,9 +76,9 @@ pub(super) fn note_incomplete(log_dirs: &LogDirs, image: &ClusterImage, places: 
         _ if registered.contains(&log_dir.id) => !log_dir.is_rolled_back(),
         history => history.is_none() && !log_dir.path.join(RECOVERY_POINTS).exists(),
     };
-    let skipped = log_dirs.iter().filter(|it| {
-        skipped_damage::is_marked(&it.path) && !has(Defect::SkippedJournalsAreTrusted)
-    });
+    let skipped = log_dirs
+        .iter()
+        .filter(|it| skipped_damage::is_marked(&it.path));
     let known = || log_dirs.iter().filter(|it| registered.contains(&it.id));
     let disks = DiskState {
         log_dirs,
@@ -173,8 +173,7 @@ impl DiskState<'_> {
         // If the last process already lacked the directory, nothing shows how the process before it has ended.
         let may_have_crashed = !self.was_clean || !self.missing.contains(&reported);
         let was_moved = self.log_dirs.lacks(reported) && place.is_some();
-        self.skipped.iter().any(was_in)
-            || was_moved && may_have_crashed && !has(Defect::MovedReplicasAreTrusted)
+        self.skipped.iter().any(was_in) || was_moved && may_have_crashed
     }
 
     /// High watermarks are written more often than recovery points.

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 
 use super::image::ClusterImage;
 use super::membership::records_starts;
-use crate::base::defects::{Defect, has};
 use crate::base::{NodeId, TopicId};
 use crate::protocol::messages::metadata_records::{BrokerFeature, RegisterBrokerRecord};
 
@@ -50,7 +49,7 @@ impl DirectoryUser {
 
 /// Adds the users of directories to a new registration. A missing directory is forgotten once no replica is assigned to it.
 pub(super) fn remember_users(image: &ClusterImage, registration: &mut RegisterBrokerRecord) {
-    if !records_starts(registration.incarnation_id) || has(Defect::EmptyStartsHideRollbacks) {
+    if !records_starts(registration.incarnation_id) {
         return;
     }
     let node = NodeId(registration.broker_id);

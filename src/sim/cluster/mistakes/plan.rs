@@ -214,7 +214,6 @@ impl MistakePlan {
 
     /// False if the defect does no harm in this plan.
     pub(crate) fn may_show(&self, defect: Defect) -> bool {
-        let is_stale = |cause| self.mistake == Mistake::StaleBrokers(cause);
         match defect {
             Defect::FoundingIgnoresCalls => self.empties_volumes() && self.hits_most_voters(),
             Defect::DivergedLogsFollow => self.may_fork(),
@@ -245,10 +244,9 @@ impl MistakePlan {
                 self.mistake == Mistake::Cloned
             }
             Defect::LaterEpochsWin => self.mistake == Mistake::DeposedLeader,
-            Defect::SkippedJournalsAreTrusted => is_stale(StaleFiles::SkippedJournal),
-            Defect::MovedReplicasAreTrusted => is_stale(StaleFiles::MovedWithoutJournal),
-            Defect::EmptyStartsHideRollbacks => is_stale(StaleFiles::SnapshotAfterEmptyStart),
-            Defect::LastInSyncIsTrusted => is_stale(StaleFiles::SnapshotWithoutEligibleLeaders),
+            Defect::LastInSyncIsTrusted => {
+                self.mistake == Mistake::StaleBrokers(StaleFiles::SnapshotWithoutEligibleLeaders)
+            }
             Defect::LostIndexRaisesStart => self.mistake == Mistake::LostIndex { has_typo: false },
             Defect::UnprovenStoresRaiseStart => {
                 self.mistake == Mistake::LostIndex { has_typo: true }
