@@ -71,7 +71,14 @@ fn journal_and_read(mut partitions: Vec<Partition>) -> Vec<Partition> {
                 size_bytes: RECORDS.len() as u32,
                 ..batch_info((number / count) as i32, 1)
             };
-            let appended = partition.append(NOW, &batch, Acks::All, number as u64, &mut asked);
+            let appended = partition.append(
+                NOW,
+                &batch,
+                &Sender::BROKER,
+                Acks::All,
+                number as u64,
+                &mut asked,
+            );
             black_box(appended).expect("room for a batch");
             partition.pump(&mut asked);
             complete(partition, &mut asked, &mut more);
