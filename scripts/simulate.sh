@@ -89,11 +89,14 @@ mistake_proofs=(
     RolledBackReplicasLead:111
     CrashedReplicasWait:45
     ElectionsIgnoreLogEnds:1
+    AbsentReplicasTimeOut:68
+    OnlyInSyncReplicasAreAwaited:68
+    GapsNeedALeader:4
     LocalGoesUnchecked:12
     UnknownTopicsAreDeleted:7
     UnrecordedUploadsAreDeleted:7
     ClonesDeleteObjects:32
-    DeposedLeadersDelete:16
+    DeposedLeadersDelete:192
     StraysAreNotRestored:48
     FollowersDoNotGreet:1437
     ClonesDeposeLeaders:108
