@@ -12,9 +12,9 @@ cd "$(dirname "$0")/.."
 proofs=(
     StaleAbortsCount:132
     OrphansCount:198
-    RepairKeepsPrefix:874
+    RepairKeepsPrefix:959
     AbsenceKeepsPrefix:5
-    CutKeepsProducers:463
+    CutKeepsProducers:470
     TruncationKeepsEntries:38
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:13

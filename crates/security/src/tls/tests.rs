@@ -75,15 +75,11 @@ fn a_node_without_a_truststore_is_told_to_set_one() {
     // With this, the test also works on a host without CA certificates.
     node.own = Some(store("keytool.pem"));
     let mut server = listener("by-root.pem", Some("root.pem"));
-    let rejection = |node: &PeerTls, server: &Tls| {
-        let server = Arc::new(build_server_config(server).unwrap());
-        shake_hands(node, "localhost", server)
-            .unwrap_err()
-            .to_string()
-    };
-    let by_node = rejection(&node, &server);
-    server.authorities = Some(std::mem::replace(&mut node.authorities, store("root.pem")));
-    for said in [by_node, rejection(&node, &server)] {
+    let config = Arc::new(build_server_config(&server).unwrap());
+    let by_node = shake_hands(&node, "localhost", config).unwrap_err();
+    server.authorities = Some(node.authorities);
+    let by_listener = build_server_config(&server).unwrap_err();
+    for said in [by_node.to_string(), by_listener.to_string()] {
         assert!(
             said.contains("set ssl.truststore.location") && !said.contains("/etc/"),
             "{said}"
