@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
-    StaleAbortsCount:132
+    StaleAbortsCount:154
     OrphansCount:198
     RepairKeepsPrefix:959
     AbsenceKeepsPrefix:5
@@ -57,8 +57,8 @@ storm_proofs=(
 )
 # The same for tiered storage.
 tier_proofs=(
-    LaterAbortsAreMissed:1
-    HeirsLackProducers:84
+    LaterAbortsAreMissed:2
+    HeirsLackProducers:87
     FailedCopiesCount:1
 )
 # The same for adaptive placement.
