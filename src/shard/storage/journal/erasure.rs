@@ -47,12 +47,17 @@ impl Journal {
                 Ok(end) => free.residue = end.map(|end| Residue { end, ..residue }),
                 Err(error) => self.fail(&error),
             }
+            let is_unfinished = free.residue.is_some();
             {
                 let mut files = self.files.borrow_mut();
                 files.is_erasing = false;
                 files.free.insert(0, free);
             }
             self.progress.notify();
+            // Taking out the last free file can itself make a checkpoint due. Another attempt would stop too, without ever yielding.
+            if is_unfinished {
+                return;
+            }
         }
     }
 }
