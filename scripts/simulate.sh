@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     StaleAbortsCount:154
-    OrphansCount:198
+    OrphansCount:199
     RepairKeepsPrefix:959
     AbsenceKeepsPrefix:5
     CutKeepsProducers:470
@@ -77,7 +77,7 @@ adaptive_proofs=(
 # The same for aborted transactions that only their files have.
 eviction_proofs=(
     EvictedAbortsAreSkipped:10
-    TruncationLosesEvictedAborts:96
+    TruncationLosesEvictedAborts:104
 )
 # The same for the mistakes of an operator.
 mistake_proofs=(
