@@ -1,4 +1,4 @@
-//! The protection of the HTTP ports, which is that of a listener. No port may open what the listeners protect.
+//! The HTTP ports use a listener's security settings. No port may open what the listeners protect.
 
 use super::broker::BrokerConfig;
 use super::error::BrokerSettingsError;

@@ -268,7 +268,7 @@ fn for_authorizer(name: &str, text: &str, value: Values<'_>) -> Option<String> {
 
 /// Kafka's sample file has several of these settings, so only the same value makes a misspelled line harmless.
 fn for_safeguard(name: &str, text: &str, value: Values<'_>) -> Option<String> {
-    // With three letters, `log.file` would be a slip for `log.dirs`.
+    // An edit distance of 3 would treat `log.file` as a typo of `log.dirs`.
     let near = SAFEGUARDS.into_iter().filter(|it| is_slip(name, it, 2));
     let meant = near.min_by_key(|it| strsim::damerau_levenshtein(name, it))?;
     let in_effect = value(meant).or_else(|| setting_def(meant)?.default);

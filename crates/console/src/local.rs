@@ -1,6 +1,6 @@
 //! How a visitor proves to be on the broker's host.
 //!
-//! A reverse proxy on that host also connects from a loopback address, and its requests can equal those of a local browser byte
+//! A reverse proxy on that host also connects from a loopback address, and its requests can match a local browser's requests byte
 //! for byte. But it forwards only the admin port. So the proof is a random key, which a second port on 127.0.0.1 hands out.
 
 use std::io;

@@ -15,7 +15,7 @@ impl Caller {
     pub(crate) fn may_be_rebound(&self, headers: &HeaderMap) -> bool {
         let advertised = self.image.settings().proxy_advertised_url();
         let advertised = advertised.and_then(|it| it.parse::<Uri>().ok());
-        // No stranger has a name without a dot, such as that of a container.
+        // An attacker cannot register a name without a dot, such as a container name.
         let is_own = |host: &str| {
             let names = advertised.as_ref().and_then(Uri::host);
             !host.contains('.') || names.is_some_and(|it| it.eq_ignore_ascii_case(host))

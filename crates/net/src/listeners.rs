@@ -25,7 +25,7 @@ struct Renewer {
 #[derive(Clone)]
 struct Latest {
     image: Arc<ClusterImage>,
-    /// False while images may still replay the past, as those of a controller do.
+    /// False while old metadata may still be replayed, as on a controller that starts.
     is_caught_up: bool,
 }
 

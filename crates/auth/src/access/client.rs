@@ -33,7 +33,7 @@ pub struct Client {
     address: IpAddr,
     /// The address as ACLs have it.
     host: String,
-    /// True if the address may be that of a proxy.
+    /// True if the address may belong to a proxy.
     is_host_doubtful: bool,
     is_super_user: bool,
     opens_unprotected: bool,

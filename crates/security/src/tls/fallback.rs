@@ -1,4 +1,4 @@
-//! The last usable configuration for connections whose stores are not those of the node, such as those of a cluster link.
+//! The last usable configuration for connections with their own stores, such as a cluster link's connections.
 //!
 //! In the middle of a renewal, the key and the certificate do not match. Without the old pair, the link would stop as soon as it
 //! has to reconnect.

@@ -64,7 +64,7 @@ impl NodeTls {
     }
 
     /// Switches to other settings. A store that they name for the first time begins with the content of the store that it replaces.
-    /// Its own content is then a change like that of a renewed file, and passes the same checks.
+    /// Its own content then counts as a change, and gets the same checks as a renewed file.
     pub(super) fn with_settings(&self, config: Arc<BrokerConfig>) -> NodeTls {
         let stores = Stores::default();
         let (named, mut stores) = (NodeTls { config, stores }, Stores::default());
