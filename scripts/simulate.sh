@@ -15,36 +15,36 @@ proofs=(
     RepairKeepsPrefix:959
     AbsenceKeepsPrefix:5
     CutKeepsProducers:470
-    TruncationKeepsEntries:38
+    TruncationKeepsEntries:40
     JournalIsNotSynced:1
     JournalSyncsLastBlockOnly:13
-    JournalLeavesGap:9
+    JournalLeavesGap:10
     JournalNeedsNoSpace:5
     CheckpointIsNotSynced:9
     FailedPartitionsFreeTheJournal:67
-    TornBlocksCount:13
-    EarlierLapsCount:20
-    ReplayPassesHoles:139
-    ReplayIsNotSynced:52
+    TornBlocksCount:19
+    EarlierLapsCount:21
+    ReplayPassesHoles:206
+    ReplayIsNotSynced:72
     ReplayIntoSealed:51
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:47
     ReplayRestoresRemoved:181
     DeletionKeepsFirstEntries:15
     TakenNameLosesRecords:152
-    TrimBeforeFiles:32
+    TrimBeforeFiles:57
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
     ReportBeforeSync:1
     MoveKeepsEntries:69
     ReplayPassesDamage:15
-    ReplayMissesFiles:22
-    ReplayMissesFolder:37
-    MissingIsDeleted:40
-    MissingIsSealed:24
-    ReplayOverwritesOthers:85
-    ReplayLeavesGap:6
-    EntriesProveNothing:18
+    ReplayMissesFiles:24
+    ReplayMissesFolder:38
+    MissingIsDeleted:47
+    MissingIsSealed:34
+    ReplayOverwritesOthers:125
+    ReplayLeavesGap:9
+    EntriesProveNothing:33
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
@@ -69,7 +69,7 @@ adaptive_proofs=(
     HandoverDropsShareLocks:1
     HandoverIgnoresShareWrites:22
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:75
+    HandoverDropsEndings:119
     CallsOvertakeHandover:4
     HandoverDropsWaitingRequests:18
     HandoverExpiresMembers:9
@@ -111,11 +111,11 @@ mistake_proofs=(
 # The same for cluster links.
 link_proofs=(
     LinkedLeaderNotesItsEpoch:1
-    LinkIgnoresDivergence:6
+    LinkIgnoresDivergence:13
     LinkFillsGapsAtOnce:9
     LinkKeepsProducerIds:1
     PromotionLeavesOpen:1
-    WritesPassPromotion:10
+    WritesPassPromotion:13
 )
 
 if [[ -z ${RINGLOG_SIM:-} ]]; then

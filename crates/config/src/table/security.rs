@@ -93,7 +93,7 @@ pub(super) const SECURITY: &[Setting] = rows! {
     string "ssl.principal.mapping.rules" = "DEFAULT";
     /// The CA certificates that verify clients, in PEM format.
     password "ssl.truststore.certificates", dynamic;
-    /// The file with the CA certificates that verify clients and nodes. `ssl.client.auth` requires a truststore.
+    /// The file with the CA certificates that verify clients and nodes. ssl.client.auth requires a truststore.
     string "ssl.truststore.location", dynamic;
     /// The password of the truststore.
     password "ssl.truststore.password", dynamic;
