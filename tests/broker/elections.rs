@@ -205,14 +205,18 @@ fn an_unclean_election_takes_the_most_complete_log() {
     }
 }
 
-#[test]
-fn a_disk_that_was_rolled_back_does_not_lead_as_the_last_member_of_the_isr() {
-    let mut cluster = Cluster::with_controller(1);
+fn turn_off_eligible_leaders(cluster: &Cluster) {
     let downgrade = FeatureUpdateKey::default()
         .with_feature("eligible.leader.replicas.version".into())
         .with_upgrade_type(2);
     let request = UpdateFeaturesRequest::default().with_feature_updates(vec![downgrade]);
     assert_eq!(cluster.connect(1).call(2, &request).error_code, 0);
+}
+
+#[test]
+fn a_disk_that_was_rolled_back_does_not_lead_as_the_last_member_of_the_isr() {
+    let mut cluster = Cluster::with_controller(1);
+    turn_off_eligible_leaders(&cluster);
     cluster.create("t", [1], "1");
     cluster.write(1, "t", 10);
     cluster.stop(1);
@@ -317,7 +321,17 @@ fn restored_replicas_wait_for_the_newest_one() {
 
 #[test]
 fn a_restored_replica_waits_although_it_was_the_last_in_sync() {
-    let mut cluster = Cluster::with_controller(2);
+    restore_the_last_in_sync(Cluster::with_controller(2));
+}
+
+#[test]
+fn a_restored_replica_waits_in_a_cluster_without_eligible_leaders() {
+    let cluster = Cluster::with_controller(2);
+    turn_off_eligible_leaders(&cluster);
+    restore_the_last_in_sync(cluster);
+}
+
+fn restore_the_last_in_sync(mut cluster: Cluster) {
     let topics = ["awaited", "given-up"];
     for topic in topics {
         cluster.create(topic, [1, 2], "1");

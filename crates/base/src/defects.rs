@@ -43,6 +43,8 @@ defects! {
     FetchBeforeSync: "A follower fetches again before its records are synced.";
     FollowersForgetProducers: "Followers do not note the sequence numbers of idempotent producers.";
     WaitersOutliveTheRole: "Requests that wait for the high watermark still wait after the end of the leadership.";
+    BatchesOvertake: "A leader that does not know a producer stores a batch after one that was rejected.";
+    TxnIndexesAreTrusted: "Recovery loads a `.txnindex` without comparing its checksum.";
     StaleAbortsCount: "A log that begins anew keeps its aborted transactions, and compaction waits for their markers.";
     OrphansCount: "Recovery loads the aborted transactions of deleted segments, and compaction waits for their markers.";
     CutKeepsProducers: "A follower that is cut to its leader's log start keeps the producers of its own records below it.";
@@ -106,6 +108,11 @@ defects! {
     ElectionsIgnoreLogEnds: "An election after a crash takes the first replica, not the most complete log.";
     AbsentReplicasTimeOut: "An election after a crash waits only a few seconds for the replicas whose brokers are down.";
     OnlyInSyncReplicasAreAwaited: "An election after a crash does not wait for the replicas that had left the ISR.";
+    LastInSyncIsNotCompared: "Without eligible leaders, the last member of the ISR leads at once after a crash.";
+    EmptyLeadersTrustTheirEnd: "The leader of a tiered partition without local records takes writes before it has read the index.";
+    FullFollowersKeepTheirLogs: "A follower on a full disk keeps a log whose committed records the leader has deleted.";
+    StuckSegmentsNeverExpire: "Retention waits until the end of a segment is committed, although full disks prevent that.";
+    FullLeadersLeaveFirst: "A leader on a full disk steps aside before its followers have its whole log.";
     GapsNeedALeader: "A segment that has vanished with all its files counts as lost only if another broker leads at the start.";
     LocalGoesUnchecked: "A local segment is deleted without a check that its copy is still in the store.";
     UnknownTopicsAreDeleted: "The remote segments of a topic that the metadata does not know are deleted.";
@@ -178,6 +185,8 @@ impl Defect {
         Defect::FetchBeforeSync,
         Defect::FollowersForgetProducers,
         Defect::WaitersOutliveTheRole,
+        Defect::BatchesOvertake,
+        Defect::TxnIndexesAreTrusted,
         Defect::StaleAbortsCount,
         Defect::OrphansCount,
         Defect::CutKeepsProducers,

@@ -50,6 +50,7 @@ impl Replication {
             is_synced,
             is_damaged: hosted.redo().is_some(),
             epochs: epochs.collect(),
+            high_watermark: state.high_watermark().get(),
         })
     }
 }

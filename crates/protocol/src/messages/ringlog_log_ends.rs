@@ -50,11 +50,12 @@ pub struct ReplicaLogEnd {
     pub is_synced: bool,
     pub is_damaged: bool,
     pub epochs: Vec<ReplicaEpoch>,
+    pub high_watermark: i64,
 }
 
 impl ReplicaLogEnd {
     fn read(r: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
-        let it = Self {
+        let mut it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             leader_epoch: r.i32()?,
@@ -64,8 +65,15 @@ impl ReplicaLogEnd {
             is_synced: r.bool()?,
             is_damaged: r.bool()?,
             epochs: r.array(true, 13, |r| ReplicaEpoch::read(r, version))?,
+            high_watermark: 0,
         };
-        r.skip_tagged_fields()?;
+        r.tagged_fields(|tag, r| {
+            match tag {
+                0 => it.high_watermark = r.i64()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })?;
         Ok(it)
     }
 
@@ -80,7 +88,15 @@ impl ReplicaLogEnd {
         w.bool(self.is_synced);
         w.bool(self.is_damaged);
         w.array(true, &self.epochs, |w, it| it.write(w, version))?;
-        w.uvarint(0);
+        let has_high_watermark = self.high_watermark != 0;
+        w.uvarint(u32::from(has_high_watermark));
+        if has_high_watermark {
+            w.tagged_field(0, |w| {
+                w.i64(self.high_watermark);
+                Ok(())
+            })?;
+        }
+
         Ok(())
     }
 }

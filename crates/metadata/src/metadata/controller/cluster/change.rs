@@ -149,6 +149,7 @@ impl Change<'_> {
         }
         if !has_eligible {
             self.isr = self.isr_without_eligible(leader, &old_isr);
+            self.note_unproven_isr(leader);
         }
         let old_replicas = ids(&self.info.replicas);
         let shrinks_in_epoch = self.image.metadata_version() >= SHRINKS_IN_EPOCH_SINCE;
@@ -202,6 +203,18 @@ impl Change<'_> {
             return old_isr.to_vec();
         }
         isr
+    }
+
+    /// Begins or ends the state of [`has_unproven_isr`].
+    fn note_unproven_isr(&mut self, leader: i32) {
+        if let Some(elected) = self.elected {
+            (self.isr, self.is_recovering) = (vec![leader], elected.is_unclean);
+        }
+        let has_crashed = |it: &i32| self.unproven.contains(it) && self.syncs(*it);
+        self.is_recovering |= leader == NO_LEADER
+            && self.replicas.len() > 1
+            && self.isr.iter().any(has_crashed)
+            && !has(Defect::LastInSyncIsNotCompared);
     }
 
     /// True if a replica is marked as incomplete after this change. It clears the mark shortly after it has joined the ISR.
@@ -300,6 +313,9 @@ impl Change<'_> {
         if let Some(elected) = self.elected {
             return (elected.broker, elected.is_unclean);
         }
+        if has_unproven_isr(self.image, self.info) && self.awaits_reports() {
+            return (NO_LEADER, false);
+        }
         let complete = match self.isr.is_empty() {
             true => eligible,
             false => &self.isr,
@@ -355,6 +371,13 @@ impl Change<'_> {
         let before = Vec::from_iter(old_replicas.iter().map(old));
         if_new(self.replicas.iter().map(new).collect(), &before)
     }
+}
+
+/// True if the last member of an ISR has crashed, in a cluster without eligible leaders. It has to stay in the ISR there, and the
+/// recovery state is the only field that can remember the crash. Kafka's controller elects that member as usual.
+pub(super) fn has_unproven_isr(image: &ClusterImage, info: &PartitionInfo) -> bool {
+    let is_recovering = info.standing.as_ref().is_some_and(|it| it.is_recovering);
+    is_recovering && info.leader.get() == NO_LEADER && !image.has_eligible_leaders()
 }
 
 /// True if the registered process of a broker is Ringlog.

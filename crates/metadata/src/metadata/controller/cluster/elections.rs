@@ -3,13 +3,13 @@
 //! **After a crash**, a replica that had all committed records still has them if they were synced. The metadata lists such
 //! replicas as last known eligible leaders. But a snapshot of a running disk looks exactly like that disk after a crash, and any
 //! number of them may have been restored. So the election waits for every replica that may be intact, and takes the most complete
-//! log of those listed. Any other replica wins only if its log continues that one.
+//! log of those listed. Any other replica wins only if its log continues that one, or has committed records of a later epoch.
 //!
 //! **An unclean election** takes the most complete log, too. Only an operator's request elects a replica that has lost its files.
 
 use std::collections::BTreeMap;
 
-use super::change::{Choice, Elected, is_online, is_ringlog_broker};
+use super::change::{Choice, Elected, has_unproven_isr, is_online, is_ringlog_broker};
 use super::{Decider, Election, registered};
 use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, MonoMs, NodeId, PartitionIndex, TopicPartition};
@@ -24,6 +24,7 @@ use crate::metadata::directories::{LOST, UNASSIGNED};
 use crate::metadata::image::ClusterImage;
 use crate::metadata::log_end::{LogEnd, most_complete};
 use crate::metadata::membership::records_starts;
+use crate::metadata::partition_record::ids;
 use crate::metadata::topic::{PartitionInfo, Topic};
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::RinglogLogEndsRequest;
@@ -252,9 +253,11 @@ impl Leaderless<'_> {
         let online = self.candidates.iter().filter(|it| !it.is_incomplete);
         let online = Vec::from_iter(online.copied());
         let last_known = if image.has_eligible_leaders() && self.info.isr.is_empty() {
-            &standing.last_known_eligible[..]
+            standing.last_known_eligible.clone()
+        } else if has_unproven_isr(image, self.info) {
+            ids(&self.info.isr)
         } else {
-            &[]
+            Vec::new()
         };
         let is_proven = |it: &&Candidate<'_>| {
             self.topic.config.durability == Durability::Fsync
@@ -339,13 +342,15 @@ fn best_reported<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
 /// The most complete log among a trusted replica and the intact replicas that have all of its records.
 ///
 /// A later epoch alone does not show that. A leader commits the records of earlier epochs without writing one of its own, so a
-/// deposed leader may end with a later epoch and still lack them.
+/// deposed leader may end with a later epoch and still lack them. A committed record of a later epoch does.
 fn best_continuation<'a>(candidates: &[Candidate<'a>], trusted: Candidate<'a>) -> Candidate<'a> {
     let is_rival = |it: &&Candidate<'_>| {
         let logs = it.report.zip(trusted.report);
         it.broker == trusted.broker
             || has(Defect::LaterEpochsWin)
-            || logs.is_some_and(|(log, prefix)| !log.is_damaged && contains(log, prefix))
+            || logs.is_some_and(|(log, prefix)| {
+                !log.is_damaged && (contains(log, prefix) || has_committed_since(log, prefix))
+            })
     };
     let rivals = Vec::from_iter(candidates.iter().filter(is_rival).copied());
     best_reported(&rivals).unwrap_or(trusted)
@@ -361,6 +366,16 @@ fn contains(log: &ReplicaLogEnd, prefix: &ReplicaLogEnd) -> bool {
     let is_whole = log.epochs.len() < REPORTED_EPOCHS_MAX || prefix.end_offset == 0;
     log.end_offset >= prefix.end_offset
         && covering.map_or(is_whole, |it| it.epoch == prefix.last_epoch)
+}
+
+/// True if a log has a committed record of a later epoch than the last record of another log. That one is an old snapshot then.
+fn has_committed_since(log: &ReplicaLogEnd, other: &ReplicaLogEnd) -> bool {
+    let committed_end = log.high_watermark.min(log.end_offset);
+    let mut committed = log
+        .epochs
+        .iter()
+        .filter(|it| it.start_offset < committed_end);
+    committed.any(|it| it.epoch > other.last_epoch)
 }
 
 /// True if a log goes so far beyond another one that its report cannot show whether it continues that log.

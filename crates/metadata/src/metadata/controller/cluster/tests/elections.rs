@@ -139,6 +139,25 @@ fn a_replica_that_was_out_of_sync_wins_only_if_it_continues_the_trusted_log() {
 }
 
 #[test]
+fn committed_records_of_a_later_epoch_beat_the_diverged_end_of_a_snapshot() {
+    for (high_watermark, expected) in [(5, 3), (6, 1)] {
+        let mut scene = Scene::new(&[TWO_IN_SYNC]);
+        scene.cluster.fence(&[1, 2, 3]);
+        scene.restart_with(1, directory(1), |it| {
+            let epochs = [(0, 0), (1, 5)].map(|(epoch, start_offset)| ReplicaEpoch {
+                epoch,
+                start_offset,
+            });
+            (it.epochs, it.high_watermark) = (epochs.into(), high_watermark);
+            (it.last_epoch, it.end_offset) = (1, 50);
+        });
+        scene.restart(2, 4);
+        scene.restart(3, 6);
+        assert_eq!(scene.leader_after(0), expected, "{high_watermark}");
+    }
+}
+
+#[test]
 fn a_replica_that_is_too_far_ahead_to_compare_is_not_truncated() {
     let mut scene = Scene::new(&[]);
     scene.cluster.fence(&[1, 2, 3]);
