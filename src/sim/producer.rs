@@ -108,6 +108,7 @@ impl Producer {
         let (power_cuts, process) = (self.world.power_cuts(), self.world.process());
         let asked = self.world.healthy_process.get();
         let wanted = random::between(1, IN_FLIGHT_MAX) as usize;
+        let is_new = self.is_idempotent && self.batches == 0;
         while self.open.len() < wanted && self.may_add() && !self.world.is_ending() {
             let batch = self.batch();
             self.open.push_back(batch);
@@ -115,7 +116,11 @@ impl Producer {
         // Refused batches are now at the end of the queue.
         let in_order = self.open.make_contiguous();
         in_order.sort_by_key(|batch| batch.first);
-        for batch in &self.open {
+        // The first batch may have gone to a former leader, while the next ones reach a leader that does not know the producer.
+        let is_astray = is_new && self.world.brokers > 0 && self.open.len() > 1;
+        self.open.rotate_left(is_astray.into());
+        let sent = self.open.len() - usize::from(is_astray);
+        for batch in self.open.range(..sent) {
             let request = produce_request(self.place, self.acks, &batch.bytes);
             client.send(PRODUCE, &request, self.acks != 0).await?;
         }
@@ -126,8 +131,8 @@ impl Producer {
             self.open.clear();
             return Ok(());
         }
-        let mut has_failed = false;
-        for _ in 0..self.open.len() {
+        let mut has_failed = is_astray;
+        for _ in 0..sent {
             let answer = client.receive().await?;
             let response: ProduceResponse<'_> = answer.read();
             let result = &response.responses[0].partition_responses[0];
@@ -162,15 +167,9 @@ impl Producer {
 
     /// A leader remembers the last batches of a producer only. So clients wait for an older one that has to be sent again,
     /// although later ones were acknowledged.
-    ///
-    /// In a cluster, the first batch goes alone. All simulated connections have the same port, so a leader that does not know the
-    /// producer could take a later batch from an abandoned connection for a retry.
     fn may_add(&self) -> bool {
-        let Some(oldest) = self.open.iter().map(|batch| batch.index).min() else {
-            return true;
-        };
-        let is_known = oldest > 0 || !self.is_idempotent || self.world.brokers == 0;
-        is_known && self.batches < oldest + IN_FLIGHT_MAX
+        let oldest = self.open.iter().map(|batch| batch.index).min();
+        oldest.is_none_or(|oldest| self.batches < oldest + IN_FLIGHT_MAX)
     }
 
     fn batch(&mut self) -> Batch {

@@ -103,12 +103,5 @@ impl Reservations {
 
 /// Measures the disk of a file. This blocks. Some file systems report no size.
 pub(super) fn measure(path: &Path) -> Option<Volume> {
-    if cfg!(feature = "sim") {
-        // The real disk below a simulation must not influence it.
-        return Some(Volume {
-            total_bytes: 32 << 20,
-            usable_bytes: 32 << 20,
-        });
-    }
     volume_of(path).ok().filter(|it| it.total_bytes > 0)
 }

@@ -157,6 +157,24 @@ impl Cluster {
         }
     }
 
+    /// Removes the aborted transactions of a segment on a host that is down. The start must find them in the segment.
+    pub(super) fn lose_aborts(&self, host: u32) {
+        let process = Process { host, life: 0 };
+        let has_power = !executor::within(process, fs::has_ended);
+        let may = self.mix.has(Ingredient::Damage) && has_power && !self.is_damaged();
+        let Some(table) = may.then(|| self.any_table()).flatten() else {
+            return;
+        };
+        let directory = self.replica(host, table.name);
+        let indexes = files(&directory, ".txnindex");
+        if !indexes.is_empty() {
+            let index = any(&indexes);
+            tracing::debug!(host, ?index, "an index is lost");
+            let lose = || fs::remove_file(index).and_then(|()| fs::sync(&directory));
+            executor::within(process, lose).expect("the simulated disk works");
+        }
+    }
+
     /// Waits for the repair of a host's replica. True if the replica is offline instead: a broker replaces files that it
     /// cannot recover only if their partition has a leader at its start. Otherwise its operator restarts it.
     pub(super) async fn needs_restart(&self, host: u32) -> bool {

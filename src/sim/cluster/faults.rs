@@ -143,6 +143,7 @@ impl Cluster {
             if !self.witness.borrow().trusts(process.host) && (was_away || random::one_in(2)) {
                 self.damage(process.host, true);
             }
+            self.lose_aborts(process.host);
         }
         false
     }

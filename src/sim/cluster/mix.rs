@@ -157,6 +157,7 @@ impl Mix {
         let needed: &[Ingredient] = match defect {
             Defect::StaleAbortsCount => &[Compaction, Transactions, Absences],
             Defect::OrphansCount => &[Compaction, Transactions, Damage],
+            Defect::TxnIndexesAreTrusted => &[Transactions, Damage],
             Defect::CutKeepsProducers => &[Transactions, DeleteRecords],
             Defect::RepairKeepsPrefix => &[Compaction, Absences, Damage],
             Defect::AbsenceKeepsPrefix => &[Compaction, Absences],

@@ -88,13 +88,14 @@ fn shrink(path: &Path, share: SpareShare) -> io::Result<bool> {
 
 /// Creates or refills the spare space of a data directory, unless its disk is nearly full.
 pub fn refill(data_dir: &Path) -> io::Result<()> {
-    // The real disk below a simulation must not influence it.
-    if cfg!(feature = "sim") {
+    #[cfg(feature = "sim")]
+    if !super::fs::has_capacity() {
         return Ok(());
     }
     let (path, volume) = (data_dir.join(SPARE_FILE), volume_of(data_dir)?);
     let size = full_size(volume);
     let is_needed = match file_system_type(&File::open(data_dir)?)? {
+        _ if cfg!(feature = "sim") => true,
         // A new file must not take much of the last free space.
         EXT4 => path.exists() || is_low(volume) && volume.usable_bytes >= 4 * size,
         other => COPY_ON_WRITE_FILE_SYSTEMS.contains(&other),
@@ -103,7 +104,10 @@ pub fn refill(data_dir: &Path) -> io::Result<()> {
         return Ok(());
     }
     // A copy of the file may be sparse.
-    let allocated = path.metadata().map_or(0, |it| it.blocks() * 512);
+    let allocated = path.metadata().map_or(0, |it| match cfg!(feature = "sim") {
+        true => it.len(),
+        false => it.blocks() * 512,
+    });
     if allocated >= size || volume.usable_bytes < 2 * (size - allocated) {
         return Ok(());
     }

@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd;
 use std::path::Path;
 
 /// The size of a file system.
@@ -13,8 +12,17 @@ pub struct Volume {
     pub usable_bytes: u64,
 }
 
-/// Measures the file system that holds `path`. This may block.
+/// Measures the simulated disk. The real one below it must not influence a simulation.
+#[cfg(feature = "sim")]
 pub fn volume_of(path: &Path) -> io::Result<Volume> {
+    File::open(path).map(|_| super::fs::volume())
+}
+
+/// Measures the file system that holds `path`. This may block.
+#[cfg(not(feature = "sim"))]
+pub fn volume_of(path: &Path) -> io::Result<Volume> {
+    use std::os::fd::AsRawFd;
+
     let file = File::open(path)?;
     // SAFETY: a statvfs consists of integers, for which zero is valid.
     let mut stats: libc::statvfs = unsafe { std::mem::zeroed() };

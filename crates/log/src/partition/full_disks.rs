@@ -4,6 +4,7 @@
 //! its log start offset to the high watermark, and the followers drop their logs. They then have room to commit the rest.
 
 use super::{Effect, Effects, Partition};
+use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::protocol::ErrorCode;
 
@@ -14,7 +15,8 @@ impl Partition {
             return;
         };
         let is_stuck = !self.replicas.others.is_empty()
-            && (self.writes.is_out_of_space() || !leader.accepts_all());
+            && (self.writes.is_out_of_space() || !leader.accepts_all())
+            && !has(Defect::StuckSegmentsNeverExpire);
         // A tiered log keeps an expired local segment until it has a copy.
         if !is_stuck || self.log.tier().is_some() || !self.log.is_oldest_expired(now) {
             return;
@@ -34,6 +36,7 @@ impl Partition {
             && self.log.has_local_records()
             && self.log.first_base() < leader_start
             && self.high_watermark <= leader_start
+            && !has(Defect::FullFollowersKeepTheirLogs)
     }
 
     /// Removes all records of a follower, if none of them can be both committed and undeleted. `committed` is the high watermark
@@ -58,6 +61,7 @@ impl Partition {
     pub fn may_hand_over_leadership(&self) -> bool {
         let end = self.log.log_end_offset();
         (self.role.leader()).is_none_or(|it| it.have_all_fetched(end))
+            || has(Defect::FullLeadersLeaveFirst)
     }
 
     /// True for a leader that cannot write the end of its log, but knows that no earlier leader has committed more than it has. All

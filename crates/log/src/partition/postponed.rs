@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 
 use super::{AppendError, Partition};
+use crate::base::defects::{Defect, has};
 use crate::base::{MonoMs, Offset, ProducerEpoch, ProducerId};
 use crate::limits::{
     POSTPONED_BATCH_WAIT_MS, POSTPONED_PRODUCERS_MAX, PRODUCER_IDLE_MS, RECONNECTED_RETRY_MS,
@@ -160,6 +161,7 @@ impl Partition {
         let since = self.postponed.log_end.unwrap_or(self.leader_epoch_start);
         if !self.log.producers().leaves_first_gap(batch, since)
             || self.postponed.is_retried(now, batch, sender)
+            || has(Defect::BatchesOvertake)
         {
             return Ok(());
         }

@@ -1,6 +1,7 @@
 //! The part of a replica in tiered storage: which of its segments may go, and where a new follower begins.
 
 use super::{Effect, Effects, Partition};
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, Now, Offset};
 use crate::log::transactions::AbortedTxn;
 use crate::log::{EpochEntry, Inheritance, Tier};
@@ -18,7 +19,10 @@ impl Partition {
     /// [`confirm_end`](Self::confirm_end): a write would reuse their offsets, and a reader would give up its position.
     #[inline]
     pub fn doubts_end(&self) -> bool {
-        !self.knows_end && self.log.tier().is_some() && self.leads()
+        !self.knows_end
+            && self.log.tier().is_some()
+            && self.leads()
+            && !has(Defect::EmptyLeadersTrustTheirEnd)
     }
 
     /// Remote storage has no record that continues this log.

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use super::{Work, had_room, walk};
 use crate::base::Offset;
+use crate::base::defects::{Defect, has};
 use crate::boot::recover::directory::TxnIndex;
 use crate::boot::recover::history::replay_for_aborts;
 use crate::boot::recover::refusal::Refusal;
@@ -37,7 +38,7 @@ impl Work<'_> {
         // A sector that cannot be read is left to the scrub.
         let id = SegmentId::read(&opened.file, segment);
         let verdict = id.map_or(IndexVerdict::Unknown, |id| checksums.verdict(id, &stored));
-        if verdict != IndexVerdict::Intact {
+        if verdict != IndexVerdict::Intact && !has(Defect::TxnIndexesAreTrusted) {
             return self.rebuild_aborts(opened, segment, end, (&stored, verdict));
         }
         let index = TxnIndex::decode(base, &stored);

@@ -1,13 +1,13 @@
 //! Mistakes with the bucket, and with the index of its segments.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::episode::{Aside, Episode};
 use super::excursions::SEVERAL_ROUNDS;
-use super::records::{append, read_values};
+use super::records::{append, find_in_files, read_values};
 use super::waits::retry;
 use crate::base::TopicId;
 use crate::io::alarm::sleep;
@@ -52,6 +52,20 @@ impl Episode {
         sleep(UNTIL_SWEEP - ORPHAN_RETENTION).await;
         check_orphan_is_kept(own).await;
         keys
+    }
+
+    /// Removes all replicas of the tiered topic. Its next leader must not reuse the offsets of the records in the bucket.
+    pub(super) async fn lose_tiered_replicas(&self) {
+        sleep(SEVERAL_ROUNDS * 2).await;
+        let (topic, mut local) = (self.topic("tiered"), BTreeSet::new());
+        for host in 1..=BROKERS {
+            self.hosts.stop(host).await;
+            find_in_files(&self.hosts.mount_point(host), ".log", &mut local);
+            self.hosts.lose_replica(host, topic.name);
+        }
+        topic.give_up_some(&local);
+        (1..=BROKERS).for_each(|it| self.hosts.start(it));
+        self.elect_uncleanly(&topic).await;
     }
 
     /// Deletes the index while all brokers are stopped, once some records are only in the bucket.

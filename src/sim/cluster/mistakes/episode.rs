@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::hosts::{CLONE_HOSTS, Hosts, Volume};
-use super::plan::{Bystanders, Mistake, MistakePlan, StaleFiles};
+use super::plan::{Bystanders, Mistake, MistakePlan};
 use super::quorum::QuorumWatch;
 use super::records::{Topic, call, find_in_bytes, find_in_files};
 use super::waits::{retry, wait_until};
@@ -112,7 +112,6 @@ impl Episode {
         }
         self.await_health().await;
         let settings: &[_] = match self.plan.mistake {
-            Mistake::StaleBrokers(StaleFiles::SnapshotWithoutEligibleLeaders) => &[],
             // The election does not wait for the intact brokers, so the stale ones must know that they are stale.
             Mistake::StaleBrokers(_) => &[("unclean.leader.election.enable", "true")],
             _ => &[],
@@ -126,7 +125,11 @@ impl Episode {
         };
         self.create("single", &[only_replica as i32], &[]).await;
         if self.plan.has_tiers() {
-            self.create("tiered", &beginning_with(any_broker()), TIERED)
+            let mut settings = TIERED.to_vec();
+            // The empty leader takes writes before any follower has joined it.
+            let is_lenient = self.plan.mistake == Mistake::LostTieredReplicas;
+            settings.extend(is_lenient.then_some(("min.insync.replicas", "1")));
+            self.create("tiered", &beginning_with(any_broker()), &settings)
                 .await;
         }
         self.write_to_all().await;
@@ -162,8 +165,17 @@ impl Episode {
                 aside.volumes = self.replace_volumes(empty.collect()).await;
             }
             Mistake::RolledBack => aside.volumes = self.replace_volumes(snapshots).await,
-            Mistake::RunningSnapshots => self.restore_running_snapshots().await,
+            Mistake::RunningSnapshots {
+                has_eligible_leaders,
+            } => {
+                if !has_eligible_leaders {
+                    self.turn_off_eligible_leaders().await;
+                }
+                self.restore_running_snapshots().await;
+            }
             Mistake::LostSegment => self.return_without_segment().await,
+            Mistake::FullDisks => self.fill_disks().await,
+            Mistake::LostTieredReplicas => self.lose_tiered_replicas().await,
             Mistake::Cloned => {
                 for (host, snapshot) in snapshots {
                     self.hosts

@@ -70,7 +70,8 @@ impl Episode {
 
     /// Sets a short retention, and corrects it while the partition's leader is cut off from the controllers.
     pub(super) async fn hide_correction_from_leader(&self) {
-        self.set_retention(&SHORT_RETENTION_MS.to_string()).await;
+        self.set_retention("tiered", &SHORT_RETENTION_MS.to_string())
+            .await;
         sleep(Duration::from_secs(1)).await;
         let image = self.image().await;
         let topic = image.topic_by_id(self.tiered_topic()).expect("it exists");
@@ -80,15 +81,15 @@ impl Episode {
         for controller in controllers.filter(|it| *it != leader) {
             cut(leader, controller, cut_us);
         }
-        self.set_retention("-1").await;
+        self.set_retention("tiered", "-1").await;
         sleep(Duration::from_micros(cut_us)).await;
     }
 
-    async fn set_retention(&self, value: &str) {
+    pub(super) async fn set_retention(&self, topic: &str, value: &str) {
         let request = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
                 resource_type: TOPIC_RESOURCE,
-                resource_name: "tiered",
+                resource_name: topic,
                 configs: vec![AlterableConfig {
                     name: "retention.ms",
                     value: Some(value),

@@ -137,6 +137,10 @@ impl Hosts {
         executor::within(Process { host, life: 0 }, || disk::slow_syncs(sync_us));
     }
 
+    pub(super) fn limit_disk(&self, host: u32, free_bytes: u64) {
+        executor::within(Process { host, life: 0 }, || disk::limit_space(free_bytes));
+    }
+
     pub(super) fn empty_volume(&self) -> Volume {
         let path = self
             .directory
@@ -204,6 +208,14 @@ impl Hosts {
                 fs::remove_file(file).expect("the directory is ours");
             }
         }
+        self.mount(host, volume);
+    }
+
+    /// Removes the directory of a partition on a stopped broker.
+    pub(super) fn lose_replica(&self, host: u32, topic: &str) {
+        let volume = self.mount(host, self.empty_volume());
+        let directory = volume.0.join(DATA_DIRS[0]).join(format!("{topic}-0"));
+        fs::remove_dir_all(directory).expect("the directory is ours");
         self.mount(host, volume);
     }
 

@@ -14,11 +14,13 @@
 //! | mistakes that are undone at once | [`excursions`] |
 //! | brokers that return with stale files | [`stale_brokers`] |
 //! | nodes that return in any order, on snapshots or with a gap | [`restarts`] |
+//! | disks that fill together | [`full_disks`] |
 //! | the rule for producer ids | [`producer_ids`] |
 
 mod bucket;
 mod episode;
 mod excursions;
+mod full_disks;
 mod hosts;
 mod plan;
 mod producer_ids;

@@ -17,9 +17,13 @@ pub(super) enum Mistake {
     /// The volumes are replaced by older snapshots.
     RolledBack,
     /// All nodes crash, and return in any order. The affected ones have snapshots of their running disks, from different times.
-    RunningSnapshots,
+    RunningSnapshots { has_eligible_leaders: bool },
     /// All brokers stop, and return in any order. One has lost a segment with all its files.
     LostSegment,
+    /// One topic fills the disks of all brokers.
+    FullDisks,
+    /// All brokers lose the directory of the tiered topic, and the operator accepts the loss of what is not in the bucket.
+    LostTieredReplicas,
     /// Copies of the volumes start on other hosts, beside the originals.
     Cloned,
     /// Each sync takes 0.7 seconds, and the active controller crashes.
@@ -79,6 +83,9 @@ const EXCURSIONS: [Mistake; 3] = [
 ];
 const SEEDS_PER_EXCURSION: u64 = 16;
 
+/// The remainder of the seeds in which all brokers have full disks, or empty replicas.
+const FULL_OR_EMPTY_SEED: u64 = 10;
+
 /// These mistakes need controllers that outlive the brokers. They get as many seeds as the excursions.
 const BROKER_MISTAKES: [Mistake; 7] = [
     Mistake::StaleBrokers(StaleFiles::SkippedJournal),
@@ -125,6 +132,9 @@ impl MistakePlan {
         }
         if seed % SEEDS_PER_EXCURSION == SEEDS_PER_EXCURSION / 4 {
             return MistakePlan::draw_restart(layout);
+        }
+        if seed % SEEDS_PER_EXCURSION == FULL_OR_EMPTY_SEED {
+            return MistakePlan::draw_full_or_empty(layout);
         }
         let is_excursion = seed.is_multiple_of(SEEDS_PER_EXCURSION);
         let mistakes: &[Mistake] = if is_excursion { &EXCURSIONS } else { &MISTAKES };
@@ -192,7 +202,14 @@ impl MistakePlan {
             let mix = layout.with_separate_controllers();
             (mix, Mistake::LostSegment, vec![any_broker()])
         } else {
-            (layout, Mistake::RunningSnapshots, Vec::new())
+            let has_eligible_leaders = !random::one_in(3);
+            (
+                layout,
+                Mistake::RunningSnapshots {
+                    has_eligible_leaders,
+                },
+                Vec::new(),
+            )
         };
         while affected.is_empty() {
             let candidates = match random::one_in(2) {
@@ -207,6 +224,21 @@ impl MistakePlan {
             mistake,
             affected,
             bystanders: Bystanders::Crash,
+            names_cluster_id: false,
+            restarts_after_snapshot: false,
+        }
+    }
+
+    fn draw_full_or_empty(layout: Mix) -> MistakePlan {
+        let (mix, mistake) = match random::one_in(5) {
+            true => (layout.with_tiers(), Mistake::LostTieredReplicas),
+            false => (layout, Mistake::FullDisks),
+        };
+        MistakePlan {
+            mix,
+            mistake,
+            affected: Vec::from_iter(1..=BROKERS),
+            bystanders: Bystanders::SeeCrash,
             names_cluster_id: false,
             restarts_after_snapshot: false,
         }
@@ -230,8 +262,18 @@ impl MistakePlan {
             }
             Defect::ElectionsIgnoreLogEnds => self.mistake == Mistake::RolledBack,
             Defect::AbsentReplicasTimeOut | Defect::OnlyInSyncReplicasAreAwaited => {
-                self.mistake == Mistake::RunningSnapshots
+                matches!(self.mistake, Mistake::RunningSnapshots { .. })
             }
+            Defect::LastInSyncIsNotCompared => {
+                self.mistake
+                    == Mistake::RunningSnapshots {
+                        has_eligible_leaders: false,
+                    }
+            }
+            Defect::FullFollowersKeepTheirLogs
+            | Defect::StuckSegmentsNeverExpire
+            | Defect::FullLeadersLeaveFirst => self.mistake == Mistake::FullDisks,
+            Defect::EmptyLeadersTrustTheirEnd => self.mistake == Mistake::LostTieredReplicas,
             Defect::GapsNeedALeader => self.mistake == Mistake::LostSegment,
             Defect::LocalGoesUnchecked => self.mistake == Mistake::WrongBucket,
             Defect::UnknownTopicsAreDeleted
@@ -295,7 +337,7 @@ impl MistakePlan {
         self.empties_volumes()
             || matches!(
                 self.mistake,
-                Mistake::RolledBack | Mistake::RunningSnapshots | Mistake::StaleBrokers(_)
+                Mistake::RolledBack | Mistake::RunningSnapshots { .. } | Mistake::StaleBrokers(_)
             )
     }
 

@@ -54,6 +54,11 @@ impl Topic {
         self.acknowledged.take();
     }
 
+    /// Notes that the operator has accepted the loss of the records with these numbers.
+    pub(super) fn give_up_some(&self, lost: &BTreeSet<u64>) {
+        (self.acknowledged.borrow_mut()).retain(|_, number| !lost.contains(number));
+    }
+
     /// Sends one record to a broker. Returns true if it is acknowledged. `is_judged` says whether the rules hold at that time.
     pub(super) async fn write(&self, host: u32, is_judged: impl Fn() -> bool) -> bool {
         let number = NEXT_NUMBER.replace(NEXT_NUMBER.get() + 1);

@@ -74,8 +74,10 @@ impl Episode {
             Mistake::ClonedCluster
             | Mistake::OldMetadata
             | Mistake::ShortRetention
-            | Mistake::RunningSnapshots
+            | Mistake::RunningSnapshots { .. }
+            | Mistake::LostTieredReplicas
             | Mistake::DeposedLeader => {}
+            Mistake::FullDisks => self.free_disks().await,
             Mistake::LostSegment => self.await_repaired_gap().await,
             Mistake::SlowSyncs => {
                 assert!(

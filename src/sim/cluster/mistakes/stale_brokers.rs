@@ -101,7 +101,7 @@ impl Episode {
         .await;
     }
 
-    async fn turn_off_eligible_leaders(&self) {
+    pub(super) async fn turn_off_eligible_leaders(&self) {
         retry("the downgrade of a feature", async || {
             self.ask_controller(&without_eligible_leaders()).await;
             let is_on = self.image().await.features().get(ELIGIBLE_LEADERS) > Some(&0);

@@ -8,6 +8,7 @@
 //! - Of the names that were not synced, the changes of each directory survive up to a random one.
 //! - After a failed sync, the kernel treats the bytes as written. A power cut removes them.
 
+mod space;
 mod write_file;
 
 use std::cell::RefCell;
@@ -18,6 +19,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
+pub use self::space::{has_capacity, limit_space, volume};
 pub use self::write_file::WriteFile;
 use super::medium::{Change, Contents, Directory, Entry};
 use super::{clock, executor, random};
@@ -42,6 +44,8 @@ struct Disk {
     /// True once the process has ended. It then changes nothing.
     has_ended: bool,
     trouble: Trouble,
+    /// `None` for a disk that files cannot fill.
+    capacity_bytes: Option<u64>,
     /// The additional duration of each sync, and the number of syncs so far.
     sync_us: u64,
     syncs: u64,
@@ -314,6 +318,7 @@ impl Disk {
         self.changes += 1;
         let synced = fs::read(path)?;
         let contents = Contents {
+            allocated_bytes: synced.len() as u64,
             synced,
             ..Contents::default()
         };

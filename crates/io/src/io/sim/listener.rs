@@ -1,6 +1,6 @@
 //! Simulated listening sockets. All open sockets of a port share its connections.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
 use std::io;
@@ -33,6 +33,8 @@ thread_local! {
     static BACKLOGS: RefCell<ManuallyDrop<BTreeMap<u64, (u16, Backlog)>>> = RefCell::default();
     /// The host that has listened on a port.
     static HOSTS: RefCell<BTreeMap<u16, u32>> = RefCell::default();
+    /// The port of the latest client. Brokers tell connections apart by it.
+    static CLIENT_PORT: Cell<u16> = const { Cell::new(0) };
 }
 
 /// A bound socket that no shard accepts from yet.
@@ -121,11 +123,10 @@ pub fn connect(port: u16) -> io::Result<RawConnection> {
         }
         let chosen = random::below(open.len() as u64) as usize;
         let (client, server) = wire::connect(executor::host(), host_of(port));
-        let peer = SocketAddr::from(([10, 0, 0, 1], port));
+        CLIENT_PORT.set(CLIENT_PORT.get().wrapping_add(1));
+        let [source, peer] = [CLIENT_PORT.get(), port].map(|it| ([10, 0, 0, 1], it).into());
         let backlog = &mut open[chosen];
-        backlog
-            .waiting
-            .push_back(RawConnection { end: server, peer });
+        (backlog.waiting).push_back(RawConnection::of_parts(server, source));
         backlog.acceptor.take().into_iter().for_each(Waker::wake);
         Ok(RawConnection { end: client, peer })
     })

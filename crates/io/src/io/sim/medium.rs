@@ -27,6 +27,8 @@ pub(super) struct Contents {
     pub(super) synced: Vec<u8>,
     pub(super) unsynced: Vec<(u64, Change)>,
     pub(super) modified_ms: u64,
+    /// The space that the file takes, with reserved blocks after its end.
+    pub(super) allocated_bytes: u64,
 }
 
 /// A change of a file.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::super::medium::{Change, SECTOR};
-use super::{Disk, changes, create_new, failure, with};
+use super::{changes, create_new, failure, with};
 use crate::base::TimestampMs;
 
 /// A file that is open for writing.
@@ -55,6 +55,7 @@ impl WriteFile {
                 true => disk.step_with_space()?,
                 false => disk.step()?,
             }
+            disk.claim(self.id, end)?;
             if disk.is_failing(&self.path) {
                 return Err(failure(libc::EIO));
             }
@@ -73,6 +74,7 @@ impl WriteFile {
         with(|disk| {
             disk.step()?;
             self.file.set_len(len)?;
+            disk.release(self.id, len);
             disk.note(self.id, Change::Length(len));
             Ok(())
         })
@@ -80,7 +82,7 @@ impl WriteFile {
 
     /// Allocates `bytes` from `position` on, which read as zeros.
     pub fn allocate(&self, position: u64, bytes: u64) -> io::Result<()> {
-        with(|disk| disk.step_with_space())?;
+        self.reserve(position + bytes)?;
         match self.len_bytes()? < position + bytes {
             true => self.set_len(position + bytes),
             false => Ok(()),
@@ -88,8 +90,11 @@ impl WriteFile {
     }
 
     /// Reserves the blocks of the first `len` bytes, and leaves the file's length unchanged.
-    pub fn reserve(&self, _len: u64) -> io::Result<()> {
-        with(Disk::step_with_space)
+    pub fn reserve(&self, len: u64) -> io::Result<()> {
+        with(|disk| {
+            disk.step_with_space()
+                .and_then(|()| disk.claim(self.id, len))
+        })
     }
 
     /// Sets the time of the last change.
