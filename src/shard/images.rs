@@ -65,6 +65,10 @@ impl Shard {
         if has_new_acls {
             self.clients.connections.forget_rights();
         }
+        if !old.has_same_logins(&update.image) {
+            let connections = &self.clients.connections;
+            connections.review_logins(&update.image, self.now());
+        }
         if has_new_settings || has_new_acls || update.changes.brokers {
             self.clients.fetch_rules.update(|rules| rules + 1);
         }

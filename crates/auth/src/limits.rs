@@ -46,6 +46,9 @@ pub const TRUSTED_SUBJECTS_BYTES_MAX: usize = 30 << 10;
 /// The shortest time between two logins of one connection, as in Kafka.
 pub const LOGIN_INTERVAL_MS_MIN: i64 = 1000;
 
+/// How long a connection may take to finish a change of its own user. That needs a request for each mechanism, and one for the ACLs.
+pub const OWN_CHANGE_MS_MAX: i64 = 30_000;
+
 /// The most bytes of a token of OAUTHBEARER: the default of `sasl.server.max.receive.size`.
 pub const TOKEN_BYTES_MAX: usize = 512 << 10;
 

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use crate::base::gss::LoginResult;
-use crate::base::{MonoMs, Now, TimestampMs};
+use crate::base::{MonoMs, Now, TimestampMs, readings};
 use crate::io::timer::sleep;
 use crate::io::{blocking, random};
-use crate::limits::LOGIN_INTERVAL_MS_MIN;
-use crate::metadata::config::{ListenerSecurity, Logins};
+use crate::limits::{LOGIN_INTERVAL_MS_MIN, OWN_CHANGE_MS_MAX};
+use crate::metadata::config::{BrokerConfig, ListenerSecurity, Logins};
 use crate::metadata::{ClusterImage, split_principal};
 use crate::protocol::ApiKey;
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
@@ -18,7 +18,7 @@ use crate::sasl::kerberos::Accepted;
 use crate::sasl::oauth::exchange::Opening;
 use crate::sasl::oauth::token::Identity;
 use crate::sasl::scram::Hash;
-use crate::sasl::{Delegation, Login, Mechanism, Passwords, Refusal, Step, Users};
+use crate::sasl::{Delegation, Login, Mechanism, Passwords, Proof, Refusal, Step, Users};
 use crate::{kerberos, provider};
 
 /// The login of a connection.
@@ -28,6 +28,10 @@ pub struct Session {
     /// The last login that succeeded.
     known: RefCell<Option<Known>>,
     last_begin: Cell<Option<MonoMs>>,
+    /// True once the password or the token of the login is gone.
+    is_revoked: Cell<bool>,
+    /// The client has changed a user, perhaps its own. It may finish that until this time, even if its login is revoked.
+    change_ends: Cell<Option<MonoMs>>,
     /// True for a connection to a controller, which no shard serves.
     is_on_tokio: bool,
 }
@@ -53,7 +57,7 @@ struct Known {
     user: String,
     /// The time at which the client must have logged in again (KIP-368).
     expires: Option<MonoMs>,
-    is_by_token: bool,
+    proof: Option<Proof>,
 }
 
 /// The form of the login's messages.
@@ -95,6 +99,8 @@ pub enum SessionError {
         "its authentication has expired (connections.max.reauth.ms, or the expiry of its token)"
     )]
     Expired,
+    #[error("its password has changed, or its user or its token was removed")]
+    Revoked,
     #[error("{api:?} without authentication: the client needs security.protocol={protocol} here")]
     Unauthenticated { api: ApiKey, protocol: &'static str },
 }
@@ -107,6 +113,8 @@ impl Session {
             security,
             known: RefCell::default(),
             last_begin: Cell::default(),
+            is_revoked: Cell::default(),
+            change_ends: Cell::default(),
             is_on_tokio: false,
         }
     }
@@ -139,7 +147,7 @@ impl Session {
         self.known
             .borrow()
             .as_ref()
-            .is_some_and(|it| it.is_by_token)
+            .is_some_and(|it| matches!(it.proof, Some(Proof::Token { .. })))
     }
 
     /// The name of the mechanism of the login in progress.
@@ -166,6 +174,14 @@ impl Session {
     /// Checks that the client may send a request to this API now. Otherwise its connection is closed.
     #[doc(hidden)]
     pub fn check_request(&self, api: ApiKey, now: MonoMs) -> Result<(), SessionError> {
+        if self.is_revoked() {
+            let is_step = matches!(api, ApiKey::AlterUserScramCredentials | ApiKey::DeleteAcls);
+            if !is_step || self.change_ends.get().is_none_or(|end| now > end) {
+                return Err(SessionError::Revoked);
+            }
+        } else if api == ApiKey::AlterUserScramCredentials {
+            self.change_ends.set(Some(now.plus_ms(OWN_CHANGE_MS_MAX)));
+        }
         let is_allowed = match &*self.state.borrow() {
             State::New => matches!(api, ApiKey::ApiVersions | ApiKey::SaslHandshake),
             State::Begun(begun) => match begun.login.pending_refusal() {
@@ -185,6 +201,46 @@ impl Session {
             false if self.is_open() => Err(SessionError::Expired),
             false => Err(SessionError::Unauthenticated { api, protocol }),
         }
+    }
+
+    /// Revokes the login if this image lacks its password or token. The login of the nodes' own user stays: they cannot
+    /// learn another password while they run.
+    pub fn review(&self, image: &ClusterImage, now: Now) {
+        let mut known = self.known.borrow_mut();
+        let Some(known) = known.as_mut() else {
+            return;
+        };
+        let is_valid = match &known.proof {
+            None => true,
+            Some(Proof::Password { hash, stored_key }) => {
+                let stored = image.credential(hash.code(), &known.user);
+                stored.is_some_and(|it| it.stored_key == *stored_key)
+                    || is_user_of_nodes(image.settings(), &known.user)
+            }
+            Some(Proof::Token { id }) => image.tokens().by_id(id).is_some_and(|token| {
+                let left_ms = token.expires().0.saturating_sub(now.wall.0);
+                let end = now.mono.plus_ms(left_ms.max(0));
+                known.expires = known.expires.map(|it| it.min(end));
+                left_ms > 0
+            }),
+        };
+        if !is_valid {
+            self.is_revoked.set(true);
+            self.change_ends
+                .update(|it| it.filter(|end| now.mono <= *end));
+        }
+    }
+
+    /// True if a [review](Self::review) has revoked the login.
+    #[inline]
+    pub fn is_revoked(&self) -> bool {
+        self.is_revoked.get()
+    }
+
+    /// True if the client may send no further request.
+    #[inline]
+    pub fn has_ended(&self) -> bool {
+        self.is_revoked() && self.change_ends.get().is_none()
     }
 
     /// The time at which the login expires, if it does.
@@ -281,7 +337,7 @@ impl Session {
                     mechanism,
                     user: user.clone(),
                     expires: (lifetime_ms > 0).then(|| now.mono.plus_ms(lifetime_ms)),
-                    is_by_token: token_expiry.is_some(),
+                    proof: begun.login.proof().cloned(),
                 }));
                 self.state.replace(State::Open);
                 Ok(Progress {
@@ -356,6 +412,13 @@ impl Session {
             reason: refusal.reason,
         }
     }
+}
+
+fn is_user_of_nodes(config: &BrokerConfig, user: &str) -> bool {
+    let links = [&config.peers().brokers, &config.peers().controllers];
+    let mut accounts = links.into_iter().filter_map(|it| it.account.as_ref());
+    !config.is_alone()
+        && accounts.any(|it| it.user == user || readings::other(&it.user).as_deref() == Some(user))
 }
 
 /// Passes a message to the login: on the core, or on a blocking thread if that takes long.

@@ -117,6 +117,8 @@ async fn log_in(shard: &Shard, peer: &Peer, message: &[u8]) -> Result<Progress, 
         let principal = Principal::user(user).in_groups(progress.groups.clone());
         peer.principal.replace(Arc::new(principal));
         peer.audit_login(mechanism, None);
+        // The credential may have changed during the login. Clients retry after a closed connection, but not after a refusal.
+        peer.session.review(&shard.image(), shard.now());
     }
     Ok(progress)
 }

@@ -187,7 +187,7 @@ impl State {
 enum End {
     /// The client closed it, or the network did.
     Peer,
-    /// The broker closed it, because it was idle for too long or the broker stops.
+    /// The broker closed it, because it was idle for too long, its login was revoked, or the broker stops.
     Us,
     /// The client sent something that has no answer.
     Fault(Cause, String),
@@ -251,6 +251,9 @@ impl Connection {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+        if self.waits_without_login() {
+            return Poll::Ready(End::Us);
+        }
         self.entry.remember(cx.waker());
         let start_us = self.timings.lap();
         self.turn_end_us = start_us + CONNECTION_TURN_US_MAX;
@@ -274,7 +277,7 @@ impl Connection {
             if let Some(end) = self.end() {
                 return Poll::Ready(end);
             }
-            if self.entry.is_draining() && self.is_at_rest() {
+            if self.is_draining() && self.is_at_rest() {
                 return self.poll_farewell(cx);
             }
             match self.poll_receive(cx) {
@@ -472,7 +475,7 @@ impl Connection {
             && self.in_flight.len() < CONNECTION_IN_FLIGHT_MAX
             && self.peer.in_flight_bytes.get() < CONNECTION_IN_FLIGHT_BYTES_MAX
             && self.unsent.len_bytes() < CONNECTION_UNSENT_BYTES_MAX
-            && !self.entry.is_draining()
+            && !self.is_draining()
             && self.ending.is_none()
     }
 

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use ringlog_security::audit::{Audit, Decisions};
 
-use crate::access::{self, Access, Principal};
+use crate::access::{self, Access, CLUSTER, Operation, Principal, ResourceType};
 use crate::audit::{Actor, Event};
-use crate::base::MonoMs;
+use crate::base::{MonoMs, Now};
 use crate::certificates::{Rules, UnmappedCertificate, subject};
 use crate::io::tls::Channel;
 use crate::limits::{CLIENT_NAME_CHARS_MAX, KEPT_CLIENT_ID_BYTES_MAX, NOTICE_REST_MS};
@@ -160,6 +160,22 @@ impl Peer {
     pub fn address(&self) -> IpAddr {
         let address = self.host.parse();
         address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
+    }
+
+    /// [Reviews](Session::review) the login, unless the client is a follower. Replication must outlast a change of a broker's
+    /// password, and the ACLs can still end it.
+    pub(crate) fn review_login(&self, image: &ClusterImage, now: Now) {
+        let is_broker = self.is_follower.get()
+            && !image.is_alone()
+            && *self.listener == *image.settings().inter_broker_listener
+            && (self.access(image, ApiKey::Fetch)).shows(
+                Operation::ClusterAction,
+                ResourceType::Cluster,
+                CLUSTER,
+            );
+        if !is_broker {
+            self.session.review(image, now);
+        }
     }
 
     /// Checks that the client may use the APIs for delegation tokens: it has proven who it is, but not with a token. Otherwise

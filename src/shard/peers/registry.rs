@@ -6,11 +6,12 @@ use std::net::IpAddr;
 use std::rc::{Rc, Weak};
 use std::task::Waker;
 
-use crate::base::{LogLimit, MonoMs};
+use crate::base::{LogLimit, MonoMs, Now};
 use crate::limits::{
     CONNECTION_QUIET_MS, FAULT_LOG_CHARS_MAX, FAULT_LOG_LINES_PER_SECOND, LARGE_LOGINS_BYTES_MAX,
     LOGIN_REQUEST_BYTES_MAX, STREAM_DESCRIPTORS_DIVISOR,
 };
+use crate::metadata::ClusterImage;
 use crate::metrics::{Cause, Identity, Refusal, Refusals, Repeats};
 use crate::quota::Strangers;
 use crate::quota::budget::{Budget, Charge, Payer};
@@ -330,6 +331,17 @@ impl Connections {
         let entries = self.entries.borrow();
         for peer in entries.values().filter_map(|entry| entry.peer()) {
             peer.rights.take();
+        }
+    }
+
+    /// Passwords or tokens may have changed. Ends the connections that have logged in with the old ones.
+    pub(crate) fn review_logins(&self, image: &ClusterImage, now: Now) {
+        for entry in self.entries.borrow().values() {
+            let Some(peer) = entry.peer() else { continue };
+            peer.review_login(image, now);
+            if peer.session.is_revoked() {
+                entry.wake();
+            }
         }
     }
 

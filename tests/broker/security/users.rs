@@ -1,13 +1,24 @@
 //! `ringlog user`, and the commands with TLS and a login.
 
 mod lockouts;
+mod revoked;
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
+use kafka_protocol::messages::AlterUserScramCredentialsRequest;
+use kafka_protocol::messages::alter_user_scram_credentials_request::{
+    ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+use ringlog::sasl::scram::Hash;
+
+use crate::common::Options;
 use crate::common::broker::ringlog_binary;
+use crate::common::sasl::Scram;
 use crate::common::tls::certificate;
+use crate::common::wire::{Connection, text};
 use crate::security::{protected, start};
 
 /// Runs a command as a user, and returns all that it prints.
@@ -120,4 +131,43 @@ fn a_user_comes_with_rules_and_goes_with_them() {
     run(admin, "acl add --user ops --allow alter --cluster");
     let said = run(("ops", &first), "user remove ops --yes");
     assert!(!run(admin, "user list").contains("ops"), "{said}");
+}
+
+/// A broker with SCRAM-SHA-256 and delegation tokens, and with the PLAIN user `admin`. Everyone may do everything.
+fn with_scram() -> Options {
+    protected("SASL_PLAINTEXT")
+        .set("allow.everyone.if.no.acl.found", true)
+        .set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256")
+        .set("delegation.token.secret.key", "the key")
+}
+
+/// Sets a password for SCRAM-SHA-256, with a new salt. Returns the error code.
+fn set_password(connection: &mut Connection, user: &str, password: &str, iterations: u16) -> i16 {
+    let salt = ringlog::sasl::salt::new(ringlog::io::random::bytes());
+    let rounds = u32::from(iterations).try_into().expect("not 0");
+    let salted = Hash::Sha256.salted_password(password, &salt, rounds);
+    let change = ScramCredentialUpsertion::default()
+        .with_name(text(user))
+        .with_mechanism(1)
+        .with_iterations(iterations.into())
+        .with_salt(salt.into())
+        .with_salted_password(salted.into());
+    let request = AlterUserScramCredentialsRequest::default().with_upsertions(vec![change]);
+    connection.call(0, &request).results[0].error_code
+}
+
+/// Deletes the password for SCRAM-SHA-256. Returns the error code.
+fn delete_password(connection: &mut Connection, user: &str) -> i16 {
+    let change = ScramCredentialDeletion::default()
+        .with_name(text(user))
+        .with_mechanism(1);
+    let request = AlterUserScramCredentialsRequest::default().with_deletions(vec![change]);
+    connection.call(0, &request).results[0].error_code
+}
+
+/// A new connection that has logged in with SCRAM-SHA-256.
+fn log_in_with(address: SocketAddr, user: &str, password: &str) -> Result<Connection, i16> {
+    let mut connection = Connection::open(address);
+    Scram::begin(&mut connection, user, false)?.finish(&mut connection, password)?;
+    Ok(connection)
 }

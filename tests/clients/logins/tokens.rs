@@ -5,17 +5,14 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use bytes::Bytes;
 use kafka_protocol::messages::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenRequest,
-    ExpireDelegationTokenRequest, RenewDelegationTokenRequest, SaslAuthenticateRequest,
+    ExpireDelegationTokenRequest, RenewDelegationTokenRequest,
 };
-use ring::{digest, hmac};
-use ringlog::sasl::scram::Hash;
 
 use crate::common::broker::Kind;
 use crate::common::codes::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-use crate::common::sasl::choose;
+use crate::common::sasl::Scram;
 use crate::common::wire::Connection;
 use crate::common::{Broker, Options, deps, wait_until};
 use crate::logins::{
@@ -45,34 +42,9 @@ fn create(broker: &Broker, max_lifetime_ms: i64) -> CreateDelegationTokenRespons
 /// Logs in with a token. Returns the connection and the lifetime of the login, or the error.
 fn log_in(broker: &Broker, id: &str, hmac: &[u8]) -> Result<(Connection, i64), i16> {
     let mut connection = broker.connect();
-    assert_eq!(connection.call(1, &choose("SCRAM-SHA-256")).error_code, 0);
-    let mut say = |message: String| {
-        let asked = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(message));
-        let answer = connection.call(2, &asked);
-        match answer.error_code {
-            0 => Ok(answer),
-            error => Err(error),
-        }
-    };
-    let bare = format!("n={id},r=client,tokenauth=true");
-    let challenge = say(format!("n,,{bare}"))?.auth_bytes;
-    let challenge = std::str::from_utf8(&challenge).expect("text");
-    let fields: Vec<&str> = challenge.split(',').map(|field| &field[2..]).collect();
-    let salt = BASE64_STANDARD.decode(fields[1]).expect("a salt");
-    let rounds = fields[2].parse().expect("a number");
-    let salted = Hash::Sha256.salted_password(&BASE64_STANDARD.encode(hmac), &salt, rounds);
-    let sign = |key: &[u8], text: &str| {
-        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes())
-    };
-    let (key, unsigned) = (
-        sign(&salted, "Client Key"),
-        format!("c=biws,r={}", fields[0]),
-    );
-    let stored = digest::digest(&digest::SHA256, key.as_ref());
-    let signature = sign(stored.as_ref(), &format!("{bare},{challenge},{unsigned}"));
-    let pairs = key.as_ref().iter().zip(signature.as_ref());
-    let proof = BASE64_STANDARD.encode(pairs.map(|(a, b)| a ^ b).collect::<Vec<u8>>());
-    let lifetime_ms = say(format!("{unsigned},p={proof}"))?.session_lifetime_ms;
+    let password = BASE64_STANDARD.encode(hmac);
+    let lifetime_ms =
+        Scram::begin(&mut connection, id, true)?.finish(&mut connection, &password)?;
     Ok((connection, lifetime_ms))
 }
 

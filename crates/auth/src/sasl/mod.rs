@@ -131,6 +131,19 @@ pub struct Delegation<'a> {
     pub expires: TimestampMs,
 }
 
+/// The stored secret that a client has proven with SCRAM. The cluster can change it while the connection is open.
+#[derive(Clone)]
+pub enum Proof {
+    Password { hash: Hash, stored_key: Vec<u8> },
+    Token { id: String },
+}
+
+impl fmt::Debug for Proof {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("[hidden]")
+    }
+}
+
 /// The reason why a login fails.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Refusal {
@@ -199,6 +212,14 @@ impl Login {
     pub fn delegation_expiry(&self) -> Option<TimestampMs> {
         match self {
             Login::Scram(exchange) => exchange.delegation_expiry,
+            _ => None,
+        }
+    }
+
+    /// The secret with which the client has logged in, if the cluster's metadata has it.
+    pub fn proof(&self) -> Option<&Proof> {
+        match self {
+            Login::Scram(exchange) => exchange.proof.as_ref(),
             _ => None,
         }
     }

@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ring::{digest, hmac, pbkdf2};
 
-use super::{Refusal, Step, Users, quoted, salt};
+use super::{Proof, Refusal, Step, Users, quoted, salt};
 use crate::base::TimestampMs;
 use crate::limits::{LOGIN_REQUEST_BYTES_MAX, SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
@@ -98,6 +98,7 @@ pub struct Exchange {
     proven: Option<Challenge>,
     /// The expiry of the client's delegation token, if it has named one instead of a user.
     pub(super) delegation_expiry: Option<TimestampMs>,
+    pub(super) proof: Option<Proof>,
 }
 
 /// The server's state between the client's two messages.
@@ -124,6 +125,7 @@ impl Exchange {
             nonce,
             proven: None,
             delegation_expiry: None,
+            proof: None,
         }
     }
 
@@ -168,6 +170,15 @@ impl Exchange {
             true => self.delegate(&user, users)?,
             false => (user.clone(), users.credential(self.hash, &user).cloned()),
         };
+        self.proof = credential.as_ref().map(|it| match is_token {
+            true => Proof::Token {
+                id: it.name.clone(),
+            },
+            false => Proof::Password {
+                hash: self.hash,
+                stored_key: it.stored_key.clone(),
+            },
+        });
         // A known user takes as long as an unknown one.
         let decoy = std::hint::black_box(decoy(self.hash, &user, users.any_credential(self.hash)));
         let (salt, iterations) = match &credential {

@@ -176,7 +176,7 @@ pub(super) async fn set_password(
         let summary = match password_hashes(cluster, name)?.is_empty() {
             true => format!("This gives {name} a password for {MECHANISMS}."),
             false => format!(
-                "This replaces the password of {name} for {MECHANISMS}. Clients with the old password fail when they next authenticate."
+                "This replaces the password of {name} for {MECHANISMS}. Clients with the old password lose their connections."
             ),
         };
         let mut plan = Plan::new(summary, None);
@@ -237,7 +237,7 @@ pub(super) async fn delete(brokers: Brokers, Body(request): Body<Request<Deletio
         plan.warnings
             .extend(policy.warnings(&existing, &[], &removed));
         plan.show_or_apply(confirm.as_deref(), || {
-            // The ACLs go first, because that also stops open connections. But the caller needs its own ACLs until the end.
+            // The ACLs go first, so that no later user of this name inherits them. But the caller needs its own ACLs until the end.
             let (early, late) = hashes.split_at(if is_own { hashes.len() } else { 0 });
             in_steps(|done| {
                 delete_password(cluster, name, early, done)?;

@@ -47,6 +47,10 @@ impl Carried {
         }
     }
 
+    pub(super) fn is_same(&self, other: &Carried) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
     /// All records: first those of brokers, then those of controllers, then the others.
     pub(super) fn records(&self) -> impl Iterator<Item = &Record> {
         self.0.values()

@@ -417,6 +417,11 @@ impl ClusterImage {
         self.carried.credential(mechanism, user)
     }
 
+    /// False if the SCRAM credentials or the delegation tokens of the two images may differ.
+    pub fn has_same_logins(&self, other: &ClusterImage) -> bool {
+        self.carried.is_same(&other.carried) && self.tokens.is_same(&other.tokens)
+    }
+
     /// The SCRAM credential of some user.
     pub fn any_credential(&self, mechanism: i8) -> Option<&UserScramCredentialRecord> {
         self.carried.any_credential(mechanism)

@@ -98,6 +98,10 @@ impl Tokens {
         }
     }
 
+    pub(super) fn is_same(&self, other: &Tokens) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
     pub fn by_id(&self, id: &str) -> Option<&Token> {
         self.0.by_id.get(id).map(Arc::as_ref)
     }

@@ -150,7 +150,7 @@ pub fn remove(server: &ServerArgs, name: &str, yes: bool) -> Result<ExitCode, Co
     if !server.is_confirmed(yes, &table(&plan))? {
         return Ok(ExitCode::from(NOT_CONFIRMED));
     }
-    // The rules come first, because they also stop connections that are open. But the caller needs its own rules until the end.
+    // The rules come first, because Kafka keeps the user's connections open. But the caller needs its own rules until the end.
     let User { hashes, acls } = &plan[name];
     let is_own = cluster.sasl_user() == Some(name);
     let (early, late) = hashes.split_at(if is_own { hashes.len() } else { 0 });

@@ -6,6 +6,7 @@ use std::task::Context;
 use super::{Connection, End};
 use crate::limits::LOGIN_MS_MAX;
 use crate::metrics::Cause;
+use crate::protocol::ApiKey;
 use crate::shard::peers::peer::identify;
 
 impl End {
@@ -36,9 +37,22 @@ impl Connection {
         counted.map_err(|why| End::Fault(Cause::Limit, why.to_string()))
     }
 
+    /// True if the connection only answers the requests that have started. Clients then know the outcome of their writes.
+    pub(super) fn is_draining(&self) -> bool {
+        self.entry.is_draining() || self.peer.session.has_ended()
+    }
+
+    /// True if a fetch could return records that were written after the login was revoked.
+    pub(super) fn waits_without_login(&self) -> bool {
+        let mut apis = self.in_flight.iter().map(|it| it.timing.api);
+        self.peer.session.is_revoked()
+            && apis.any(|it| matches!(it, Some(ApiKey::Fetch | ApiKey::ShareFetch)))
+    }
+
     /// Otherwise an opening is refused like any unknown request.
     pub(super) fn may_open_stream(&self) -> bool {
-        self.peer.session.is_open() && !self.shard.image().is_alone()
+        let session = &self.peer.session;
+        session.is_open() && !session.is_revoked() && !self.shard.image().is_alone()
     }
 
     /// The most bytes of a request. Another setting holds before and during a login.

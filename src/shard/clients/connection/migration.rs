@@ -85,7 +85,7 @@ impl Connection {
     }
 
     fn destination(&self) -> Option<ShardId> {
-        let is_ending = self.has_left || self.entry.is_draining() || self.entry.is_to_close();
+        let is_ending = self.has_left || self.is_draining() || self.entry.is_to_close();
         let is_logged_in = self.login_limit.is_none() && self.peer.session.is_open();
         // The record locks of a share session name its shard.
         let is_bound = self.peer.is_own.get() || !self.peer.share_sessions.is_empty();
@@ -168,6 +168,8 @@ pub(in crate::shard) fn arrive(shard: &Rc<Shard>, state: Box<dyn Any + Send>) {
     let peer = Peer::new(source, moving.listener, Port::Shared, moving.session, audit);
     peer.principal.replace(moving.principal);
     peer.is_follower.set(moving.is_follower);
+    // Neither shard has seen the connection while it moved.
+    peer.review_login(&shard.image(), shard.now());
     peer.allowance.mute.set(moving.mute);
     peer.telemetry.set(moving.telemetry);
     if let Some(client) = moving.client {

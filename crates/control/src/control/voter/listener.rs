@@ -120,6 +120,7 @@ async fn accept(gate: Rc<Gate>, listener: Arc<str>, socket: TcpListener) {
             },
             login_ends: Instant::now() + Duration::from_millis(LOGIN_MS_MAX),
             last_words: None,
+            is_node: false,
         };
         spawn_local(connection.run(stream, address));
     }
@@ -169,6 +170,8 @@ struct Connection {
     login_ends: Instant,
     /// The reason to close the connection after the next response.
     last_words: Option<CloseReason>,
+    /// True once the client has acted as a node. A change of its password must not cut it off from the cluster.
+    is_node: bool,
 }
 
 impl Connection {
@@ -310,9 +313,14 @@ impl Connection {
     async fn answer(&mut self, asked: Asked) -> Option<Frame> {
         // The requests that only controllers have need a login, like Fetch.
         let api = ApiKey::from_code(asked.key).unwrap_or(ApiKey::Fetch);
-        if let Err(why) = self.session.check_request(api, clock::now().mono) {
+        let now = clock::now();
+        if !self.is_node {
+            self.session.review(&self.gate.shared.login_image(), now);
+        }
+        if let Err(why) = self.session.check_request(api, now.mono) {
             return Some(Err(CloseReason::NotAdmitted(why)));
         }
+        self.note_node(&asked);
         Some(match api {
             ApiKey::ApiVersions => apis::api_versions(&asked, &self.gate.image()),
             ApiKey::SaslHandshake => self.begin_login(&asked),
@@ -329,6 +337,13 @@ impl Connection {
                 answer?
             }
         })
+    }
+
+    fn note_node(&mut self, asked: &Asked) {
+        let right = Operation::ClusterAction;
+        self.is_node = self.is_node
+            || Api::of(asked.key).is_some_and(|it| it.needs() == right)
+                && self.caller.may(&self.gate.image(), right);
     }
 
     async fn pass_on(&self, asked: Asked) -> Option<Frame> {

@@ -2,8 +2,9 @@
 //!
 //! The checks and messages are those of Kafka's `ScramControlManager`.
 
-use std::collections::{BTreeMap, btree_map};
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 
+use super::delegation_tokens::removal;
 use super::{ApiError, Outcome, batch_too_large};
 use crate::kraft::Record;
 use crate::limits::{SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
@@ -56,10 +57,31 @@ pub fn alter_scram_credentials<'a>(
     let mut records = Vec::new();
     let results = users.into_iter();
     let result = results.map(|(user, altered)| (user, altered.map(|record| records.push(record))));
+    let result = result.collect();
+    // A crash between two batches must not leave the tokens without their owner.
+    let mut all = orphaned_tokens(image, &records);
+    all.extend(records);
     Outcome {
-        result: result.collect(),
-        records,
+        result,
+        records: all,
     }
+}
+
+/// Removes the delegation tokens of the users who lose their last credential. Kafka keeps them.
+fn orphaned_tokens(image: &ClusterImage, records: &[Record]) -> Vec<Record> {
+    let has_other = |removed: &RemoveUserScramCredentialRecord| {
+        let mut codes = [Hash::Sha256, Hash::Sha512].map(Hash::code).into_iter();
+        codes.any(|it| it != removed.mechanism && image.credential(it, &removed.name).is_some())
+    };
+    let owners = BTreeSet::from_iter(records.iter().filter_map(|record| match record {
+        Record::RemoveUserScramCredential(it) if !has_other(it) => {
+            Some(format!("User:{}", it.name))
+        }
+        _ => None,
+    }));
+    let tokens = image.tokens().iter();
+    let tokens = tokens.filter(|it| owners.contains(&it.record.owner));
+    tokens.map(removal).collect()
 }
 
 fn alter(image: &ClusterImage, change: &AlterCredential<'_>) -> Result<Record, ApiError> {

@@ -203,7 +203,7 @@ fn valid_for(token: &Token, period_ms: i64, now: TimestampMs) -> (TimestampMs, R
     (TimestampMs(expiry), Record::DelegationToken(record))
 }
 
-fn removal(token: &Token) -> Record {
+pub(super) fn removal(token: &Token) -> Record {
     Record::RemoveDelegationToken(RemoveDelegationTokenRecord {
         token_id: token.record.token_id.clone(),
     })
