@@ -1,6 +1,7 @@
 //! Real setups start, and `ringlog check` or the log names whatever keeps a node waiting.
 
 mod bitnami;
+mod mounted;
 mod overrides;
 mod strimzi;
 mod waiting;

@@ -15,6 +15,8 @@ pub(super) const DEFAULT: &str = "(default)";
 
 pub(super) const JAVA_OPTIONS: &str = "KAFKA_OPTS";
 
+pub(super) const SETTINGS: &str = "server.properties";
+
 pub(super) struct Draft {
     variables: BTreeMap<String, String>,
     /// The values in effect, from the file, the variables and the conventions.
@@ -93,13 +95,10 @@ impl Draft {
     /// Notes the settings that a person has given. The start reads the file again and reports its errors, so a pipe stays unread.
     pub(super) fn read_settings(&mut self, file: Option<&Path>) {
         let file = file.filter(|it| it.is_file());
-        let read = file.and_then(|it| File::open(it).and_then(text::read).ok());
-        let written = read.and_then(|it| properties::parse(&it.text).ok());
-        let written = written.into_iter().flatten().map(|it| (it.name, it.value));
         let variables = self.environment().variables.into_iter();
         let variables = variables.filter(Variable::overrides);
         let variables = variables.map(|it| (it.setting, it.value));
-        self.written = written.collect();
+        self.written = file.and_then(read_file).unwrap_or_default();
         self.settings = self.written.clone().into_iter().chain(variables).collect();
     }
 
@@ -181,6 +180,13 @@ impl Draft {
     pub(super) fn environment(&self) -> Environment {
         Environment::of(self.variables.clone().into_iter().collect())
     }
+}
+
+/// The settings in a file. `None` if it is unreadable or malformed.
+pub(super) fn read_file(path: &Path) -> Option<BTreeMap<String, String>> {
+    let read = File::open(path).and_then(text::read).ok()?;
+    let written = properties::parse(&read.text).ok()?.into_iter();
+    Some(written.map(|it| (it.name, it.value)).collect())
 }
 
 pub(super) fn protocol(protocols: &str, listener: &str) -> Option<SecurityProtocol> {

@@ -34,6 +34,15 @@ pub(super) enum ImageError {
         setting: String,
         sources: Vec<&'static str>,
     },
+    #[error(
+        "{} is not read, so the broker would start without its {lost}: mount the file as {wanted}, or remove it",
+        path.display()
+    )]
+    UnreadSettings {
+        path: PathBuf,
+        lost: String,
+        wanted: String,
+    },
     #[error("both {} and {} contain broker data: choose one with KAFKA_LOG_DIRS", first.display(), second.display())]
     TwoDataDirectories { first: PathBuf, second: PathBuf },
     #[error(

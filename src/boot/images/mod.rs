@@ -86,14 +86,11 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, ImageError> {
     let has_defaults = mounted::has_default_file(draft, flags);
     let file = mounted::settings(draft).filter(|_| has_defaults);
     let is_stand_in = has_defaults && (has_sign || file.is_some());
-    if has_defaults {
-        mounted::warn_of_unread_settings(draft, file.as_deref());
-    }
     if let Some(file) = &file {
         mounted::warn_of_other_images_settings(draft, file);
     }
     if is_stand_in {
-        flags.config = file;
+        flags.config.clone_from(&file);
     }
     read_escapes(draft, is_stand_in);
     draft.read_settings(
@@ -108,6 +105,10 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, ImageError> {
         bitnami::check_scripts(draft)?;
     }
     conflicts::check(draft, is_stand_in)?;
+    let named = draft
+        .setting("log.dirs")
+        .or(draft.setting("log.dir").filter(|_| is_stand_in));
+    let names_data = flags.data_dir.is_some() || named.is_some();
     if has_defaults && flags.data_dir.is_none() {
         volumes::place_data(draft, is_stand_in)?;
     }
@@ -120,17 +121,18 @@ fn apply(draft: &mut Draft, flags: &mut Flags) -> Result<Duties, ImageError> {
     bitnami::apply_initial_controllers(draft)?;
     mounted::follow_copies(draft);
     secrets::apply(draft)?;
-    if !follows_bitnami {
+    let mut duties = Duties::default();
+    if follows_bitnami {
+        bitnami::apply_certificates(draft)?;
+        duties.users = bitnami::apply_users(draft)?;
+        duties.is_stand_in = is_stand_in;
+    } else {
         bitnami::warn_of_unused(draft);
-        return Ok(Duties::default());
     }
-    bitnami::apply_certificates(draft)?;
-    let users = bitnami::apply_users(draft)?;
-    Ok(Duties {
-        users,
-        is_stand_in,
-        strimzi: None,
-    })
+    if has_defaults {
+        mounted::check_unread_settings(draft, file.as_deref(), names_data)?;
+    }
+    Ok(duties)
 }
 
 /// The images paste each value into a properties file, so people write `\n` into keys, and `\` at the end of a line. Elsewhere,

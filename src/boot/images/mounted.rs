@@ -1,11 +1,15 @@
 //! The files of settings and secrets that people mount into the other images.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::bitnami;
-use super::draft::{DEFAULT, Draft, JAVA_OPTIONS};
+use super::draft::{DEFAULT, Draft, JAVA_OPTIONS, SETTINGS, protocol, read_file};
+use super::error::ImageError;
+use super::{bitnami, volumes};
 use crate::boot::config::Flags;
+use crate::metadata::config::near_misses::protects;
+use crate::metadata::config::{SecurityProtocol, listener_names};
 
 const DEFAULT_FILE: &str = include_str!("../../../packaging/container/server.properties");
 
@@ -25,8 +29,6 @@ const OTHER_FOLDERS: [&str; 6] = [
     "/opt/kafka/config",
     "/opt/kafka/config/kraft",
 ];
-
-pub(super) const SETTINGS: &str = "server.properties";
 
 /// True in Ringlog's image, unless a person has replaced its file of settings.
 pub(super) fn has_default_file(draft: &Draft, flags: &Flags) -> bool {
@@ -51,18 +53,72 @@ fn settings_in(draft: &Draft, folder: &str) -> Option<PathBuf> {
     Some(draft.path(folder).join(SETTINGS)).filter(|it| it.is_file())
 }
 
-/// Such a file may have the logins, and the place of the data.
-pub(super) fn warn_of_unread_settings(draft: &mut Draft, read: Option<&Path>) {
+/// Fails if a file that is not read has a protection, or a place for the data, that the settings in effect lack. `names_data` is
+/// true if a person has chosen the place of the data elsewhere.
+pub(super) fn check_unread_settings(
+    draft: &mut Draft,
+    read: Option<&Path>,
+    names_data: bool,
+) -> Result<(), ImageError> {
     let folders = OTHER_FOLDERS.into_iter().chain([APACHES_DEFAULTS]);
     let files = folders.filter_map(|folder| settings_in(draft, folder));
     let files = Vec::from_iter(files.chain(bitnami::find(draft, SETTINGS)));
-    for file in files.iter().filter(|it| Some(it.as_path()) != read) {
-        let file = file.display();
+    let wanted = format!("{}/{SETTINGS}", APACHES_FOLDERS[0]);
+    for path in files.into_iter().filter(|it| Some(it.as_path()) != read) {
+        let lost = match read_file(&path) {
+            Some(file) => lost_setting(draft, &file, names_data),
+            None => Some("unreadable settings".to_owned()),
+        };
+        if let Some(lost) = lost {
+            return Err(ImageError::UnreadSettings { path, lost, wanted });
+        }
         draft.warn(format!(
-            "{file} is not read, so its authentication settings and its log.dirs have no effect: to use it, mount it as {}/{SETTINGS}",
-            APACHES_FOLDERS[0]
+            "{} is not read: to use it, mount it as {wanted}",
+            path.display()
         ));
     }
+    Ok(())
+}
+
+fn lost_setting(
+    draft: &Draft,
+    file: &BTreeMap<String, String>,
+    names_data: bool,
+) -> Option<String> {
+    const LISTENERS: &str = "listeners";
+    const PROTOCOLS: &str = "listener.security.protocol.map";
+    let written = |name: &str| file.get(name).map_or("", |it| it.trim());
+    let protections = [SecurityProtocol::has_tls, SecurityProtocol::has_logins];
+    for listener in listener_names(written(LISTENERS)) {
+        let protocol = protocol(written(PROTOCOLS), listener);
+        let mut asked = protections
+            .into_iter()
+            .filter(|has| protocol.is_some_and(has));
+        if asked.any(|has| {
+            !draft
+                .listeners(has)
+                .contains(&listener.to_ascii_uppercase())
+        }) {
+            return Some(format!("protected listener {listener}"));
+        }
+    }
+    let is_lost = |name: &&String| {
+        let in_effect = match name.as_str() {
+            // Kafka's sample files name protocols that no listener uses.
+            LISTENERS | PROTOCOLS => return false,
+            "controller.quorum.voters" => draft
+                .setting(name)
+                .or(draft.setting("controller.quorum.bootstrap.servers")),
+            _ => draft.setting(name),
+        };
+        protects(name, written(name)) && !protects(name, in_effect.unwrap_or_default())
+    };
+    let is_elsewhere = |name: &&str| !names_data && volumes::overlooks(draft, written(name));
+    let place = ["log.dirs", "log.dir"]
+        .into_iter()
+        .find(|it| !written(it).is_empty());
+    let lost = file.keys().find(is_lost).map(String::as_str);
+    lost.or(place.filter(is_elsewhere)).map(str::to_owned)
 }
 
 /// The image for which the variables were written has ignored such a file, so it may be a leftover.

@@ -451,7 +451,7 @@ fn a_mounted_jaas_file_has_the_users() {
 
 #[test]
 fn a_file_of_settings_is_read_or_named() {
-    let container = Container::new().with("etc/kafka/docker/server.properties", "log.dirs=/a");
+    let container = Container::new().with("etc/kafka/docker/server.properties", "num.partitions=2");
     let start = container.start(&[]).unwrap();
     assert_eq!(
         start.flags.config,

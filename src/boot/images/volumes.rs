@@ -6,9 +6,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::bitnami;
-use super::draft::{DEFAULT, Draft};
+use super::draft::{DEFAULT, Draft, SETTINGS};
 use super::error::ImageError;
-use super::mounted::SETTINGS;
 use crate::base::mounts::Mount;
 use crate::boot::BootError;
 use crate::boot::data_dir::DataDirError;
@@ -43,6 +42,14 @@ pub(super) fn place_data(draft: &mut Draft, is_stand_in: bool) -> Result<(), Ima
         draft.set(DEFAULT, "log.dirs", chosen.display().to_string());
     }
     Ok(())
+}
+
+/// True if a value of `log.dirs` names a directory that [`place_data`] has neither chosen nor examined.
+pub(super) fn overlooks(draft: &Draft, list: &str) -> bool {
+    let chosen = directories(draft.setting("log.dirs").unwrap_or(OWN_DATA));
+    let is_examined = |path: &PathBuf| OTHERS_DATA.iter().any(|it| Path::new(it) == path);
+    let mut all = directories(list).into_iter();
+    all.any(|it| !chosen.contains(&it) && !is_examined(&it))
 }
 
 /// True if the node has started before. Call this after [`place_data`]. `flag` is the value of `--data-dir`, and
