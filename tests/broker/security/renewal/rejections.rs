@@ -1,6 +1,7 @@
 //! A node keeps its working certificate and truststore if the changed ones would lock out nodes or clients.
 
 use std::fs;
+use std::io::Write;
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
@@ -15,6 +16,7 @@ use crate::common::broker::free_address;
 use crate::common::cluster::Cluster;
 use crate::common::tls::connect_with;
 use crate::common::wait_until;
+use crate::common::wire::read_frame;
 use crate::security::LIMIT;
 use crate::security::generated::Generated;
 
@@ -183,6 +185,47 @@ fn a_listener_keeps_its_certificate_until_the_renewed_one_works() {
     for (name, _, reason) in &useless {
         node.await_rejection(name, reason);
     }
+}
+
+#[test]
+fn a_rejected_keystore_keeps_no_removed_ca_trusted() {
+    let [own, removed] = ["own", "removed"].map(|it| authority(it, None, 4000));
+    let mut node = Node::new(&["mismatched", "missing"]);
+    let paths = ["mismatched", "missing"].map(|it| node.write(it, &issue(&own, |_| {})));
+    let truststore = node.write("trust", &(own.pem() + &removed.pem()));
+    node.cluster.configure(
+        1,
+        "ssl.truststore.location=trust.pem\nssl.client.auth=required",
+    );
+    node.cluster.start(&[1]);
+    let [kept, revoked] = [("kept", &own), ("revoked", &removed)]
+        .map(|(name, ca)| node.write(name, &issue(ca, |_| {})));
+    let admitted = |keystore: &str| {
+        let is_admitted = |address: &&SocketAddr| {
+            let mut stream = connect_with(**address, &truststore, Some(keystore));
+            // ApiVersions, version 0.
+            let request = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 0, 0, 0];
+            stream.write_all(&request).is_ok() && read_frame(&mut stream).is_ok()
+        };
+        node.addresses.iter().filter(is_admitted).count()
+    };
+    assert_eq!(admitted(&revoked), 2);
+
+    let certificate = issue(&own, |_| {});
+    let (_, certificate) = certificate
+        .split_once("-----END PRIVATE KEY-----")
+        .expect("a key");
+    node.write(
+        "mismatched",
+        &(KeyPair::generate().expect("a key").serialize_pem() + certificate),
+    );
+    fs::remove_file(&paths[1]).expect("writable");
+    node.write("trust", &own.pem());
+    wait_until("the new truststore", LIMIT, || {
+        std::thread::sleep(Duration::from_millis(500));
+        admitted(&revoked) == 0
+    });
+    assert_eq!(admitted(&kept), 2);
 }
 
 #[test]
