@@ -471,6 +471,7 @@ fn open_metadata(
     let is_clean = data_dirs.was_clean() && !is_emptied;
     let mut records = start(&image, is_clean, fresh_id());
     records.extend(relocate(&image, &places));
+    records.extend(image.new_decoy_key(crate::io::random::text));
     let image = image.apply(&records)?;
     let batches = records.chunks(PARTITIONS_PER_REQUEST_MAX);
     log.append(&batches.map(<[_]>::to_vec).collect::<Vec<_>>(), now)?;

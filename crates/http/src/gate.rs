@@ -235,8 +235,12 @@ impl Gate {
                 let Mechanism::Scram(hash) = *mechanism else {
                     return false;
                 };
-                let model = image.credentials().find(|it| it.mechanism == hash.code());
-                basic.fits(hash, image.credential(hash.code(), &basic.user), model)
+                let decoy = image.decoy(hash, &basic.user);
+                basic.fits(
+                    hash,
+                    image.credential(hash.code(), &basic.user),
+                    Some(&decoy),
+                )
             })
         });
         fits.await.ok()?

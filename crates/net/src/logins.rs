@@ -488,8 +488,8 @@ impl Users for Listed {
         provider::validate(tokens, token).map_err(|why| why.to_string())
     }
 
-    fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {
-        self.image.any_credential(hash.code())
+    fn decoy(&self, hash: Hash, name: &str) -> UserScramCredentialRecord {
+        self.image.decoy(hash, name)
     }
 }
 

@@ -1,5 +1,6 @@
 //! `ringlog user`, and the commands with TLS and a login.
 
+mod decoys;
 mod lockouts;
 mod revoked;
 

@@ -58,10 +58,6 @@ impl Users for Everyone {
         None
     }
 
-    fn any_credential(&self, _: Hash) -> Option<&UserScramCredentialRecord> {
-        None
-    }
-
     fn delegation(&self, id: &str) -> Option<Delegation<'_>> {
         (id == "t").then_some(Delegation {
             owner: "ann",

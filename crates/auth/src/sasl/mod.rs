@@ -4,6 +4,7 @@
 //! No answer says whether a user exists, and secrets are compared in constant time.
 
 pub mod client;
+pub mod decoy;
 pub mod fuzz;
 pub mod http;
 #[doc(hidden)]
@@ -109,8 +110,10 @@ pub trait Users {
     /// The SCRAM credential of a user.
     fn credential(&self, hash: Hash, name: &str) -> Option<&UserScramCredentialRecord>;
 
-    /// Any SCRAM credential with this hash. An unknown user gets an answer that looks like the one for this.
-    fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord>;
+    /// The credential that a client sees if this user does not exist.
+    fn decoy(&self, hash: Hash, name: &str) -> UserScramCredentialRecord {
+        decoy::decoy(&[], hash, name, &[])
+    }
 
     /// The delegation token with this id, if it is valid now.
     fn delegation(&self, _id: &str) -> Option<Delegation<'_>> {

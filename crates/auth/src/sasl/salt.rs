@@ -24,13 +24,17 @@ pub fn new(mut number: [u8; SEED_BYTES]) -> Vec<u8> {
     digits[zeros.min(DIGITS_MAX - 1)..].to_vec()
 }
 
-/// A salt of the same make as `model`: text as Kafka's, or random bytes as librdkafka's. `random` has the next bytes of a stream
-/// for each number.
-pub(super) fn like(model: &[u8], random: impl Fn(usize) -> Vec<u8>) -> Vec<u8> {
+/// True for text as Kafka's tools write it. Other clients, such as librdkafka, send random bytes.
+pub(super) fn is_text(salt: &[u8]) -> bool {
+    salt.len() <= DIGITS_MAX && salt.iter().all(|it| LETTERS.contains(it))
+}
+
+/// A salt of so many random bytes, or else text. `random` has the next bytes of a stream for each number.
+pub(super) fn like(bytes: Option<usize>, random: impl Fn(usize) -> Vec<u8>) -> Vec<u8> {
     let mut stream = (0..).flat_map(random);
-    match model.len() <= DIGITS_MAX && model.iter().all(|it| LETTERS.contains(it)) {
-        true => new(std::array::from_fn(|_| stream.next().unwrap_or_default())),
-        false => stream.take(model.len()).collect(),
+    match bytes {
+        None => new(std::array::from_fn(|_| stream.next().unwrap_or_default())),
+        Some(bytes) => stream.take(bytes).collect(),
     }
 }
 
@@ -40,7 +44,7 @@ fn salts_look_like_real_ones() {
     assert_eq!(new([0xff; SEED_BYTES]), b"1omfro7zwmumr3umxudzyj6scf");
     assert_eq!(new([0; SEED_BYTES]), b"0");
     let random = |n: usize| vec![0xff - n as u8; 32];
-    let kafkas = b"1gfe5kzmyqp1m6zmuc5p5x40bc";
-    assert_eq!(like(kafkas, random), new([0xff; SEED_BYTES]));
-    assert_eq!(like(&[7; 64], random), [[0xff; 32], [0xfe; 32]].concat());
+    assert!(is_text(b"1gfe5kzmyqp1m6zmuc5p5x40bc") && !is_text(&[7; 64]));
+    assert_eq!(like(None, random), new([0xff; SEED_BYTES]));
+    assert_eq!(like(Some(64), random), [[0xff; 32], [0xfe; 32]].concat());
 }

@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use ring::{digest, hmac, pbkdf2};
 
-use super::{Proof, Refusal, Step, Users, quoted, salt};
+use super::{Proof, Refusal, Step, Users, quoted};
 use crate::base::TimestampMs;
 use crate::limits::{LOGIN_REQUEST_BYTES_MAX, SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN};
 use crate::protocol::messages::metadata_records::UserScramCredentialRecord;
@@ -180,13 +180,10 @@ impl Exchange {
             },
         });
         // A known user takes as long as an unknown one.
-        let decoy = std::hint::black_box(decoy(self.hash, &user, users.any_credential(self.hash)));
-        let (salt, iterations) = match &credential {
-            Some(known) => (known.salt.clone(), known.iterations),
-            None => decoy,
-        };
+        let decoy = std::hint::black_box(users.decoy(self.hash, &user));
+        let shown = credential.as_ref().unwrap_or(&decoy);
         let nonce = format!("{nonce}{}", self.nonce);
-        let salt = BASE64_STANDARD.encode(salt);
+        let (salt, iterations) = (BASE64_STANDARD.encode(&shown.salt), shown.iterations);
         let challenge = format!("r={nonce},s={salt},i={iterations}");
         self.proven = Some(Challenge {
             user,
@@ -261,17 +258,6 @@ impl Exchange {
 pub(super) fn names_token(field: &[u8]) -> bool {
     let value = field.strip_prefix(b"tokenauth=");
     value.is_some_and(|value| value.eq_ignore_ascii_case(b"true"))
-}
-
-/// The salt and the iterations for an unknown user. They look like those of a real one, and stay the same, so that a
-/// client cannot find out which users exist.
-fn decoy(hash: Hash, user: &str, model: Option<&UserScramCredentialRecord>) -> (Vec<u8>, i32) {
-    let (key, like, iterations) = match model {
-        Some(model) => (&*model.server_key, &*model.salt, model.iterations),
-        None => (&b""[..], &b""[..], SCRAM_ITERATIONS_MIN),
-    };
-    let random = |part| hash.hmac(key, format!("salt {part} of {user}").as_bytes());
-    (salt::like(like, random), iterations)
 }
 
 /// A name in a SCRAM message has `=2C` for a comma and `=3D` for an equals sign.

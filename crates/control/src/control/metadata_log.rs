@@ -360,7 +360,12 @@ fn read_names(directory: &Path) -> Result<Names, MetadataLogError> {
 /// free space.
 fn frees_space(record: &Record) -> bool {
     if let Record::Config(it) = record {
-        return it.name.ends_with("retention.ms") || it.name.ends_with("retention.bytes");
+        let names = [
+            "retention.ms",
+            "retention.bytes",
+            crate::metadata::DECOY_KEY,
+        ];
+        return names.iter().any(|name| it.name.ends_with(name));
     }
     matches!(
         record,

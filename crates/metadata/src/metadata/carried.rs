@@ -8,6 +8,7 @@ use crate::kraft::Record;
 use crate::protocol::messages::metadata_records::{
     BrokerRegistrationChangeRecord, ConfigRecord, RegisterBrokerRecord, UserScramCredentialRecord,
 };
+use crate::sasl::decoy::Shape;
 
 /// The subject of a record, in the order of a snapshot. Kafka's begin with the brokers and the controllers, too.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,9 +18,13 @@ enum Key {
     Other(String),
 }
 
-/// Records that a snapshot repeats: the last one for each key.
+/// Records that a snapshot repeats: the last one for each key. Beside them are the numbers of credentials by mechanism and shape, so
+/// that a login need not count them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Carried(Arc<BTreeMap<Key, Record>>);
+pub(super) struct Carried(
+    Arc<BTreeMap<Key, Record>>,
+    Arc<BTreeMap<(i8, Shape), usize>>,
+);
 
 impl Carried {
     /// Adds a record. A record that removes something removes the earlier record about it.
@@ -39,9 +44,20 @@ impl Carried {
                 let Some((key, is_there)) = key(record) else {
                     return;
                 };
-                match is_there {
-                    true => drop(records.insert(key, record.clone())),
-                    false => drop(records.remove(&key)),
+                let old = match is_there {
+                    true => records.insert(key, record.clone()),
+                    false => records.remove(&key),
+                };
+                if let Record::UserScramCredential(new) = record {
+                    let shapes = Arc::make_mut(&mut self.1);
+                    *shapes.entry((new.mechanism, Shape::of(new))).or_default() += 1;
+                }
+                if let Some(Record::UserScramCredential(old)) = old {
+                    let shapes = Arc::make_mut(&mut self.1);
+                    shapes
+                        .entry((old.mechanism, Shape::of(&old)))
+                        .and_modify(|it| *it -= 1);
+                    shapes.retain(|_, count| *count > 0);
                 }
             }
         }
@@ -81,12 +97,10 @@ impl Carried {
         })
     }
 
-    /// The first credential for a mechanism.
-    pub(super) fn any_credential(&self, mechanism: i8) -> Option<&UserScramCredentialRecord> {
-        match self.with_prefix(credential(mechanism, "")).next()? {
-            Record::UserScramCredential(it) => Some(it),
-            _ => None,
-        }
+    /// The shapes of the credentials for a mechanism, with their numbers.
+    pub(super) fn shapes(&self, mechanism: i8) -> Vec<(Shape, usize)> {
+        let own = self.1.iter().filter(|it| it.0.0 == mechanism);
+        own.map(|(key, count)| (key.1, *count)).collect()
     }
 
     /// The credential of one user for a mechanism.

@@ -422,11 +422,6 @@ impl ClusterImage {
         self.carried.is_same(&other.carried) && self.tokens.is_same(&other.tokens)
     }
 
-    /// The SCRAM credential of some user.
-    pub fn any_credential(&self, mechanism: i8) -> Option<&UserScramCredentialRecord> {
-        self.carried.any_credential(mechanism)
-    }
-
     /// The SCRAM credentials of all users, by mechanism and name.
     pub fn credentials(&self) -> impl Iterator<Item = &UserScramCredentialRecord> {
         self.carried.credentials()

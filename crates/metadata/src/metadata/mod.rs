@@ -9,6 +9,7 @@ mod apply;
 pub mod balance;
 mod carried;
 pub mod controller;
+mod decoys;
 mod deleted_topics;
 mod directories;
 mod directory_users;
@@ -47,6 +48,7 @@ pub mod config {
 
 pub use apply::ApplyError;
 pub use config::{ConsumerGroupSettings, StreamsGroupSettings};
+pub use decoys::DECOY_KEY;
 pub use directories::{INCOMPLETE, LOST, Places, is_named, relocate, relocated};
 #[doc(hidden)]
 pub use directory_users::DirectoryUser;

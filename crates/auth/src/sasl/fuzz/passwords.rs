@@ -19,10 +19,6 @@ impl Users for One {
     fn credential(&self, _: Hash, name: &str) -> Option<&UserScramCredentialRecord> {
         Some(&self.1).filter(|it| it.name == name)
     }
-
-    fn any_credential(&self, _: Hash) -> Option<&UserScramCredentialRecord> {
-        Some(&self.1)
-    }
 }
 
 /// The messages of a client. The first byte selects the mechanism. The server's nonce is `s`.

@@ -19,10 +19,6 @@ impl Users for Known {
         all.find(|it| it.name == name && it.mechanism == hash.code())
     }
 
-    fn any_credential(&self, hash: Hash) -> Option<&UserScramCredentialRecord> {
-        self.0.iter().find(|it| it.mechanism == hash.code())
-    }
-
     fn delegation(&self, id: &str) -> Option<Delegation<'_>> {
         (id == "token").then_some(Delegation {
             owner: "alice",

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{Context, Handled, error_fields};
 use crate::access::Operation;
+use crate::io::random;
 use crate::metadata::controller::{
     AlterCredential, NewCredential, Outcome, alter_scram_credentials,
 };
@@ -55,5 +56,8 @@ pub(super) fn handle(cx: &mut Context<'_>, asked: AlterUserScramCredentialsReque
         results: answers.collect(),
         ..Default::default()
     };
-    cx.conclude(&response, outcome.records)
+    let frame = cx.conclude(&response, outcome.records)?;
+    let key = cx.draft.image().new_decoy_key(random::text);
+    cx.draft.change(Vec::from_iter(key))?;
+    Ok(frame)
 }

@@ -19,9 +19,9 @@ use super::shared::{Event, Finding, Status};
 use super::state::VoterError;
 use crate::base::{MonoMs, NodeId, Offset};
 use crate::control::metadata_log::replicated::ReplicatedLog;
-use crate::io::clock;
 use crate::io::files::replace;
 use crate::io::worker::{sleep, spawn, within};
+use crate::io::{clock, random};
 use crate::kraft::{Quorum, Record, SnapshotName, encode_snapshot, new_cluster, new_cluster_at};
 use crate::limits::METADATA_LOG_BYTES_MAX;
 use crate::metadata::controller::first_settings;
@@ -434,6 +434,8 @@ impl Machine {
             records.extend(first_settings(image.settings(), &records));
         }
         office.change(records)?;
+        let key = office.head.new_decoy_key(random::text);
+        office.change(Vec::from_iter(key))?;
         // The last leader has been silent since before the election.
         let silent = |node| {
             self.contacts
