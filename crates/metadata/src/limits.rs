@@ -79,13 +79,17 @@ pub const SNAPSHOT_BATCH_RECORDS_MAX: usize = 200;
 /// large request could otherwise keep it busy for minutes, and its answer would repeat the same ACLs for each of them.
 pub const COMPARED_ACLS_MAX: usize = 1_000_000;
 
-/// The bytes of one class of events that wait for the audit file or topic. That is enough for [`AUDIT_CHANGES_MAX`] events.
+/// The bytes of one class of events that wait for the audit file or topic. Requested changes have another limit.
 pub const AUDIT_BACKLOG_BYTES_MAX: usize = 4 << 20;
 
-/// The events of one request that changes something: as many as Kafka's controller changes at once.
+/// The changes that one request may name: as many as Kafka's controller makes at once.
 pub const AUDIT_CHANGES_MAX: usize = 10_000;
 
-/// The settings in one event: more than a topic has. And the characters of each text: more than a topic's name has.
+/// The changes of one principal that are in progress or not written yet. A client may send a large request while the last one is written.
+pub const AUDIT_UNWRITTEN_CHANGES_MAX: usize = 3 * AUDIT_CHANGES_MAX;
+
+/// The settings in one event: more than a topic has. Further ones get further events.
+/// And the characters of each text: more than a topic's name has.
 pub const AUDIT_SETTINGS_MAX: usize = 64;
 pub const AUDIT_TEXT_CHARS_MAX: usize = 256;
 

@@ -16,7 +16,9 @@ use crate::access::{Line, Operation, ResourceType, Witness};
 use crate::base::{NodeId, lock};
 use crate::io::clock;
 use crate::io::files::close_to_others;
-use crate::limits::{AUDIT_BATCH_BYTES_MAX, AUDIT_INTERVAL_MS, AUDIT_STOP_MS_MAX};
+use crate::limits::{
+    AUDIT_BATCH_BYTES_MAX, AUDIT_CHANGES_MAX, AUDIT_INTERVAL_MS, AUDIT_STOP_MS_MAX,
+};
 use crate::metadata::config::{AuditKind, AuditSettings, AuditSettingsError, BrokerConfig};
 use ringlog_metadata::audit::changes::Changes;
 use ringlog_metadata::audit::{Actor, Backlog, Event, Recent, dropped_line};
@@ -45,6 +47,53 @@ pub enum AuditLogError {
     Settings(#[from] AuditSettingsError),
     #[error("cannot write ringlog.audit.file {path}: {why}")]
     File { path: String, why: io::Error },
+}
+
+/// A request is not executed, because the audit log could not record its changes.
+#[derive(Debug, thiserror::Error)]
+pub enum Unrecordable {
+    #[error(
+        "its request names {0} changes, but the audit log records at most {AUDIT_CHANGES_MAX} for one request: split the request"
+    )]
+    TooMany(usize),
+    #[error("the audit log has not written its earlier changes yet: check the audit file or topic")]
+    Backlog,
+}
+
+/// Room for the changes of one request.
+pub struct Reservation {
+    audit: Arc<Audit>,
+    actor: Actor,
+    principal: Arc<str>,
+    count: usize,
+    /// For each outlet, true if it has the room.
+    granted: Vec<bool>,
+}
+
+impl Reservation {
+    pub fn record(&self, changes: &Changes) {
+        let audit = &self.audit;
+        for event in &changes.events {
+            let line: Arc<str> = event.line(&time(), audit.node, &self.actor).into();
+            for (outlet, has_room) in audit.outlets().zip(&self.granted) {
+                match *has_room && event.class().is_ok {
+                    true => outlet
+                        .backlog()
+                        .push_reserved(&self.principal, line.clone()),
+                    false => outlet.backlog().push(event.class(), line.clone()),
+                }
+            }
+        }
+        audit.count_dropped(AuditKind::Change, changes.left_out);
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        for (outlet, _) in self.audit.outlets().zip(&self.granted).filter(|it| *it.1) {
+            outlet.backlog().release(&self.principal, self.count);
+        }
+    }
 }
 
 /// Checks the settings, and starts the thread that writes the file. `None` if the broker has no audit log.
@@ -99,6 +148,34 @@ impl Audit {
         }
     }
 
+    /// Reserves room for so many changes. One destination is enough, so that a failure of the other does not stop administration.
+    pub fn reserve(
+        self: &Arc<Self>,
+        actor: Actor,
+        count: usize,
+    ) -> Result<Reservation, Unrecordable> {
+        if count > AUDIT_CHANGES_MAX {
+            return Err(Unrecordable::TooMany(count));
+        }
+        let principal = actor.principal.as_ref().map(ToString::to_string);
+        let principal: Arc<str> = principal.unwrap_or_default().into();
+        let granted = Vec::from_iter(
+            self.outlets()
+                .map(|it| it.backlog().reserve(&principal, count)),
+        );
+        if !granted.contains(&true) {
+            return Err(Unrecordable::Backlog);
+        }
+        Ok(Reservation {
+            audit: self.clone(),
+            actor,
+            principal,
+            count,
+            granted,
+        })
+    }
+
+    /// Records changes that the broker has made by itself.
     pub fn record_changes(&self, actor: &Actor, changes: &Changes) {
         for event in &changes.events {
             self.record(actor, event);
@@ -155,11 +232,18 @@ impl Audit {
         let (Some(path), Some(outlet)) = (&self.settings.file, &self.for_file) else {
             return;
         };
-        let mut is_failing = false;
+        let (mut is_failing, mut failure_bytes) = (false, 0);
         loop {
             let lines = outlet.oldest(AUDIT_BATCH_BYTES_MAX);
             if !lines.is_empty() {
-                let written = append(path, self.settings.file_bytes_max, &lines);
+                let failures = Vec::from_iter(outlet.backlog().failures().take(lines.len()));
+                let marked = lines.iter().cloned().zip(failures);
+                let written = distribute(
+                    path,
+                    self.settings.file_bytes_max,
+                    &mut failure_bytes,
+                    marked,
+                );
                 match (&written, is_failing) {
                     (Ok(()), true) => {
                         tracing::info!(target: "ringlog::control::audit", path, "writing to the audit file works again")
@@ -216,6 +300,42 @@ fn open(path: &str) -> io::Result<File> {
         let _ = close_to_others(Path::new(path));
     }
     Ok(file)
+}
+
+/// Writes lines, of which the marked ones are failures. These may take half of the file, and further ones go to a file of their own.
+/// So a stranger cannot cause the rotations that discard other events. `failure_bytes` is the part that they have taken.
+fn distribute(
+    path: &str,
+    bytes_max: u64,
+    failure_bytes: &mut u64,
+    lines: impl Iterator<Item = (Arc<str>, bool)>,
+) -> io::Result<()> {
+    // The file is short after any rotation. A pipe or a device is never rotated.
+    let metadata = fs::metadata(path).ok();
+    let is_bounded = metadata.as_ref().is_none_or(fs::Metadata::is_file);
+    let mut taken = metadata.map_or(0, |it| it.len()).min(*failure_bytes);
+    let (mut kept, mut excess) = (Vec::new(), Vec::new());
+    for (line, is_failure) in lines {
+        let more = if is_failure && is_bounded {
+            line.len() as u64 + 1
+        } else {
+            0
+        };
+        if taken + more <= bytes_max / 2 {
+            taken += more;
+            kept.push(line);
+        } else {
+            excess.push(line);
+        }
+    }
+    if !excess.is_empty() {
+        append(&format!("{path}.failures"), bytes_max / 2, &excess)?;
+    }
+    if !kept.is_empty() {
+        append(path, bytes_max, &kept)?;
+    }
+    *failure_bytes = taken;
+    Ok(())
 }
 
 /// Opens the file each time, so logrotate may rename it without a signal.

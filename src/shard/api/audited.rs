@@ -1,13 +1,12 @@
 //! Puts administrative requests into the audit log, with their results.
 
+use std::future::ready;
 use std::rc::Rc;
-use std::sync::Arc;
 
 use bytes::Bytes;
-use ringlog_security::audit::Audit;
+use ringlog_security::audit::Reservation;
 
 use crate::access::{CLUSTER, Operation, ResourceType};
-use crate::audit::Actor;
 use crate::audit::changes::{Changes, is_change};
 use crate::base::NodeId;
 use crate::base::recycle::BoxedFuture;
@@ -31,14 +30,21 @@ pub(super) fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response
     let Some(audit) = audit.cloned() else {
         return api::answer(shard, request);
     };
+    let (api, version) = (request.header.api, request.header.api_version);
+    let budget_bytes = shard.config().limit(Limit::Request);
+    let body = request.frame.slice(request.body_at..);
+    let count = Changes::count(budget_bytes, api, version, &body);
+    let room = match audit.reserve(request.actor(), count) {
+        Ok(room) => room,
+        Err(why) => return BoxedFuture::new(ready(Response::close(why.to_string()))),
+    };
     let mut asked = Asked {
-        audit,
-        actor: request.actor(),
-        api: request.header.api,
-        version: request.header.api_version,
+        room,
+        api,
+        version,
         name: token_id(&shard, &request).or_else(|| deleted_topic(&shard, &request)),
-        budget_bytes: shard.config().limit(Limit::Request),
-        body: Some(request.frame.slice(request.body_at..)),
+        budget_bytes,
+        body: Some(body),
     };
     let answer = api::answer(shard, request);
     BoxedFuture::new(async move {
@@ -105,8 +111,7 @@ fn deleted_topic(shard: &Shard, request: &Request) -> Option<String> {
 
 /// A request in progress. It is recorded even if its client does not wait for the response.
 struct Asked {
-    audit: Arc<Audit>,
-    actor: Actor,
+    room: Reservation,
     api: ApiKey,
     version: i16,
     /// The name of the resource, if the request identifies it in another way.
@@ -124,7 +129,7 @@ impl Asked {
             if let Some(name) = &self.name {
                 changes.name(name);
             }
-            self.audit.record_changes(&self.actor, &changes);
+            self.room.record(&changes);
         }
     }
 }

@@ -2,10 +2,15 @@
 
 use std::fs;
 
+use kafka_protocol::messages::delete_records_request::{
+    DeleteRecordsPartition, DeleteRecordsTopic,
+};
+use kafka_protocol::messages::incremental_alter_configs_request::AlterableConfig;
+use kafka_protocol::messages::{DeleteRecordsRequest, TopicName};
 use serde_json::Value;
 
 use crate::common::sasl::{choose, log_in, plain};
-use crate::common::wire::batch;
+use crate::common::wire::{Connection, Heard, batch, config_change, text};
 use crate::common::{topics, wait_until};
 use crate::security::{LIMIT, protected, start};
 
@@ -95,4 +100,82 @@ fn a_full_disk_delays_no_request() {
     let mut admin = log_in(&broker, "admin");
     broker.await_log(&["cannot write the audit file"]);
     assert_eq!(topics::create(&mut admin, "orders", 1), 0);
+}
+
+/// Deletes nothing from `orders` so many times, and then its first record if `deletes` is true. False if the broker refuses.
+fn pad(connection: &mut Connection, times: usize, deletes: bool) -> bool {
+    let offsets = std::iter::repeat_n(0, times).chain(deletes.then_some(1));
+    let partitions = offsets.map(|it| DeleteRecordsPartition::default().with_offset(it));
+    let topic = DeleteRecordsTopic::default()
+        .with_name(TopicName(text("orders")))
+        .with_partitions(partitions.collect());
+    let request = DeleteRecordsRequest::default().with_timeout_ms(60_000);
+    connection.send(1, &request.with_topics(vec![topic]));
+    !matches!(connection.hear(LIMIT), Heard::Closed)
+}
+
+#[test]
+fn padding_hides_no_change() {
+    const BROKER: i8 = 4;
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let file = home.path().join("audit");
+    let broker = start(protected("SASL_PLAINTEXT").set("ringlog.audit.file", file.display()));
+    let mut admin = log_in(&broker, "admin");
+    admin.create_topic("orders", 1, &[]);
+    assert_eq!(admin.produce("orders", 0, batch(&[b"a"])), (0, 0));
+    assert!(!pad(&mut log_in(&broker, "admin"), 10_000, true));
+    assert_eq!(admin.list_offset("orders", 0, -2), 0);
+
+    let mut change = config_change(BROKER, "", "log.retention.ms", Some("1234567"));
+    let padding = (0..100).map(|it| {
+        let setting = AlterableConfig::default().with_name(text(&format!("padding.{it}")));
+        setting.with_value(Some(text("1")))
+    });
+    change.configs.splice(..0, padding);
+    assert_eq!(admin.alter_configs(&[change]), [0]);
+    wait_until("the last setting", LIMIT, || {
+        fs::read_to_string(&file).is_ok_and(|it| it.contains(r#""log.retention.ms":"1234567""#))
+    });
+}
+
+#[test]
+fn a_principal_cannot_make_more_changes_than_the_queue_holds() {
+    let options = protected("SASL_PLAINTEXT")
+        .set("super.users", "User:admin;User:ann")
+        .set("ringlog.audit.file", "/dev/full");
+    let broker = start(options);
+    let mut ann = log_in(&broker, "ann");
+    log_in(&broker, "admin").create_topic("orders", 1, &[]);
+    let answered = [10_000, 10_000, 10_000, 1].map(|times| pad(&mut ann, times, false));
+    assert_eq!(answered, [true, true, true, false]);
+    assert_eq!(topics::delete(&mut log_in(&broker, "admin"), "orders"), 0);
+}
+
+#[test]
+fn failed_logins_do_not_rotate_a_change_away() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let options = protected("SASL_PLAINTEXT")
+        .set("connection.failed.authentication.delay.ms", 0)
+        .set("ringlog.audit.file", home.path().join("audit").display())
+        .set("ringlog.audit.file.max.bytes", 2000);
+    let broker = start(options);
+    let has = |part: &str| {
+        let files = fs::read_dir(home.path()).expect("readable").flatten();
+        let mut texts = files.filter_map(|it| fs::read_to_string(it.path()).ok());
+        texts.any(|it| it.contains(part))
+    };
+    assert_eq!(
+        topics::create(&mut log_in(&broker, "admin"), "orders", 1),
+        0
+    );
+    for round in 0..4 {
+        let name = format!("guesser-{round}");
+        for _ in 0..10 {
+            let mut guesser = broker.connect();
+            assert_eq!(guesser.call(1, &choose("PLAIN")).error_code, 0);
+            assert_ne!(guesser.call(1, &plain(&name, "guess")).error_code, 0);
+        }
+        wait_until("the failed login", LIMIT, || has(&name));
+    }
+    assert!(has("CreateTopics"));
 }

@@ -10,11 +10,9 @@ mod tokens;
 
 use serde_json::{Map, Value, json};
 
-use super::{Event, OK, result, short, text};
+use super::{Event, UNKNOWN, has_failed, result, short, text};
 use crate::access::{CLUSTER, names};
-use crate::limits::{
-    AUDIT_CHANGES_MAX, AUDIT_SETTINGS_MAX, AUDITED_REFUSALS_MAX, REQUEST_DECODED_BYTES_MAX,
-};
+use crate::limits::{AUDIT_SETTINGS_MAX, AUDITED_REFUSALS_MAX, REQUEST_DECODED_BYTES_MAX};
 use crate::metadata::config::{AuditKind, is_public};
 use crate::metadata::controller::operation;
 use crate::protocol::frame::LENGTH_BYTES;
@@ -23,9 +21,6 @@ use crate::protocol::{ApiKey, LossyStrings, Message, Reader, decode_header_for, 
 use crate::sasl::Mechanism;
 use crate::sasl::scram::Hash;
 use codes::Codes;
-
-/// The result of a request without a response. It may have taken effect.
-const UNKNOWN: &str = "UNKNOWN";
 
 /// Finds the events of one API. `None` if the request is malformed.
 type Describe = fn(&Exchange<'_>, &mut Changes) -> Option<()>;
@@ -73,8 +68,10 @@ pub struct Changes {
     api: ApiKey,
     pub events: Vec<Event>,
     failures: usize,
-    /// The number of events beyond the limits.
+    /// The number of failures beyond their limit.
     pub left_out: u64,
+    /// The number of events so far, if they are only counted.
+    counted: Option<usize>,
 }
 
 impl Changes {
@@ -84,6 +81,7 @@ impl Changes {
             events: Vec::new(),
             failures: 0,
             left_out: 0,
+            counted: None,
         }
     }
 
@@ -101,6 +99,28 @@ impl Changes {
         request: &[u8],
         response: Option<&[u8]>,
     ) -> Changes {
+        Changes::new(api).with(budget_bytes, version, request, response)
+    }
+
+    /// The number of changes that a request names. Only a filter for ACLs and an election of all partitions can cause more.
+    pub fn count(budget_bytes: usize, api: ApiKey, version: i16, request: &[u8]) -> usize {
+        let counter = Changes {
+            counted: Some(0),
+            ..Changes::new(api)
+        };
+        counter
+            .with(budget_bytes, version, request, None)
+            .counted
+            .unwrap_or(0)
+    }
+
+    fn with(
+        mut self,
+        budget_bytes: usize,
+        version: i16,
+        request: &[u8],
+        response: Option<&[u8]>,
+    ) -> Changes {
         let exchange = Exchange {
             version,
             request,
@@ -108,9 +128,8 @@ impl Changes {
             response,
             lossy: LossyStrings::default(),
         };
-        let mut changes = Changes::new(api);
-        describer(api).and_then(|describe| describe(&exchange, &mut changes));
-        changes
+        describer(self.api).and_then(|describe| describe(&exchange, &mut self));
+        self
     }
 
     /// Gives the events a name that is in neither the request nor the response.
@@ -121,20 +140,20 @@ impl Changes {
         }
     }
 
-    /// Adds an event with this error code, if it is known. Failures have a limit of their own, so they hide no change.
+    /// Adds an event with this error code, if it is known. Only failures have a limit.
     pub fn add(
         &mut self,
         (resource, name): (&str, &str),
         code: Option<i16>,
         details: impl FnOnce() -> Value,
     ) {
+        if let Some(count) = &mut self.counted {
+            *count += 1;
+            return;
+        }
         let result = code.map_or(UNKNOWN, result);
-        let has_failed = result != OK && result != UNKNOWN;
-        let has_room = match has_failed {
-            true => self.failures < AUDITED_REFUSALS_MAX,
-            false => self.events.len() - self.failures < AUDIT_CHANGES_MAX,
-        };
-        if !has_room {
+        let has_failed = has_failed(result);
+        if has_failed && self.failures >= AUDITED_REFUSALS_MAX {
             self.left_out += 1;
             return;
         }
@@ -152,11 +171,25 @@ impl Changes {
         });
     }
 
+    /// Adds the events of a change with a list, such as its settings. A long list is split, so that each line fits into a record.
+    fn add_list<T>(
+        &mut self,
+        resource: (&str, &str),
+        code: Option<i16>,
+        list: &[T],
+        details: impl Fn(&[T]) -> Value,
+    ) {
+        let empty = list.is_empty().then_some(list);
+        for part in list.chunks(AUDIT_SETTINGS_MAX).chain(empty) {
+            self.add(resource, code, || details(part));
+        }
+    }
+
     /// Adds the event of a topic's creation.
     #[doc(hidden)]
     pub fn add_topic(&mut self, topic: &CreatableTopic<'_>, code: Option<i16>) {
-        self.add(("Topic", topic.name), code, || {
-            let configs = topic.configs.iter();
+        self.add_list(("Topic", topic.name), code, &topic.configs, |configs| {
+            let configs = configs.iter();
             let configs = configs.map(|it| (it.name, operation::SET, it.value));
             json!({
                 "partitions": topic.num_partitions,
@@ -349,10 +382,10 @@ fn configured(resource_type: i8) -> &'static str {
 /// The new values of settings. A removed one has `null`. An unknown setting may be the password of a plugin.
 fn settings<'a>(
     resource: &str,
-    mut all: impl ExactSizeIterator<Item = (&'a str, i8, Option<&'a str>)>,
+    all: impl Iterator<Item = (&'a str, i8, Option<&'a str>)>,
 ) -> Value {
     let mut shown = Map::new();
-    for (name, how, value) in all.by_ref().take(AUDIT_SETTINGS_MAX) {
+    for (name, how, value) in all {
         let value = match resource == "BrokerLogger" || is_public(name) {
             true => value.map(short),
             false => value.map(|_| "[hidden]".to_owned()),
@@ -365,9 +398,6 @@ fn settings<'a>(
         };
         shown.insert(short(name), value);
     }
-    if all.len() > 0 {
-        shown.insert("…".to_owned(), all.len().into());
-    }
     shown.into()
 }
 
@@ -378,8 +408,8 @@ fn alter_configs(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     for it in asked.resources.iter().filter(|_| !asked.validate_only) {
         let resource = configured(it.resource_type);
         let code = codes.take(&(it.resource_type, it.resource_name));
-        changes.add((resource, it.resource_name), code, || {
-            let configs = it.configs.iter();
+        changes.add_list((resource, it.resource_name), code, &it.configs, |configs| {
+            let configs = configs.iter();
             let configs = configs.map(|it| (it.name, operation::SET, it.value));
             json!({"settings": settings(resource, configs)})
         });
@@ -396,8 +426,8 @@ fn incremental_alter_configs(exchange: &Exchange<'_>, changes: &mut Changes) -> 
     for it in asked.resources.iter().filter(|_| !asked.validate_only) {
         let resource = configured(it.resource_type);
         let code = codes.take(&(it.resource_type, it.resource_name));
-        changes.add((resource, it.resource_name), code, || {
-            let configs = it.configs.iter();
+        changes.add_list((resource, it.resource_name), code, &it.configs, |configs| {
+            let configs = configs.iter();
             let configs = configs.map(|it| (it.name, it.config_operation, it.value));
             json!({"settings": settings(resource, configs)})
         });
@@ -440,8 +470,8 @@ fn alter_quotas(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<()> {
     let mut codes: Codes<_> = codes.collect();
     for it in asked.entries.iter().filter(|_| !asked.validate_only) {
         let name = name(it.entity.iter().map(|it| (it.entity_type, it.entity_name)));
-        changes.add(("Quota", &name), codes.take(&name), || {
-            let ops = it.ops.iter().take(AUDIT_SETTINGS_MAX);
+        changes.add_list(("Quota", &name), codes.take(&name), &it.ops, |ops| {
+            let ops = ops.iter();
             ops.map(|op| (short(op.key), (!op.remove).then_some(op.value)))
                 .collect()
         });

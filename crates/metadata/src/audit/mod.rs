@@ -26,6 +26,14 @@ pub use recent::Recent;
 /// The result of an event that has succeeded.
 pub const OK: &str = "OK";
 
+/// The result of a request without a response.
+const UNKNOWN: &str = "UNKNOWN";
+
+/// False for a result after which a change may have taken effect.
+fn has_failed(result: &str) -> bool {
+    ![OK, UNKNOWN, ErrorCode::RequestTimedOut.name()].contains(&result)
+}
+
 /// The client that an event is about.
 #[derive(Clone, Debug)]
 pub struct Actor {
@@ -88,7 +96,7 @@ impl Event {
     pub fn class(&self) -> Class {
         Class {
             kind: self.kind,
-            is_ok: self.result == OK,
+            is_ok: !has_failed(self.result),
         }
     }
 

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use ringlog_security::audit::{Audit, Decisions};
+use ringlog_security::audit::{Audit, Decisions, Unrecordable};
 
 use super::apis::Api;
 use super::shared::{Asked, Audited, Caller, Frame};
@@ -74,21 +74,27 @@ impl Asked {
     }
 
     /// Returns the function that records the changes of this request with its response, if they are events.
-    pub(super) fn audit_changes(&self) -> Option<impl FnOnce(Option<&Frame>) + use<>> {
-        let api = ApiKey::from_code(self.key).filter(|it| is_change(*it))?;
-        let (audit, actor) = self.actor().filter(|it| it.0.wants(AuditKind::Change))?;
-        let (audit, version, body) = (audit.clone(), self.version, self.body.clone());
-        Some(move |response: Option<&Frame>| {
+    pub(super) fn audit_changes(
+        &self,
+    ) -> Result<Option<impl FnOnce(Option<&Frame>) + use<>>, Unrecordable> {
+        // The handlers decode as much.
+        const BUDGET_BYTES: usize = REQUEST_DECODED_BYTES_SETTING_MAX;
+        let api = ApiKey::from_code(self.key).filter(|it| is_change(*it));
+        let audited = self.actor().filter(|it| it.0.wants(AuditKind::Change));
+        let Some((api, (audit, actor))) = api.zip(audited) else {
+            return Ok(None);
+        };
+        let (version, body) = (self.version, self.body.clone());
+        let room = audit.reserve(actor, Changes::count(BUDGET_BYTES, api, version, &body))?;
+        Ok(Some(move |response: Option<&Frame>| {
             let response = response.and_then(|it| it.as_deref().ok());
-            // The handlers decode as much.
-            let changes = Changes::within(
-                REQUEST_DECODED_BYTES_SETTING_MAX,
+            room.record(&Changes::within(
+                BUDGET_BYTES,
                 api,
                 version,
                 &body,
                 response,
-            );
-            audit.record_changes(&actor, &changes);
-        })
+            ));
+        }))
     }
 }

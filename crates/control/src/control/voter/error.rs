@@ -64,6 +64,8 @@ pub(super) enum CloseReason {
     /// The state of the SASL session does not allow the request.
     #[error(transparent)]
     NotAdmitted(SessionError),
+    #[error(transparent)]
+    Unrecordable(ringlog_security::audit::Unrecordable),
     #[error("a request of {claimed} bytes: does the client use the listener's security protocol?")]
     RequestSize { claimed: i32 },
     #[error("a malformed request: {0}")]

@@ -329,7 +329,10 @@ impl Connection {
             _ => {
                 callers::note(&self.gate.shared, &asked);
                 self.gate.await_beginning().await?;
-                let record = asked.audit_changes();
+                let record = match asked.audit_changes() {
+                    Ok(record) => record,
+                    Err(why) => return Some(Err(CloseReason::Unrecordable(why))),
+                };
                 let answer = self.pass_on(asked).await;
                 record
                     .into_iter()

@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 
 use super::{Changes, Exchange};
 use crate::audit::text;
-use crate::limits::AUDIT_SETTINGS_MAX;
 use crate::protocol::messages as m;
 
 const RESOURCE: &str = "DelegationToken";
@@ -22,15 +21,20 @@ pub(super) fn create(exchange: &Exchange<'_>, changes: &mut Changes) -> Option<(
         Some(name) => (asked.owner_principal_type.unwrap_or_default(), name),
     };
     let code = exchange.code(told.error_code);
-    changes.add((RESOURCE, told.token_id), code, || {
-        let renewers = asked.renewers.iter().take(AUDIT_SETTINGS_MAX);
-        let renewers = renewers.map(|it| principal(it.principal_type, it.principal_name));
-        json!({
-            "owner": (!name.is_empty()).then(|| principal(kind, name)),
-            "renewers": renewers.collect::<Value>(),
-            "expires_ms": (code == Some(0)).then_some(told.expiry_timestamp_ms),
-        })
-    });
+    changes.add_list(
+        (RESOURCE, told.token_id),
+        code,
+        &asked.renewers,
+        |renewers| {
+            let renewers = renewers.iter();
+            let renewers = renewers.map(|it| principal(it.principal_type, it.principal_name));
+            json!({
+                "owner": (!name.is_empty()).then(|| principal(kind, name)),
+                "renewers": renewers.collect::<Value>(),
+                "expires_ms": (code == Some(0)).then_some(told.expiry_timestamp_ms),
+            })
+        },
+    );
     Some(())
 }
 
