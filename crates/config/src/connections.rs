@@ -81,6 +81,12 @@ pub(super) fn admits_nobody(name: &str, text: &str) -> bool {
     is_limit && text.trim().parse::<i64>() == Ok(0)
 }
 
+/// True for a value with which some address may be unable to connect. Whether it is depends on the broker's other settings.
+pub fn may_block_addresses(name: &str, text: &str) -> bool {
+    let is_zero = text.trim().parse::<i64>() == Ok(0);
+    admits_nobody(name, text) || name == PER_ADDRESS && is_zero || name == OVERRIDES
+}
+
 /// The setting behind a name such as `listener.name.out.max.connections`. Only these limits change at run time for one
 /// listener.
 pub fn listener_limit_def(name: &str) -> Option<&'static ConfigDef> {

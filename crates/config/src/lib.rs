@@ -119,7 +119,7 @@ pub use cluster::FetchLimits;
 #[doc(hidden)]
 pub use cluster::JmxNaming;
 pub use compat::client_security;
-pub use connections::listener_limit_def;
+pub use connections::{listener_limit_def, may_block_addresses};
 pub use def::{Check, ConfigDef, ConfigProblem, ConfigType, InvalidValue, Status, Value};
 #[doc(hidden)]
 pub use describe::describe_created_topic;

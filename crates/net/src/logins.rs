@@ -150,6 +150,14 @@ impl Session {
             .is_some_and(|it| matches!(it.proof, Some(Proof::Token { .. })))
     }
 
+    /// The hash of the user's credential, if the client has logged in with a SCRAM password.
+    pub fn password_hash(&self) -> Option<Hash> {
+        match self.known.borrow().as_ref()?.proof {
+            Some(Proof::Password { hash, .. }) => Some(hash),
+            _ => None,
+        }
+    }
+
     /// The name of the mechanism of the login in progress.
     pub fn mechanism(&self) -> &'static str {
         match &*self.state.borrow() {

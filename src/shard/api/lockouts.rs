@@ -41,8 +41,10 @@ pub(super) async fn check(
         return Ok(());
     };
     let certificates = shard.clients.certificates.clone();
+    // The other brokers apply a limit of the whole cluster to this one.
+    let is_for_others = resource.name.is_empty() && !image.is_alone();
     let check = move || {
-        check_addresses(&image, &after, caller)?;
+        check_addresses(&image, &after, caller, is_for_others)?;
         certificates
             .validate(&image, after)
             .map_err(io::Error::other)
@@ -54,13 +56,20 @@ pub(super) async fn check(
 }
 
 /// The client must be able to undo its change, and the other brokers must still be able to replicate.
-fn check_addresses(image: &ClusterImage, after: &BrokerConfig, caller: IpAddr) -> io::Result<()> {
+fn check_addresses(
+    image: &ClusterImage,
+    after: &BrokerConfig,
+    caller: IpAddr,
+    is_for_others: bool,
+) -> io::Result<()> {
     let [before, after] = [&**image.settings(), after];
     if before.connection_limits == after.connection_limits {
         return Ok(());
     }
     let [was_blocked, is_blocked] = [before, after].map(blocked_addresses);
-    let brokers = image.brokers().filter(|it| it.id != after.node_id);
+    let brokers = image
+        .brokers()
+        .filter(|it| is_for_others || it.id != after.node_id);
     let endpoints = brokers.flat_map(|it| &it.endpoints);
     let endpoints = endpoints.filter(|it| it.listener == after.inter_broker_listener);
     let of_brokers = endpoints.flat_map(|it| addresses_of(&it.host));

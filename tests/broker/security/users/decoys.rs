@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use super::revoked::{at_controller, cluster_of_three_users};
+use super::revoked::{at_controller, cluster_with_own_users};
 use super::{delete_password, log_in_with, set_password, with_scram};
 use crate::common::broker::Kind;
 use crate::common::cluster::CONTROLLER;
@@ -45,7 +45,7 @@ fn decoys_have_the_iterations_of_all_users() {
 
 #[test]
 fn a_new_cluster_has_its_key_before_any_change() {
-    let cluster = cluster_of_three_users();
+    let cluster = cluster_with_own_users();
     let address = cluster.address(CONTROLLER);
     let first = challenge(address, "nobody");
     assert_eq!(

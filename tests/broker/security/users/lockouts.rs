@@ -2,14 +2,21 @@
 
 use std::fs;
 
-use kafka_protocol::messages::CreateAclsRequest;
+use kafka_protocol::messages::{
+    CreateAclsRequest, EnvelopeRequest, IncrementalAlterConfigsRequest,
+};
 
+use super::revoked::{at_controller, cluster_with_own_users};
+use super::{delete_password, log_in_with, set_password, with_scram};
 use crate::common::broker::free_address;
 use crate::common::cluster::{CONTROLLER, Cluster};
+use crate::common::sasl::log_in;
 use crate::common::wait_until;
 use crate::common::wire::{acl, config_change};
 use crate::security::{LIMIT, protected, start, users};
 
+const POLICY_VIOLATION: i16 = 44;
+const BROKER: i8 = 4;
 const ADMIN: (&str, &str) = ("admin", "secret");
 
 #[track_caller]
@@ -123,7 +130,6 @@ fn the_user_of_the_brokers_keeps_its_password() {
 
 #[test]
 fn the_nodes_keep_their_permission_to_replicate() {
-    const POLICY_VIOLATION: i16 = 44;
     const DESCRIBE: i8 = 8;
     let cluster = cluster_with_scram_user();
     // The first ACL of the cluster closes it to everyone else.
@@ -154,7 +160,6 @@ fn the_nodes_keep_their_permission_to_replicate() {
 
 #[test]
 fn no_limit_closes_a_broker_to_its_administrator() {
-    const BROKER: i8 = 4;
     let mut cluster = Cluster::with_controller(1);
     for settings in [
         "max.connections.per.ip.overrides=127.0.0.1:0",
@@ -167,17 +172,21 @@ fn no_limit_closes_a_broker_to_its_administrator() {
             "127.0.0.1, which could no longer connect",
         );
     }
-    // The controller stores any value. So did earlier releases.
+    // The controller stores any value that a broker passes on, and Kafka's brokers check less.
     let mut controller = cluster.connect(CONTROLLER);
     for (name, value) in [
         ("max.connections", "0"),
         ("max.connections.per.ip.overrides", "127.0.0.2:9"),
         ("max.connections.per.ip", "0"),
     ] {
-        assert_eq!(
-            controller.alter_configs(&[config_change(BROKER, "1", name, Some(value))]),
-            [0]
-        );
+        let change = vec![config_change(BROKER, "1", name, Some(value))];
+        assert_eq!(controller.alter_configs(&change), [POLICY_VIOLATION]);
+        let request = IncrementalAlterConfigsRequest::default().with_resources(change);
+        let envelope = EnvelopeRequest::default()
+            .with_request_data(controller.frame(1, &request).split_off(4).into())
+            .with_request_principal(Some(b"\0\0\x05User\x0aANONYMOUS\0\0".to_vec().into()))
+            .with_client_host_address(vec![127, 0, 0, 1].into());
+        assert_eq!(controller.call(0, &envelope).error_code, 0);
     }
     cluster.stop(1);
     cluster.configure(1, "max.connections.per.ip.overrides=127.0.0.1:9");
@@ -186,4 +195,73 @@ fn no_limit_closes_a_broker_to_its_administrator() {
         &cluster,
         "config set --node 1 max.connections= max.connections.per.ip=",
     );
+}
+
+#[test]
+fn no_limit_of_the_cluster_blocks_the_broker_that_checks_it() {
+    const INVALID_REQUEST: i16 = 42;
+    let (mut cluster, mut address) = (Cluster::with_controller(0), free_address());
+    address.set_ip([127, 0, 0, 2].into());
+    let settings = format!(
+        "process.roles=broker\nlog.dirs=data\nlisteners=PLAINTEXT://{address}\ncontroller.quorum.bootstrap.servers={}",
+        cluster.address(CONTROLLER)
+    );
+    cluster.add(1, address, &settings);
+    cluster.start(&[1]);
+    let change = config_change(
+        BROKER,
+        "",
+        "max.connections.per.ip.overrides",
+        Some("127.0.0.2:0"),
+    );
+    assert_eq!(
+        cluster.connect(1).alter_configs(&[change]),
+        [INVALID_REQUEST]
+    );
+}
+
+#[test]
+fn the_users_of_other_nodes_keep_their_passwords() {
+    let cluster = cluster_with_own_users();
+    let (mut first, mut controller) = (cluster.connect(1), at_controller(&cluster));
+    assert_eq!(
+        set_password(&mut first, "two", "other", 4096),
+        POLICY_VIOLATION
+    );
+    assert_eq!(delete_password(&mut first, "two"), POLICY_VIOLATION);
+    assert_eq!(delete_password(&mut controller, "inner"), POLICY_VIOLATION);
+    assert_eq!(
+        set_password(&mut cluster.connect(2), "two", "hush", 4096),
+        0
+    );
+}
+
+#[test]
+fn a_controller_takes_no_permission_that_a_broker_may_need() {
+    const CLUSTER_ACTION: i8 = 9;
+    let cluster = cluster_with_scram_user();
+    let mut controller = cluster.connect(CONTROLLER);
+    controller.add_cluster_rule("User:*", 2, true);
+    let denial = acl(4, "kafka-cluster", "User:node").with_operation(CLUSTER_ACTION);
+    let request = CreateAclsRequest::default().with_creations(vec![denial.with_permission_type(2)]);
+    assert_eq!(
+        controller.call(2, &request).results[0].error_code,
+        POLICY_VIOLATION
+    );
+}
+
+#[test]
+fn the_last_user_who_can_authenticate_stays() {
+    let mut broker = start(with_scram());
+    for user in ["ann", "bob"] {
+        assert_eq!(
+            set_password(&mut log_in(&broker, "admin"), user, "hush", 4096),
+            0
+        );
+    }
+    broker.configure("sasl.enabled.mechanisms", "SCRAM-SHA-256");
+    broker.stop_and_restart();
+    let mut ann = log_in_with(broker.address(), "ann", "hush").expect("a login");
+    assert_eq!(delete_password(&mut ann, "bob"), 0);
+    assert_eq!(delete_password(&mut ann, "ann"), POLICY_VIOLATION);
 }

@@ -89,21 +89,27 @@ fn a_connection_ends_with_its_token_and_a_token_with_its_owner() {
     assert!(use_token(&broker, &of_admin).is_ok());
 }
 
-/// The settings with which a node authenticates as this SCRAM user.
-fn as_user(user: &str) -> String {
-    let line = |listener| {
+/// The settings with which a node authenticates as these SCRAM users, to the controller and to brokers.
+fn as_users(users: [&str; 2]) -> String {
+    let line = |(listener, user)| {
         format!(
             "listener.name.{listener}.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
              required username={user} password=hush;\n"
         )
     };
-    line("controller") + &line("internal")
+    ["controller", "internal"]
+        .into_iter()
+        .zip(users)
+        .map(line)
+        .collect()
 }
 
-/// A controller with the SCRAM user `boss`, and two brokers with `one` and `two`. The controller also has the PLAIN user `admin`.
-pub(super) fn cluster_of_three_users() -> Cluster {
+/// A controller with the SCRAM user `boss`, and two brokers with `one` and `two`. The second one connects to the first as `inner`.
+/// The controller also has the PLAIN user `admin`.
+pub(super) fn cluster_with_own_users() -> Cluster {
     let (mut cluster, controller) = (Cluster::empty(), free_address());
-    let users = ["boss", "one", "two"].map(|it| ringlog_net::users::credentials(it, "hush"));
+    let users =
+        ["boss", "one", "two", "inner"].map(|it| ringlog_net::users::credentials(it, "hush"));
     let users = users
         .map(|it| ringlog::sasl::verifier::format(&it[0]))
         .join(",");
@@ -116,15 +122,15 @@ pub(super) fn cluster_of_three_users() -> Cluster {
         "{all}{}process.roles=controller\nlisteners=CONTROLLER://{controller}\nringlog.scram.initial.users={users}\n\
          sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN\n\
          listener.name.controller.plain.sasl.jaas.config=a.PlainLoginModule required user_admin=\"secret\";\n",
-        as_user("boss")
+        as_users(["boss"; 2])
     );
     cluster.add(CONTROLLER, controller, &settings);
-    for (id, user) in [(1, "one"), (2, "two")] {
+    for (id, users) in [(1, ["one"; 2]), (2, ["two", "inner"])] {
         let [address, internal] = [(); 2].map(|()| free_address());
         let settings = format!(
             "{all}{}process.roles=broker\nlisteners=PLAINTEXT://{address},INTERNAL://{internal}\n\
              inter.broker.listener.name=INTERNAL\n",
-            as_user(user)
+            as_users(users)
         );
         cluster.add(id, address, &settings);
     }
@@ -140,7 +146,7 @@ pub(super) fn at_controller(cluster: &Cluster) -> Connection {
 
 #[test]
 fn a_cluster_ends_the_connections_of_clients_but_not_those_of_nodes() {
-    let mut cluster = cluster_of_three_users();
+    let mut cluster = cluster_with_own_users();
     cluster.create("orders", [1, 2], "2");
     cluster.write(1, "orders", 1);
     assert_eq!(
@@ -156,7 +162,7 @@ fn a_cluster_ends_the_connections_of_clients_but_not_those_of_nodes() {
 
     // Neither this broker nor the controller can tell that the other broker lacks the new password.
     let mut admin = cluster.connect(1);
-    for user in ["two", "ann"] {
+    for user in ["inner", "ann"] {
         assert_eq!(set_password(&mut admin, user, "new", 4096), 0);
     }
     wait_until("the end of the connection", LIMIT, || !is_served(&mut ann));
@@ -171,9 +177,11 @@ fn a_cluster_ends_the_connections_of_clients_but_not_those_of_nodes() {
         0
     );
     cluster.stop(2);
-    cluster.configure(2, &as_user("next"));
+    cluster.configure(2, &as_users(["next"; 2]));
     cluster.start(&[2]);
-    assert_eq!(delete_password(&mut admin, "two"), 0);
+    wait_until("the removal", LIMIT, || {
+        delete_password(&mut admin, "two") == 0
+    });
     cluster.await_isr(1, "orders", 2);
     cluster.write(1, "orders", 1);
 }

@@ -1,36 +1,46 @@
-//! Rejects changes of SCRAM users and ACLs after which a node could no longer connect to the other nodes.
+//! Rejects changes after which a node could no longer connect to the other nodes, or no client to this node.
 //!
-//! A node knows only its own credentials. So both the broker that receives a request and the active controller check it.
+//! A node knows only its own credentials and settings. So both the broker that receives a request and the active controller check it.
+//! The controller also sees the logins of the other nodes, and rejects what no broker has checked.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use ringlog_auth::sasl::Mechanism;
 use ringlog_security::tls::in_use;
 
 use super::{Topology, decide};
-use crate::access::{Access, Client, Principal};
+use crate::access::{Access, Client, Principal, ResourceType};
 use crate::base::readings;
 use crate::control::draft::Draft;
-use crate::control::handlers::topology::SingleNode;
-use crate::metadata::ClusterImage;
-use crate::metadata::config::PeerSecurity;
+use crate::control::handlers::topology::{SingleNode, Surroundings};
+use crate::kraft::Record;
+use crate::metadata::config::{
+    Listener, Logins, PeerSecurity, SecurityProtocol, may_block_addresses,
+};
 use crate::metadata::controller::ApiError;
+use crate::metadata::{ClusterImage, split_principal};
 use crate::net::users::accepts;
 use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::{ApiKey, ErrorCode};
-use ringlog_auth::sasl::Mechanism;
 
-/// The response to a request that would lock this node out. `None` for any other request.
+const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+
+/// The response to a request that would cause a lockout. `None` for any other request.
 pub(in crate::control) fn rejection(
     image: &Arc<ClusterImage>,
     request: &ForwardedRequest,
+    surroundings: Option<&Surroundings>,
 ) -> Option<Result<ForwardedResponse, ForwardError>> {
     let api = request.api;
-    let is_relevant = matches!(
-        api,
-        ApiKey::AlterUserScramCredentials | ApiKey::CreateAcls | ApiKey::DeleteAcls
-    );
-    if !is_relevant || image.settings().is_alone() {
+    let is_direct = surroundings.is_some_and(|it| it.forwarder.is_none());
+    let is_relevant = match api {
+        ApiKey::AlterUserScramCredentials => true,
+        ApiKey::CreateAcls | ApiKey::DeleteAcls => !image.settings().is_alone(),
+        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => is_direct,
+        _ => false,
+    };
+    if !is_relevant {
         return None;
     }
     // The trial has no permission checks, because the audit log would show each of them twice.
@@ -46,7 +56,16 @@ pub(in crate::control) fn rejection(
         image: image.clone(),
     };
     decide(&mut draft, topology, &trial).ok()?;
-    let why = lockout(image, draft.image())?;
+    let after = draft.image().clone();
+    let change = Change {
+        before: image,
+        after: &after,
+        records: draft.into_changes().concat(),
+    };
+    let why = (change.of_own_node())
+        .or_else(|| change.of_clients())
+        .or_else(|| change.of_other_nodes(surroundings?))
+        .or_else(|| change.unchecked().filter(|_| is_direct))?;
     let error = ApiError::new(ErrorCode::PolicyViolation, why);
     Some(decide(
         &mut Draft::refusing(image.clone(), error),
@@ -55,32 +74,170 @@ pub(in crate::control) fn rejection(
     ))
 }
 
-fn lockout(before: &ClusterImage, after: &ClusterImage) -> Option<String> {
-    let config = before.settings();
-    let (node, peers) = (config.node_id, config.peers());
-    let of_brokers = (!config.listeners.is_empty()).then(|| config.inter_broker_listener.clone());
-    let links = [
-        (config.first_controller_listener(), &peers.controllers),
-        (of_brokers, &peers.brokers),
-    ];
-    links.into_iter().find_map(|(listener, security)| {
-        let principal = Arc::new(principal(&listener?, security)?);
-        if loses_password(before, after, security) {
+/// Each check returns the reason for a rejection.
+struct Change<'a> {
+    before: &'a ClusterImage,
+    after: &'a ClusterImage,
+    records: Vec<Record>,
+}
+
+impl Change<'_> {
+    fn of_own_node(&self) -> Option<String> {
+        let config = Some(self.before.settings()).filter(|it| !it.is_alone())?;
+        let (node, peers) = (format!("Node {}", config.node_id), config.peers());
+        let of_brokers =
+            (!config.listeners.is_empty()).then(|| config.inter_broker_listener.clone());
+        let links = [
+            (config.first_controller_listener(), &peers.controllers),
+            (of_brokers, &peers.brokers),
+        ];
+        links.into_iter().find_map(|(listener, security)| {
+            let principal = Arc::new(principal(&listener?, security)?);
+            let loses_password = loses_password(self.before, self.after, security);
+            self.of_node(&node, &principal, LOCALHOST, loses_password)
+        })
+    }
+
+    fn of_other_nodes(&self, surroundings: &Surroundings) -> Option<String> {
+        surroundings.nodes.iter().find_map(|it| {
+            // Only a node that has the password can tell whether a new credential is for the same one.
+            let user = &it.principal.name;
+            let is_checked =
+                self.is_own(user) || surroundings.forwarder.as_ref() == Some(&it.principal);
+            let loses_password =
+                !is_checked && it.hash.is_some_and(|hash| self.replaces(hash.code(), user));
+            let node = format!("The node at {}", it.host);
+            self.of_node(&node, &it.principal, it.host, loses_password)
+        })
+    }
+
+    fn of_node(
+        &self,
+        node: &str,
+        principal: &Arc<Principal>,
+        host: IpAddr,
+        loses_password: bool,
+    ) -> Option<String> {
+        if loses_password {
             return Some(format!(
-                "Node {node} authenticates to the other nodes as {principal}, and could no longer connect. Create another user, \
+                "{node} authenticates to the other nodes as {principal}, and could no longer connect. Create another user, \
                  restart the nodes with it, and then change this user."
             ));
         }
-        let authorizer = config.authorizer.as_deref()?;
-        let host = Ipv4Addr::LOCALHOST.into();
-        let is_node = |image: &ClusterImage| Client::new(authorizer, image.acls(), principal.clone(), host).is_broker();
-        (is_node(before) && !is_node(after)).then(|| {
+        self.takes_right(principal, host).then(|| {
             format!(
-                "Node {node} connects to the other nodes as {principal}, which would lose ClusterAction on the cluster. Keep an ACL \
+                "{node} connects to the other nodes as {principal}, which would lose ClusterAction on the cluster. Keep an ACL \
                  that allows it, or first give the nodes another principal."
             )
         })
-    })
+    }
+
+    fn of_clients(&self) -> Option<String> {
+        let config = self.before.settings();
+        let is_open = |image: &ClusterImage| {
+            let has_users = |logins: &Logins| {
+                logins.mechanisms.iter().any(|it| match it.0 {
+                    Mechanism::Scram(hash) => {
+                        image.credentials().any(|it| it.mechanism == hash.code())
+                    }
+                    Mechanism::Plain => !logins.passwords.0.is_empty(),
+                    Mechanism::Gssapi | Mechanism::OAuthBearer => true,
+                })
+            };
+            let logins = |it: &Listener| config.security(&it.name)?.logins.as_ref();
+            config
+                .listeners
+                .iter()
+                .any(|it| logins(it).is_none_or(has_users))
+        };
+        (is_open(self.before) && !is_open(self.after)).then(|| {
+            "No client could authenticate without this user. Create another user first.".to_owned()
+        })
+    }
+
+    /// Rejects what only a broker can judge. Users and ACLs may still change while no broker runs, because that may be the repair.
+    fn unchecked(&self) -> Option<String> {
+        const BROKER: i8 = 4;
+        let image = self.before;
+        let running = || {
+            image
+                .brokers()
+                .filter(|it| image.active_epoch(it.id).is_some())
+        };
+        let with_sasl = [SecurityProtocol::SaslPlaintext, SecurityProtocol::SaslSsl]
+            .map(SecurityProtocol::code);
+        let has_sasl = running()
+            .flat_map(|it| &it.endpoints)
+            .any(|it| with_sasl.contains(&it.security_protocol));
+        let may_cut = |mechanism: i8, user: &str| {
+            let principal = Arc::new(Principal::user(user));
+            has_sasl
+                && !self.is_own(user)
+                && self.replaces(mechanism, user)
+                && self
+                    .candidates()
+                    .any(|(_, host)| is_node(image, &principal, host))
+        };
+        let is_risky = |record: &Record| match record {
+            Record::Config(it) => {
+                it.resource_type == BROKER
+                    && it
+                        .value
+                        .as_ref()
+                        .is_some_and(|text| may_block_addresses(&it.name, text))
+            }
+            Record::UserScramCredential(it) => may_cut(it.mechanism, &it.name),
+            Record::RemoveUserScramCredential(it) => may_cut(it.mechanism, &it.name),
+            _ => false,
+        };
+        let takes_right = running().next().is_some()
+            && !image.acls().is_same(self.after.acls())
+            && self
+                .candidates()
+                .any(|(principal, host)| self.takes_right(&principal, host));
+        (takes_right || self.records.iter().any(is_risky)).then(|| {
+            "This change could lock out brokers or clients, and a controller cannot check that. Send it to a broker.".to_owned()
+        })
+    }
+
+    /// The principals and hosts that the ACLs of the cluster tell apart. The first one stands for all that they do not name.
+    fn candidates(&self) -> impl Iterator<Item = (Arc<Principal>, IpAddr)> {
+        let acls = self
+            .before
+            .acls()
+            .records()
+            .chain(self.after.acls().records());
+        let named = acls
+            .filter(|it| it.resource_type == ResourceType::Cluster as i8)
+            .map(|it| {
+                let principal = Principal::user(split_principal(&it.principal).1);
+                (Arc::new(principal), it.host.parse().unwrap_or(LOCALHOST))
+            });
+        std::iter::once((Arc::new(Principal::user("")), LOCALHOST)).chain(named)
+    }
+
+    fn takes_right(&self, principal: &Arc<Principal>, host: IpAddr) -> bool {
+        is_node(self.before, principal, host) && !is_node(self.after, principal, host)
+    }
+
+    /// True if the change replaces or removes this credential.
+    fn replaces(&self, mechanism: i8, user: &str) -> bool {
+        let old = self.before.credential(mechanism, user);
+        old.is_some() && old != self.after.credential(mechanism, user)
+    }
+
+    /// True for the user as which this node connects to the controllers.
+    fn is_own(&self, user: &str) -> bool {
+        let account = &self.before.settings().peers().controllers.account;
+        account
+            .as_ref()
+            .is_some_and(|it| matches!(it.mechanism, Mechanism::Scram(_)) && it.user == user)
+    }
+}
+
+fn is_node(image: &ClusterImage, principal: &Arc<Principal>, host: IpAddr) -> bool {
+    let authorizer = image.settings().authorizer.as_deref();
+    authorizer.is_none_or(|it| Client::new(it, image.acls(), principal.clone(), host).is_broker())
 }
 
 /// `None` if only a KDC, an identity provider or the other node can tell.

@@ -40,7 +40,7 @@ use crate::protocol::{
     ApiKey, DecodeError, EncodeError, Encoded, ErrorCode, LossyStrings, Message, encode_response,
 };
 use topology::SingleNode;
-pub(super) use topology::Topology;
+pub(super) use topology::{NodeLogin, Surroundings, Topology};
 
 /// The reasons why a request has no response.
 #[derive(Debug, thiserror::Error)]
@@ -119,7 +119,8 @@ pub(super) fn handle_with(
 ) -> Result<ForwardedResponse, ForwardError> {
     // A draft that refuses all changes must give its own reason.
     if !draft.refuses()
-        && let Some(rejection) = lockout::rejection(draft.image(), request)
+        && let Some(rejection) =
+            lockout::rejection(draft.image(), request, topology.surroundings().as_ref())
     {
         return rejection;
     }

@@ -1,7 +1,11 @@
 //! The decisions that depend on whether the cluster has other nodes.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
+use ringlog_auth::sasl::scram::Hash;
+
+use crate::access::Principal;
 use crate::base::{NodeId, PartitionIndex};
 use crate::kraft::Record;
 use crate::metadata::ClusterImage;
@@ -11,6 +15,22 @@ use crate::metadata::controller::{
 };
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::{AddRaftVoterRequest, RemoveRaftVoterRequest};
+
+/// A node's open connection to this controller.
+#[derive(Clone)]
+pub(in crate::control) struct NodeLogin {
+    pub principal: Arc<Principal>,
+    pub host: IpAddr,
+    /// Only for a login with a SCRAM password.
+    pub hash: Option<Hash>,
+}
+
+/// What only the active controller knows about a request.
+pub(in crate::control) struct Surroundings {
+    pub nodes: Vec<NodeLogin>,
+    /// The broker that has passed the request on. `None` if the client has sent it to the controller.
+    pub forwarder: Option<Arc<Principal>>,
+}
 
 /// Decides changes of leaders, replicas and nodes for one request. The handler adds the returned records to its draft.
 pub(in crate::control) trait Topology {
@@ -27,6 +47,11 @@ pub(in crate::control) trait Topology {
     fn add_voter(&mut self, request: &AddRaftVoterRequest<'_>) -> Result<(), ApiError>;
 
     fn remove_voter(&mut self, request: &RemoveRaftVoterRequest<'_>) -> Result<(), ApiError>;
+
+    /// `None` unless this is the active controller of a quorum.
+    fn surroundings(&self) -> Option<Surroundings> {
+        None
+    }
 }
 
 /// A node that is the only replica and the only voter. Its decisions never change anything.

@@ -306,7 +306,9 @@ impl ControlLoop {
                 let image = self.controller.image();
                 for request in requests {
                     let rejection = match &request.call {
-                        ControlCall::Forward(forwarded) => lockout::rejection(image, forwarded),
+                        ControlCall::Forward(forwarded) => {
+                            lockout::rejection(image, forwarded, None)
+                        }
                         _ => None,
                     };
                     match rejection.map(ControlReply::Forward) {

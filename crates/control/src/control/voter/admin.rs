@@ -7,10 +7,10 @@ use super::error::CloseReason;
 use super::machine::{Active, Machine};
 use super::office::Office;
 use super::shared::{Asked, Frame};
-use crate::access::{Access, Operation, ResourceType};
-use crate::base::NodeId;
+use crate::access::{Access, Operation, Principal, ResourceType};
+use crate::base::{NodeId, lock};
 use crate::control::draft::Draft;
-use crate::control::handlers::{self, Topology};
+use crate::control::handlers::{self, Surroundings, Topology};
 use crate::kraft::{KRAFT_VERSION, Quorum, Record};
 use crate::metadata::ClusterImage;
 use crate::metadata::controller::cluster::{Election, Reassignment};
@@ -28,6 +28,7 @@ pub(super) struct ActiveController<'a> {
     active: &'a mut Active,
     /// The partitions that the request has named so far.
     named: BTreeSet<(String, i32)>,
+    forwarder: Option<Arc<Principal>>,
 }
 
 impl<'a> ActiveController<'a> {
@@ -36,16 +37,23 @@ impl<'a> ActiveController<'a> {
             machine,
             active,
             named: BTreeSet::new(),
+            forwarder: None,
         }
     }
 
-    /// Decides a request whose handler checks the rights. `is_forwarded` is true if it came through a broker.
-    pub(super) fn decide(mut self, api: ApiKey, asked: &Asked, is_forwarded: bool) -> Frame {
+    /// Decides a request whose handler checks the rights. `forwarder` is the broker through which it came, if any.
+    pub(super) fn decide(
+        mut self,
+        api: ApiKey,
+        asked: &Asked,
+        forwarder: Option<Arc<Principal>>,
+    ) -> Frame {
+        self.forwarder = forwarder;
         if matches!(api, ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs) {
             self.active.chores.sweep_soon(self.machine.now.mono);
         }
         let office = &self.active.office;
-        if let Some(refusal) = refusal(api, asked, office, is_forwarded) {
+        if let Some(refusal) = refusal(api, asked, office, self.forwarder.is_some()) {
             // Use an empty image, so that a denied request does no work.
             let empty = Arc::new(ClusterImage::empty(self.machine.shared.config.clone()));
             return reject(Draft::denying(empty, refusal), api, asked);
@@ -161,6 +169,16 @@ impl Topology for ActiveController<'_> {
 
     fn remove_voter(&mut self, request: &RemoveRaftVoterRequest<'_>) -> Result<(), ApiError> {
         self.machine.remove_voter(&mut self.active.office, request)
+    }
+
+    fn surroundings(&self) -> Option<Surroundings> {
+        Some(Surroundings {
+            nodes: lock(&self.machine.shared.node_logins)
+                .values()
+                .cloned()
+                .collect(),
+            forwarder: self.forwarder.clone(),
+        })
     }
 }
 

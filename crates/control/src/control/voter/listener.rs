@@ -31,8 +31,9 @@ use super::local;
 use super::shared::{Asked, Audited, Caller, Event, Frame, Shared};
 use crate::access::{Operation, Principal};
 use crate::admin::web::runtime;
-use crate::base::LogLimit;
+use crate::base::{LogLimit, lock};
 use crate::certificates::{UnmappedCertificate, subject};
+use crate::control::handlers::NodeLogin;
 use crate::io::clock;
 use crate::io::tls::faults::explained;
 use crate::io::worker::spawn;
@@ -180,6 +181,7 @@ impl Connection {
             self.gate.complain(address, &why);
         }
         self.gate.open.update(|it| it - 1);
+        lock(&self.gate.shared.node_logins).remove(&self.number);
         self.gate.shared.tell(Event::Closed(self.number));
     }
 
@@ -344,9 +346,18 @@ impl Connection {
 
     fn note_node(&mut self, asked: &Asked) {
         let right = Operation::ClusterAction;
-        self.is_node = self.is_node
-            || Api::of(asked.key).is_some_and(|it| it.needs() == right)
-                && self.caller.may(&self.gate.image(), right);
+        if !self.is_node
+            && Api::of(asked.key).is_some_and(|it| it.needs() == right)
+            && self.caller.may(&self.gate.image(), right)
+        {
+            self.is_node = true;
+            let login = NodeLogin {
+                principal: self.caller.principal.clone(),
+                host: self.caller.host,
+                hash: self.session.password_hash(),
+            };
+            lock(&self.gate.shared.node_logins).insert(self.number, login);
+        }
     }
 
     async fn pass_on(&self, asked: Asked) -> Option<Frame> {

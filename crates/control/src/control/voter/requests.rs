@@ -109,7 +109,7 @@ impl Machine {
     /// Decides a request whose rights on the cluster were checked. One in an envelope has no connection.
     fn decide(&mut self, active: &mut Active, asked: &Asked, connection: Option<u64>) -> Frame {
         if let Some(api) = apis::of_clients(asked.key) {
-            return ActiveController::new(self, active).decide(api, asked, connection.is_none());
+            return ActiveController::new(self, active).decide(api, asked, None);
         }
         let Active {
             office,
@@ -194,9 +194,13 @@ impl Machine {
         let Ok(asked) = apis::read(&envelope.body.slice_ref(request.request_data), caller) else {
             return Api::Envelope.bare(envelope, ErrorCode::UnsupportedVersion);
         };
-        let frame = match Api::of(asked.key) {
-            Some(api) if !self.allows(api, &asked) => {
+        let frame = match (Api::of(asked.key), apis::of_clients(asked.key)) {
+            (Some(api), _) if !self.allows(api, &asked) => {
                 api.bare(&asked, ErrorCode::ClusterAuthorizationFailed)
+            }
+            (_, Some(api)) => {
+                let forwarder = Some(envelope.caller.principal.clone());
+                ActiveController::new(self, active).decide(api, &asked, forwarder)
             }
             _ => self.decide(active, &asked, None),
         };

@@ -1,9 +1,10 @@
 //! What the threads of a controller share, and what they tell its machine.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use bytes::Bytes;
 use ringlog_security::audit::Audit;
@@ -14,6 +15,7 @@ use super::error::CloseReason;
 use crate::access::{Access, Authorizer, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::admin::vitals::Vitals;
 use crate::base::{LeaderEpoch, MonoMs, NodeId, TopicId};
+use crate::control::handlers::NodeLogin;
 use crate::io::clock;
 use crate::kraft::{Record, SnapshotName, supported_features};
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
@@ -50,6 +52,8 @@ pub(super) struct Shared {
     pub first_users: Vec<Record>,
     /// The credential of this node's own SCRAM user among the first records. See [`Shared::login_image`].
     first_login: watch::Sender<Option<Record>>,
+    /// The open connections of nodes, by their numbers.
+    pub node_logins: Mutex<BTreeMap<u64, NodeLogin>>,
     /// It is set once the directory has it.
     pub cluster_id: OnceLock<String>,
     /// True while the node may found a cluster. False until it has looked at its directory.
@@ -226,6 +230,7 @@ impl Shared {
             incarnation: fresh_id(),
             endpoints,
             first_users,
+            node_logins: Mutex::default(),
             cluster_id: OnceLock::new(),
             is_fresh: AtomicBool::new(false),
             has_first_voters: AtomicBool::new(false),
