@@ -159,7 +159,10 @@ pub use table::{CLIENT_METRICS_CONFIGS, GROUP_CONFIGS};
 pub use table::{TOPIC_CONFIGS, broker_config_def, run_time_config_def, topic_config_def};
 #[doc(hidden)]
 pub use tiers::RemoteLimits;
-pub use tls::{ClientCertificates, Keystore, PeerTls, Place, REJECTED_CERTIFICATE, Tls};
+pub use tls::{
+    ClientCertificates, Keystore, PeerTls, Place, REJECTED_BY_CONTROLLERS, REJECTED_CERTIFICATE,
+    Tls,
+};
 pub use tokens::TokenSettings;
 #[doc(hidden)]
 pub use topic::tiered::{check_still_tiered, tier_of};

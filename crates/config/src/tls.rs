@@ -7,6 +7,10 @@ use crate::sasl::Secret;
 /// A node describes this name to a client that asks for it, while it rejects a changed keystore or truststore.
 pub const REJECTED_CERTIFICATE: &str = "ringlog.rejected.certificate";
 
+/// A broker describes this name in the same way for the nodes that are only controllers, which clients usually cannot reach. The value
+/// has a line for each, with its id, a blank and the reason.
+pub const REJECTED_BY_CONTROLLERS: &str = "ringlog.rejected.certificate.controllers";
+
 /// The settings for TLS of one listener.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Tls {

@@ -1,8 +1,13 @@
-//! Records whether this node's controller addresses lead to different clusters. The health page and `ringlog status` report it.
+//! Records what this node finds at its controller addresses: different clusters, and rejected certificates. The health page and
+//! `ringlog status` report it.
 
-use std::sync::{PoisonError, RwLock};
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError, RwLock};
+
+use crate::base::{NodeId, lock};
 
 static FINDING: RwLock<Option<String>> = RwLock::new(None);
+static REJECTIONS: Mutex<BTreeMap<NodeId, String>> = Mutex::new(BTreeMap::new());
 
 /// The addresses that contradict each other, as a sentence. `None` while no contradiction is known.
 pub fn finding() -> Option<String> {
@@ -12,4 +17,13 @@ pub fn finding() -> Option<String> {
 
 pub fn set_finding(finding: Option<String>) {
     *FINDING.write().unwrap_or_else(PoisonError::into_inner) = finding;
+}
+
+/// The controllers that reject a changed keystore or truststore, with their reasons.
+pub fn rejections() -> BTreeMap<NodeId, String> {
+    lock(&REJECTIONS).clone()
+}
+
+pub fn set_rejections(rejections: BTreeMap<NodeId, String>) {
+    *lock(&REJECTIONS) = rejections;
 }

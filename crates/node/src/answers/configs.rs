@@ -8,7 +8,8 @@ use crate::access::{Access, Operation, ResourceType};
 use crate::io::loggers;
 use crate::metadata::ClusterImage;
 use crate::metadata::config::{
-    ConfigEntry, ConfigSource, ConfigType, REJECTED_CERTIFICATE, SPLIT_CLUSTER,
+    ConfigEntry, ConfigSource, ConfigType, REJECTED_BY_CONTROLLERS, REJECTED_CERTIFICATE,
+    SPLIT_CLUSTER,
 };
 use crate::metadata::controller::{self, ApiError};
 use crate::protocol::ErrorCode;
@@ -86,8 +87,13 @@ pub fn describe(
         entries.extend(split::finding().map(|it| fact(SPLIT_CLUSTER, &it)));
     }
     if is_named(REJECTED_CERTIFICATE) {
-        let rejection = in_use::states().into_values().find_map(|it| it.rejection);
-        entries.extend(rejection.map(|it| fact(REJECTED_CERTIFICATE, &it)));
+        entries.extend(in_use::rejection().map(|it| fact(REJECTED_CERTIFICATE, &it)));
+    }
+    if is_named(REJECTED_BY_CONTROLLERS) {
+        let all = split::rejections().into_iter();
+        let lines = all.filter(|it| image.broker(it.0).is_none());
+        let lines = Vec::from_iter(lines.map(|(id, why)| format!("{id} {why}")));
+        entries.push(fact(REJECTED_BY_CONTROLLERS, &lines.join("\n")));
     }
     if kind != TOPIC {
         tally(entries.len());

@@ -40,6 +40,7 @@ pub struct RinglogHelloResponse<'a> {
     pub is_fresh: bool,
     pub has_first_voters: bool,
     pub lacks_vote: bool,
+    pub rejected_certificate: Option<&'a str>,
 }
 
 impl<'a> Message<'a> for RinglogHelloResponse<'a> {
@@ -59,10 +60,12 @@ impl<'a> Message<'a> for RinglogHelloResponse<'a> {
             is_fresh: r.bool()?,
             has_first_voters: r.bool()?,
             lacks_vote: false,
+            rejected_certificate: None,
         };
         r.tagged_fields(|tag, r| {
             match tag {
                 0 => it.lacks_vote = r.bool()?,
+                1 => it.rejected_certificate = r.nullable_string(true)?,
                 _ => return Ok(false),
             }
             Ok(true)
@@ -78,12 +81,16 @@ impl<'a> Message<'a> for RinglogHelloResponse<'a> {
         w.bool(self.is_fresh);
         w.bool(self.has_first_voters);
         let has_lacks_vote = self.lacks_vote;
-        w.uvarint(u32::from(has_lacks_vote));
+        let has_rejected_certificate = self.rejected_certificate.is_some();
+        w.uvarint(u32::from(has_lacks_vote) + u32::from(has_rejected_certificate));
         if has_lacks_vote {
             w.tagged_field(0, |w| {
                 w.bool(self.lacks_vote);
                 Ok(())
             })?;
+        }
+        if has_rejected_certificate {
+            w.tagged_field(1, |w| w.nullable_string(true, self.rejected_certificate))?;
         }
 
         Ok(())

@@ -70,6 +70,14 @@ pub fn states() -> BTreeMap<String, CertificateState> {
     current().map(|it| it.states.clone()).unwrap_or_default()
 }
 
+/// The reason why a listener does not use what its files or settings contain, if one does not.
+pub fn rejection() -> Option<String> {
+    current()?
+        .states
+        .values()
+        .find_map(|it| it.rejection.clone())
+}
+
 /// Checks that the node could change to these settings without locking anyone out. This reads files, and connects to other nodes.
 pub fn validate(image: &ClusterImage, config: BrokerConfig) -> Result<(), RenewalError> {
     current().map_or(Ok(()), |it| {

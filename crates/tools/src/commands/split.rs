@@ -1,10 +1,12 @@
 //! Finds addresses that lead to different clusters: those on the command line, and the controller addresses of the brokers.
 
+use std::collections::BTreeSet;
+
 use ringlog_client::Cluster;
 use ringlog_client::admin::settings::{Resource, describe_visible};
 use ringlog_client::leaders::{self, Metadata};
 
-use crate::metadata::config::{REJECTED_CERTIFICATE, SPLIT_CLUSTER};
+use crate::metadata::config::{REJECTED_BY_CONTROLLERS, REJECTED_CERTIFICATE, SPLIT_CLUSTER};
 
 /// The failures for `ringlog status`, as sentences. A node that does not answer proves nothing, and is reported elsewhere.
 pub(super) fn failures(cluster: &mut Cluster, servers: &str) -> Vec<String> {
@@ -44,16 +46,21 @@ fn reported_by_broker(cluster: &mut Cluster) -> Option<String> {
     })
 }
 
-/// One sentence for each broker that has rejected a changed keystore or truststore.
-pub(super) fn rejected_certificates(cluster: &mut Cluster) -> Vec<String> {
+/// One sentence for each node that has rejected a changed keystore or truststore.
+pub(super) fn rejected_certificates(cluster: &mut Cluster) -> BTreeSet<String> {
     let nodes = Vec::from_iter(cluster.nodes().into_iter().filter(|it| cluster.is_up(*it)));
-    let rejection = |node| {
-        let why = fact(cluster, node, REJECTED_CERTIFICATE)?;
-        Some(format!(
-            "broker {node} has rejected its changed TLS files: {why}"
-        ))
+    let sentence = |role: &str, id: &str, why: &str| {
+        format!("{role} {id} has rejected its changed TLS files: {why}")
     };
-    nodes.into_iter().filter_map(rejection).collect()
+    let mut sentences = BTreeSet::new();
+    for node in nodes {
+        let own = fact(cluster, node, REJECTED_CERTIFICATE);
+        sentences.extend(own.map(|why| sentence("broker", &node.to_string(), &why)));
+        let others = fact(cluster, node, REJECTED_BY_CONTROLLERS).unwrap_or_default();
+        let others = others.lines().filter_map(|it| it.split_once(' '));
+        sentences.extend(others.map(|(id, why)| sentence("controller", id, why)));
+    }
+    sentences
 }
 
 /// A pseudo-setting that a broker describes only to a client that names it.

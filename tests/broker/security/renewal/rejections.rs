@@ -13,7 +13,7 @@ use rcgen::{
 use super::page;
 use crate::common::alerts::assert_fire;
 use crate::common::broker::free_address;
-use crate::common::cluster::Cluster;
+use crate::common::cluster::{CONTROLLER, Cluster};
 use crate::common::tls::connect_with;
 use crate::common::wait_until;
 use crate::common::wire::read_frame;
@@ -364,6 +364,35 @@ fn each_step_of_a_ca_rotation_waits_until_it_locks_nobody_out() {
     wait_until("the new certificate", LIMIT, || all_ports_have(1, &new_ca));
     await_status("the end of the rotation", &|it| {
         !it.contains("has rejected")
+    });
+}
+
+#[test]
+fn status_names_a_controller_that_has_rejected_its_files() {
+    let root = authority("root", None, 4000);
+    let (mut cluster, [controller, broker]) = (Cluster::empty(), [(); 2].map(|()| free_address()));
+    let both = format!(
+        "log.dirs=data\ncontroller.quorum.bootstrap.servers={controller}\nssl.keystore.location=node.pem\n\
+         ssl.truststore.location=root.pem\nlistener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:PLAINTEXT\n"
+    );
+    for (id, address, role, listener) in [
+        (CONTROLLER, controller, "controller", "CONTROLLER"),
+        (1, broker, "broker", "PLAINTEXT"),
+    ] {
+        cluster.add(
+            id,
+            address,
+            &format!("{both}process.roles={role}\nlisteners={listener}://{address}"),
+        );
+        fs::write(cluster.path(id, "node.pem"), issue(&root, |_| {})).expect("writable");
+        fs::write(cluster.path(id, "root.pem"), root.pem()).expect("writable");
+    }
+    cluster.start(&[CONTROLLER, 1]);
+    fs::write(cluster.path(CONTROLLER, "node.pem"), "damaged").expect("writable");
+    let sentence = format!("controller {CONTROLLER} has rejected");
+    wait_until("the rejection", LIMIT, || {
+        std::thread::sleep(Duration::from_millis(500));
+        cluster.run(1, "status").1.contains(&sentence)
     });
 }
 

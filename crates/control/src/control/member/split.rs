@@ -2,18 +2,23 @@
 //!
 //! Nodes that were each started alone, and only then configured as one cluster, are all healthy by themselves. Only a comparison
 //! shows the mistake. No node stops because of it, since none can tell which cluster the operator wants to keep.
+//!
+//! The same connections learn of the certificates that the controllers have rejected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
 use super::client_name;
+use super::connection::Connection;
 use super::link::log_in;
 use super::probe::{ControllerStatus, probe};
+use crate::base::NodeId;
 use crate::io::worker::{sleep, spawn};
 use crate::limits::{SPLIT_CHECK_MS, SPLIT_CHECKS_MIN};
 use crate::metadata::config::BrokerConfig;
 use crate::node::split;
+use crate::protocol::messages::{RinglogHelloRequest, RinglogHelloResponse};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Contradiction {
@@ -49,7 +54,7 @@ async fn run(config: &BrokerConfig, cluster_id: &str, own_controller: impl Fn() 
         let vetoes_founding = own.is_some();
         let addresses = BTreeSet::from_iter(configured.chain(own));
         let mut open = std::mem::take(&mut connections);
-        let mut answers = Vec::new();
+        let (mut answers, mut rejections) = (Vec::new(), BTreeMap::new());
         for address in addresses {
             let connection = match open.remove(&address) {
                 Some(connection) => Ok(connection),
@@ -58,11 +63,21 @@ async fn run(config: &BrokerConfig, cluster_id: &str, own_controller: impl Fn() 
             if let Ok(mut connection) = connection
                 && let Ok(status) = probe(&mut connection, cluster_id, vetoes_founding).await
             {
-                connections.insert(address.clone(), connection);
+                let has_tls = config.peers().controllers.tls.is_some();
+                let rejection = match has_tls && status.is_ringlog && !status.has_other_cluster_id {
+                    true => rejected_certificate(&mut connection, config.node_id).await,
+                    false => Ok(None),
+                };
+                // After an error, a late response could be taken for the next one.
+                if let Ok(rejection) = rejection {
+                    rejections.extend(rejection);
+                    connections.insert(address.clone(), connection);
+                }
                 answers.push((address, status));
             }
         }
         drop(open);
+        split::set_rejections(rejections);
         let found = contradiction(&answers);
         repeats = if found == last { repeats + 1 } else { 1 };
         last.clone_from(&found);
@@ -74,6 +89,18 @@ async fn run(config: &BrokerConfig, cluster_id: &str, own_controller: impl Fn() 
         }
         sleep(Duration::from_millis(SPLIT_CHECK_MS)).await;
     }
+}
+
+async fn rejected_certificate(
+    connection: &mut Connection,
+    asker: NodeId,
+) -> io::Result<Option<(NodeId, String)>> {
+    let node_id = asker.get();
+    let answer = connection.call(&RinglogHelloRequest { node_id }).await?;
+    let hello: RinglogHelloResponse<'_> = answer.read()?;
+    Ok(hello
+        .rejected_certificate
+        .map(|why| (NodeId(hello.node_id), why.to_owned())))
 }
 
 fn report(finding: Option<String>) {
@@ -116,7 +143,7 @@ fn contradiction(answers: &[(String, ControllerStatus)]) -> Option<Contradiction
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::{LeaderEpoch, NodeId};
+    use crate::base::LeaderEpoch;
 
     #[test]
     fn only_two_leaders_or_two_ids_contradict_each_other() {

@@ -10,6 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use ringlog_security::tls::in_use;
+
 use super::apis::Api;
 use super::error::{PeerObstacle, WaitReason};
 use super::limits::{FOUNDING_LISTEN_MS, FOUNDING_PAUSE_MS, FOUNDING_UNTOLD_MS};
@@ -321,6 +323,7 @@ pub(super) fn answer_hello(shared: &Shared, asked: &Asked) -> Frame {
         is_fresh: shared.is_fresh.load(Ordering::SeqCst) && check_no_callers(shared).is_ok(),
         has_first_voters: shared.has_first_voters.load(Ordering::SeqCst),
         lacks_vote: !shared.is_voting.load(Ordering::Relaxed),
+        rejected_certificate: in_use::rejection().as_deref(),
     })
 }
 
