@@ -5,6 +5,7 @@ mod failed_writes;
 mod from_kafka;
 mod full_clusters;
 mod late_writes;
+mod log_starts;
 mod old_metadata;
 mod replicas;
 mod reservations;

@@ -14,6 +14,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use super::log_start;
 use crate::base::{Offset, PartitionIndex, ShardId, TopicId, TopicPartition, lock};
 use crate::io::files::{remove_directory, replace};
 use crate::io::spare_space::{SpareShare, with_spare};
@@ -153,16 +154,20 @@ impl Checkpoints {
         lock(&self.kept).log_starts.get(&key).copied()
     }
 
-    /// Moves log start offsets forward, durably.
+    /// Moves log start offsets forward, durably: in the [directories](log_start) of the partitions, and then in Kafka's file.
     pub fn advance_log_starts(&self, starts: Vec<OffsetCheckpoint>) -> io::Result<()> {
         let mut kept = lock(&self.kept);
         let mut advanced = kept.log_starts.clone();
+        let mut by_directory = BTreeMap::new();
         for start in starts {
+            let name = partition_directory(&start.topic, start.partition);
             let known = advanced
                 .entry((start.topic, start.partition))
                 .or_insert(Offset::ZERO);
             *known = start.offset.max(*known);
+            by_directory.insert(self.data_dir.join(name), *known);
         }
+        log_start::store(by_directory.into_iter())?;
         if advanced != kept.log_starts {
             // This frees space. Kafka Streams deletes records all the time, so it must not use up the share of retention.
             let path = self.data_dir.join(LOG_START_OFFSETS);
@@ -181,6 +186,8 @@ impl Checkpoints {
         to: Offset,
     ) -> io::Result<()> {
         let mut kept = lock(&self.kept);
+        let name = partition_directory(topic, partition);
+        log_start::forget_above(&self.data_dir.join(name), to)?;
         let key = (topic.to_owned(), partition);
         if kept.log_starts.get(&key) <= Some(&to) {
             return Ok(());
@@ -418,8 +425,7 @@ impl Checkpoints {
     }
 }
 
-/// Reads the offsets of a file. An unreadable file counts as a missing one. The worst effect is that deleted records
-/// return.
+/// Reads the offsets of a file. An unreadable file counts as a missing one.
 fn read(path: &Path) -> Offsets {
     let entries = read_entries(path, parse_offset_checkpoints).into_iter();
     let by_partition = entries.map(|entry| ((entry.topic, entry.partition), entry.offset));

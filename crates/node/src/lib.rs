@@ -3,7 +3,7 @@
 //! | to see | look at |
 //! | --- | --- |
 //! | what crosses between threads | [`calls`], [`mailbox`] |
-//! | the data directories | [`log_dirs`], [`checkpoints`], [`journal_folder`], [`turns`] |
+//! | the data directories | [`log_dirs`], [`checkpoints`], [`log_start`], [`journal_folder`], [`turns`] |
 //! | evidence of old or incomplete files | [`start_history`], [`skipped_damage`] |
 //! | the replicas that wait for an election | [`leaderless`] |
 //! | credentials, reports and rates of cluster links | [`links`] |
@@ -28,6 +28,8 @@ pub mod leaderless;
 #[doc(hidden)]
 pub mod links;
 pub mod log_dirs;
+#[doc(hidden)]
+pub mod log_start;
 pub mod mailbox;
 pub mod metrics;
 pub mod services;

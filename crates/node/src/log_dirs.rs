@@ -62,8 +62,8 @@ impl LogDir {
             tracing::warn!(
                 target: "ringlog::control::log_dirs",
                 directory = %path.display(),
-                "the file {LOG_START_OFFSETS} is missing, so deleted records may be readable again: delete them again, or stop the \
-                 broker and restore the file"
+                "the file {LOG_START_OFFSETS} is missing, so deleted records may be readable again if Kafka or an earlier release has \
+                 deleted them: delete them again, or stop the broker and restore the file"
             );
         }
         LogDir {

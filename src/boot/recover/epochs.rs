@@ -1,4 +1,4 @@
-//! Completes the leader epochs of a log that begins before their file.
+//! Finds the start of a log, and completes its leader epochs if it begins before their file.
 //!
 //! The file forgets the epochs of deleted records at once, but the log start is stored later. After a crash in between, the
 //! records are back without their epochs. As a leader, such a log would tell a follower that all of them are from the follower's
@@ -10,24 +10,29 @@ use super::segment::Opened;
 use crate::base::Offset;
 use crate::log::locate::{Extent, Scan};
 use crate::log::{LeaderEpochs, Segment};
+use crate::node::log_start;
 
-/// The stored start of a log. In a tiered log, it is the order to delete all earlier remote segments, and its file has no checksum. A
-/// clean shutdown leaves the same offset in the file of the epochs, so the lower one counts if the two differ.
+/// The stored start of a log, which is the order to delete all earlier records. Three files have it: the partition's own, Kafka's
+/// checkpoint, and the leader epochs, which begin with the log. The middle value counts. So one file that is damaged, lost or behind
+/// changes nothing, and Kafka, which writes only two of them, can move the start in both directions.
 pub(super) fn agreed_start(job: &Job, directory: &Directory<'_>) -> Offset {
-    if job.tier.is_none() || job.clean_end.is_none() || job.log_start == Offset::ZERO {
+    let own = log_start::read(directory.path);
+    if own.unwrap_or(Offset::ZERO) == job.log_start {
         return job.log_start;
     }
     let epochs = directory.leader_epochs().unwrap_or_default();
-    let first = epochs.entries().first().map(|it| it.start_offset);
-    let Some(lower) = first.filter(|it| *it < job.log_start) else {
-        return job.log_start;
+    let Some(first) = epochs.entries().first().map(|it| it.start_offset) else {
+        return own.unwrap_or(job.log_start);
     };
-    tracing::warn!(
-        directory = %job.directory.display(), stored = %job.log_start, offset = %lower,
-        "log-start-offset-checkpoint and leader-epoch-checkpoint disagree, so the log begins at the lower offset: if you had deleted \
-         the records in between, delete them again"
-    );
-    lower
+    let mut all = [own.unwrap_or(Offset::ZERO), job.log_start, first];
+    all.sort_unstable();
+    if all[1] < job.log_start {
+        tracing::warn!(
+            directory = %job.directory.display(), stored = %job.log_start, offset = %all[1],
+            "ignored an entry of log-start-offset-checkpoint that the partition's files contradict: check the disk"
+        );
+    }
+    all[1]
 }
 
 /// The same epochs, and those of the batches between `log_start` and the first one. An unreadable segment has none.

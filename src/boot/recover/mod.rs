@@ -64,8 +64,8 @@ use crate::io::volume::volume_of;
 use crate::limits::{JOURNAL_FREE_BYTES_MIN, RECOVERY_THREADS_PER_SHARD};
 use crate::log::Tier;
 use crate::log::files::{
-    PARTITION_METADATA, is_deleted_directory, parse_future_directory, parse_partition_directory,
-    partition_directory,
+    OffsetCheckpoint, PARTITION_METADATA, is_deleted_directory, parse_future_directory,
+    parse_partition_directory, partition_directory,
 };
 use crate::log::{Log, LogConfig};
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
@@ -166,6 +166,7 @@ impl Recovery<'_> {
                 .filter(|it| self.log_dir(it.id).id == log_dir.id);
             sync_copies(&log_dir.path, here.map(|job| &*job.directory));
             self.forget_others(log_dir, &all);
+            self.store_starts(log_dir, &all);
         }
         let mut recovered: Vec<Vec<RecoveredPartition>> = Vec::new();
         recovered.resize_with(self.shards, Vec::new);
@@ -196,6 +197,28 @@ impl Recovery<'_> {
             tracing::error!(
                 directory = %log_dir.path.display(), %why,
                 "cannot remove the log start offsets of deleted partitions: free space and restart the broker"
+            );
+        }
+    }
+
+    /// Writes the log start offsets to the files that were outvoted or missing, so that the next fault is the only one again.
+    fn store_starts(&self, log_dir: &LogDir, all: &[Done]) {
+        let partitions = all.iter().map(|done| &done.partition);
+        let here = partitions.filter(|it| self.log_dir(it.id).id == log_dir.id);
+        let starts = here.filter_map(|it| {
+            let (log, topic) = (it.state.log(), self.image.topic_by_id(it.id.topic)?);
+            let offset = log.log_start_offset();
+            let is_needed = offset > log.first_base() || log.tier().is_some();
+            (is_needed && offset > Offset::ZERO).then(|| OffsetCheckpoint {
+                topic: topic.name.to_string(),
+                partition: it.id.partition,
+                offset,
+            })
+        });
+        if let Err(why) = log_dir.checkpoints.advance_log_starts(starts.collect()) {
+            tracing::warn!(
+                directory = %log_dir.path.display(), %why,
+                "cannot store the log start offsets: check the disk and its free space"
             );
         }
     }

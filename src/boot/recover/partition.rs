@@ -25,6 +25,7 @@ use crate::log::transactions::{Transactions, marker_bytes};
 use crate::log::waypoints::{Chain, Waypoint};
 use crate::log::{ActiveSegment, Log, Producers, RecoveredLog, Segment};
 use crate::node::broker_state::Backlog;
+use crate::node::log_start;
 use crate::protocol::records::BatchHeader;
 use crate::shard::storage::active_index;
 use crate::shard::storage::files::{shorten, tail_page};
@@ -65,6 +66,11 @@ pub(super) fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     if topic.is_some_and(|topic| topic != job.id.topic) {
         return Ok(Found::OtherTopic);
     }
+    let log_start = epochs::agreed_start(job, &directory);
+    let job = &Job {
+        log_start,
+        ..job.clone()
+    };
     directory.lost = lost::find(&directory, job.has_others).map_err(in_directory)?;
     if let Some(oldest) = lost::before_first(job, &directory, now) {
         directory.lost.insert(oldest.base_offset, oldest);
@@ -348,10 +354,12 @@ impl<'a> Work<'a> {
         let page = tail_page(&opened.file, size);
         let page = page.map_err(|why| Refusal::io(opened.file.path(), why))?;
         self.history.room.warn_of_losses(&self.job.directory);
-        let log_start = epochs::agreed_start(self.job, self.directory);
+        let log_start = self.job.log_start;
         // A stored start beyond the end does not count.
         let start = Some(log_start).filter(|it| *it <= end);
         let start = start.unwrap_or(Offset::ZERO);
+        let forgotten = log_start::forget_above(self.directory.path, start);
+        forgotten.map_err(|why| Refusal::io(self.directory.path, why))?;
         let segments = self.closed.iter().chain([&active.segment]);
         let epochs = epochs::completed(self.history.epochs, self.directory, segments, start);
         let found = RecoveredLog {
