@@ -484,14 +484,14 @@ fn check_settings(image: &ClusterImage) -> Result<(), BootError> {
     checked.map_err(|why| BootError::Protection(why.to_string()))
 }
 
-/// Says which partitions have no files any more. Returns true if some of them begin empty.
+/// Says which partitions have no files any more. Returns true if some of them may begin empty.
 fn warn_of_lost(log_dirs: &LogDirs, image: &ClusterImage, places: &Places) -> bool {
     let emptied = places::emptied(log_dirs, image, places);
     if let Some(first) = emptied.first() {
         tracing::warn!(
             partitions = emptied.len(), %first,
-            "partitions start empty: they had records, but their directories are missing. Unless other replicas have the records, or \
-             you removed them on purpose, stop the broker and restore them"
+            "partitions had records, but their directories are missing: unless other replicas have the records, or you removed them on \
+             purpose, stop the broker and restore them"
         );
     }
     let hasty = places::moved_after_crash(log_dirs, image, places);

@@ -267,8 +267,9 @@ fn a_missing_segment_is_not_skipped_in_silence() {
     }
     broker.restart();
     let mut connection = broker.connect();
-    assert_eq!(connection.list_offset("t", 0, EARLIEST), 15);
+    assert_eq!(connection.list_offset("t", 0, EARLIEST), 0);
     for (offset, expected) in [
+        (0, CORRUPT_MESSAGE),
         (15, 0),
         (30, CORRUPT_MESSAGE),
         (44, CORRUPT_MESSAGE),

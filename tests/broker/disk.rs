@@ -6,6 +6,7 @@ mod from_kafka;
 mod full_clusters;
 mod late_writes;
 mod log_starts;
+mod lost_files;
 mod old_metadata;
 mod replicas;
 mod reservations;

@@ -19,6 +19,9 @@ use crate::log::transactions::{AbortedTxn, decode_aborted, encode_aborted};
 use crate::log::{LeaderEpochs, Producers, Segment};
 use crate::shard::storage::txn_indexes;
 
+/// The extension of the file with which an operator accepts a loss. It has the name of the missing segment or directory.
+pub(super) const ACCEPTED_GAP: &str = "gap";
+
 /// The names of the files in a partition's directory.
 #[derive(Debug)]
 pub(super) struct Directory<'a> {
@@ -31,6 +34,8 @@ pub(super) struct Directory<'a> {
     pub indexes: BTreeSet<Offset>,
     /// The segments that are part of the log although their file is [missing](super::lost).
     pub lost: BTreeMap<Offset, Segment>,
+    /// The first offsets of the gaps that an operator has accepted.
+    pub gaps: BTreeSet<Offset>,
     /// Base offsets of segments with a file of aborted transactions.
     pub txn_indexes: BTreeSet<Offset>,
     /// True if a file shows that the partition has had transactions.
@@ -89,6 +94,7 @@ impl<'a> Directory<'a> {
             snapshots: BTreeSet::new(),
             indexes: BTreeSet::new(),
             lost: BTreeMap::new(),
+            gaps: BTreeSet::new(),
             txn_indexes: BTreeSet::new(),
             has_transactions: false,
             is_half_compacted: false,
@@ -107,6 +113,12 @@ impl<'a> Directory<'a> {
                 None if name.ends_with(REBUILD_SUFFIX) => {
                     directory.has_transactions = true;
                     directory.leftovers.push(entry.path());
+                }
+                None if name.ends_with(ACCEPTED_GAP) => {
+                    let offset = name.split_once('.').and_then(|it| it.0.parse().ok());
+                    let offset = offset.map(Offset);
+                    let offset = offset.filter(|it| directory.acceptance(*it) == entry.path());
+                    directory.gaps.extend(offset);
                 }
                 None if name == ABORT_CHECKSUMS => directory.has_transactions = true,
                 None => directory.is_half_compacted |= compaction::is_interrupted(&name),
@@ -143,6 +155,12 @@ impl<'a> Directory<'a> {
     /// The path of a file of the partition.
     pub(super) fn file(&self, offset: Offset, kind: FileKind) -> PathBuf {
         self.path.join(FileName::new(offset, kind).to_string())
+    }
+
+    /// The path of the file that accepts the gap which begins at this offset.
+    pub(super) fn acceptance(&self, offset: Offset) -> PathBuf {
+        self.file(offset, FileKind::Log)
+            .with_extension(ACCEPTED_GAP)
     }
 
     /// The topic that the directory belongs to. `None` if the broker stopped right after creating the directory.

@@ -4,8 +4,8 @@
 //! segment does, unless a deletion was interrupted. Such a segment stays part of the log, without bytes and damaged as a whole. So
 //! readers get an error instead of the records after it, the log start does not move, and a replica copies it again.
 //!
-//! A segment that has vanished with its indexes leaves only hints. They count if another replica may have the records, even if its
-//! broker is down. A wrong suspicion then costs a copy. If no replica has the records, the operator accepts the gap with a file.
+//! A segment that has vanished with its indexes leaves only hints. They count too. A wrong suspicion costs a copy from another replica.
+//! If no replica has the records, the operator accepts the gap with a file.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,35 +14,21 @@ use std::path::{Path, PathBuf};
 
 use super::Job;
 use super::directory::Directory;
-use super::refusal::LOST_MARKERS;
 use super::segment::{Opened, modified};
+use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
 use crate::log::Segment;
 use crate::log::files::FileKind;
 
-/// The extension of the file that accepts a gap. It has the name of the segment that would begin there.
-const ACCEPTED_GAP: &str = "gap";
-
-/// The lost segments before the newest one, by base offset. `has_others` is true if the partition has other replicas.
-pub(super) fn find(
-    directory: &Directory<'_>,
-    has_others: bool,
-) -> io::Result<BTreeMap<Offset, Segment>> {
+/// The lost segments before the newest one, by base offset.
+pub(super) fn find(directory: &Directory<'_>) -> io::Result<BTreeMap<Offset, Segment>> {
     let mut lost = BTreeMap::new();
     for base in indexed_only(directory)? {
-        let file = directory.file(base, FileKind::Log);
-        // Operators free space in this way, and nobody could copy the records.
-        if !has_others && directory.segments.first() > Some(&base) {
-            tracing::warn!(
-                file = %file.display(),
-                "one of the oldest segments is missing: its records count as deleted, and the log begins after them"
-            );
-            continue;
-        }
         tracing::error!(
-            file = %file.display(),
+            file = %directory.file(base, FileKind::Log).display(),
             "a segment is missing: requests for its records get CORRUPT_MESSAGE. If no other broker has them, restore the file \
-             with the broker stopped, or remove the indexes with that name to accept the loss. {LOST_MARKERS}"
+             with the broker stopped. To accept the loss, create the empty file {} and restart the broker",
+            directory.acceptance(base).display()
         );
         // Retention goes by the time at which it was closed.
         let index = |kind| std::fs::metadata(directory.file(base, kind));
@@ -102,7 +88,7 @@ fn indexed_only(directory: &Directory<'_>) -> io::Result<Vec<Offset>> {
             Some(before) => Opened::open(directory, *before)?.end() > Some(*base),
             None => was_deleted(directory, *base),
         };
-        bases.extend((!is_explained).then_some(*base));
+        bases.extend((!is_explained && !directory.gaps.contains(base)).then_some(*base));
     }
     Ok(bases)
 }
@@ -123,7 +109,7 @@ pub(super) fn before_first(job: &Job, directory: &Directory<'_>, now: Now) -> Op
     let bases = directory.segments.iter().chain(directory.lost.keys());
     let first = *bases.min()?;
     // The epochs of a tiered log always begin before its first segment.
-    if !job.can_copy || job.clean_end.is_none() || first <= job.log_start || job.tier.is_some() {
+    if job.clean_end.is_none() || first <= job.log_start || job.may_be_tiered {
         return None;
     }
     let epochs = directory.leader_epochs()?;
@@ -147,27 +133,16 @@ pub(super) fn after(
     (end < next_base).then(|| vanished(job, directory, end..next_base, now))?
 }
 
-/// The lost segment for these offsets, if they can be copied. Their age is unknown, so retention counts from now.
+/// The lost segment for these offsets, unless the loss is accepted. Their age is unknown, so retention counts from now.
 fn vanished(job: &Job, directory: &Directory<'_>, gap: Range<Offset>, now: Now) -> Option<Segment> {
-    let file = directory.file(gap.start, FileKind::Log);
-    let acceptance = file.with_extension(ACCEPTED_GAP);
-    if acceptance.exists() {
-        return None;
-    }
-    let directory = job.directory.display();
-    if !job.can_copy {
-        tracing::warn!(
-            %directory, from_offset = %gap.start, to_offset = %gap.end,
-            "no segment has these offsets, and there is no other replica to copy them from: consumers skip them. If files were lost, \
-             restore them with the broker stopped"
-        );
+    if directory.gaps.contains(&gap.start) || has(Defect::GapsNeedALeader) && !job.follows {
         return None;
     }
     tracing::error!(
-        %directory, from_offset = %gap.start, to_offset = %gap.end,
-        "no segment has these offsets: requests for them get CORRUPT_MESSAGE until they are copied from another replica. If no replica \
-         has them, accept the loss: create the empty file {} and restart the broker. {LOST_MARKERS}",
-        acceptance.display()
+        directory = %job.directory.display(), from_offset = %gap.start, to_offset = %gap.end,
+        "no segment has these offsets: requests for them get CORRUPT_MESSAGE. If no other broker has them, restore the files with the \
+         broker stopped. To accept the loss, create the empty file {} and restart the broker",
+        directory.acceptance(gap.start).display()
     );
     Some(Segment::empty(gap.start, now.wall))
 }

@@ -26,6 +26,7 @@ mod compaction;
 mod directory;
 mod epochs;
 mod expected;
+mod gaps;
 pub mod groups;
 mod history;
 mod leftovers;
@@ -120,8 +121,10 @@ struct Job {
     moves_to: Option<TopicId>,
     /// The partition has replicas on other brokers.
     has_others: bool,
-    /// This replica can step aside to copy records from them, now or when they return.
-    can_copy: bool,
+    /// One of them is the leader.
+    follows: bool,
+    /// Remote storage may have its oldest records. Restored metadata may lack the tier of a single node's topic.
+    may_be_tiered: bool,
     producer_room: ProducerRoom,
 }
 
@@ -279,6 +282,7 @@ impl Recovery<'_> {
             })?;
         }
         jobs.extend(self.plan_unreplayed());
+        jobs.extend(self.plan_missing(&jobs));
         for job in &mut jobs {
             let place = self.log_dir(job.id).id;
             job.moves_to = moves.remove(&job.id).filter(|to| *to != place);
@@ -374,10 +378,9 @@ impl Recovery<'_> {
             compacted: log_dir.checkpoints.compacted(&topic.name, index),
             moves_to: None,
             has_others: info.replicas.len() > 1,
-            can_copy: info.replicas.len() > 1
-                && self.image.names_directories()
-                && (!has(Defect::GapsNeedALeader)
-                    || info.is_led_by_another(self.image.settings().node_id)),
+            follows: info.is_led_by_another(self.image.settings().node_id),
+            may_be_tiered: topic.tier(self.image.settings()).is_some()
+                || self.image.is_alone() && self.image.settings().remote().is_some(),
         })
     }
 

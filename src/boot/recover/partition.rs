@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::directory::Directory;
+use super::gaps::{self, Unfinished};
 use super::history::{History, replay_for_aborts};
 use super::refusal::Refusal;
 use super::segment::{Opened, write_indexes};
@@ -61,6 +62,10 @@ pub(super) struct Tail {
 /// Recovers the partition.
 pub(super) fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
     let in_directory = |why| Refusal::io(&job.directory, why);
+    if job.recovery_point > Offset::ZERO && job.directory.symlink_metadata().is_err() {
+        let (path, synced) = (job.directory.clone(), job.recovery_point);
+        return Err(Refusal::Emptied { path, synced });
+    }
     let mut directory = Directory::read(&job.directory).map_err(in_directory)?;
     let topic = directory.topic().map_err(in_directory)?;
     if topic.is_some_and(|topic| topic != job.id.topic) {
@@ -71,7 +76,8 @@ pub(super) fn recover(job: &Job, now: Now) -> Result<Found, Refusal> {
         log_start,
         ..job.clone()
     };
-    directory.lost = lost::find(&directory, job.has_others).map_err(in_directory)?;
+    directory.lost = lost::find(&directory).map_err(in_directory)?;
+    gaps::close_accepted(&mut directory).map_err(in_directory)?;
     if let Some(oldest) = lost::before_first(job, &directory, now) {
         directory.lost.insert(oldest.base_offset, oldest);
     }
@@ -186,6 +192,11 @@ impl<'a> Work<'a> {
             self.closed.push(segment);
             let sealed = (&opened, &segment);
             if let Some(lost) = lost::after(self.job, self.directory, sealed, next_base, now) {
+                let gap = lost.base_offset..next_base;
+                // Until a replica with others has copied the gap, it leaves the election to them.
+                if !self.job.has_others && !Unfinished::at(self.directory, &gap).ids.is_empty() {
+                    return Err(Refusal::LostMarkers(self.directory.acceptance(gap.start)));
+                }
                 self.lose(lost, next_base);
             }
             return Ok(());

@@ -5,13 +5,11 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+use super::directory::ACCEPTED_GAP;
 use crate::base::Offset;
 use crate::log::DisorderedSegments;
 use crate::log::files::{CLEAN_SHUTDOWN, RECOVERY_POINT};
 use crate::log::locate::LocateError;
-
-/// What an operator accepts with the loss of a segment.
-pub(super) const LOST_MARKERS: &str = "Earlier records of transactions that were aborted in that segment may then be read as committed";
 
 #[derive(Debug, Error)]
 pub(super) enum Refusal {
@@ -48,10 +46,11 @@ pub(super) enum Refusal {
         /// The offset up to which the log was synced, at least.
         synced: Offset,
     },
-    /// The directory has no segment.
+    /// The directory is missing, or has no segment.
     #[error(
-        "{} has no segment, but records up to {synced} were synced: restore the files, or remove the directory to accept \
-         the loss",
+        "{} has no segment, but records up to {synced} were synced: restore the files. To accept the loss and begin an \
+         empty log, remove the directory, and create the empty file {}.{ACCEPTED_GAP}",
+        path.display(),
         path.display()
     )]
     Emptied {
@@ -62,15 +61,23 @@ pub(super) enum Refusal {
     },
     /// The batches of a sealed segment cannot be read, and no snapshot has the producers after them.
     #[error(
-        "{}: {why}: restore the file. To accept the loss of this segment, move all files with its number to another place. \
-         {LOST_MARKERS}",
-        path.display()
+        "{}: {why}: restore the file. To accept the loss of this segment, move all files with its number to another place, and \
+         create the empty file {}",
+        path.display(),
+        path.with_extension(ACCEPTED_GAP).display()
     )]
     Unreadable { path: PathBuf, why: LocateError },
+    /// Only a segment that has vanished knew whether some earlier records are committed.
+    #[error(
+        "transactions have ended in a segment that is missing: restore its files. To accept the loss and abort these transactions, \
+         create the empty file {}",
+        .0.display()
+    )]
+    LostMarkers(PathBuf),
     /// Consumer groups of this partition are in a damaged one.
     #[error(
-        "offsets of its consumer groups are in another partition of this topic, which is damaged: repair that partition, or remove \
-         its directory to accept the loss"
+        "offsets of its consumer groups are in another partition of this topic, which is damaged: repair that partition, or accept \
+         its loss"
     )]
     GroupsLeft,
     /// The replay could not write its newest records.

@@ -95,7 +95,8 @@ impl Bench {
             compacted: None,
             moves_to: None,
             has_others: false,
-            can_copy: false,
+            follows: false,
+            may_be_tiered: false,
         }
     }
 

@@ -149,6 +149,7 @@ fn a_stray_directory_does_not_replace_a_later_log() {
     assert_records(&broker, "t", 0..10, "real");
     broker.terminate("TERM");
     fs::remove_dir_all(&directory).expect("a writable directory");
+    fs::write(directory.with_extension("gap"), "").expect("a writable directory");
     broker.restart();
     broker.await_log(&["a stray directory is not served"]);
     // The checkpoints no longer show the later log.
@@ -175,6 +176,7 @@ fn a_stray_directory_does_not_bring_trimmed_records_back() {
     );
     broker.terminate("TERM");
     fs::remove_dir_all(&directory).expect("a writable directory");
+    fs::write(directory.with_extension("gap"), "").expect("a writable directory");
     for restart in [Broker::restart, Broker::stop_and_restart] {
         restart(&mut broker);
         assert_records(&broker, "t", 0..0, "real");

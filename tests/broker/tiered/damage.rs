@@ -127,6 +127,9 @@ fn a_lost_list_or_an_empty_mount_point_costs_no_record() {
     ] {
         broker.terminate("TERM");
         fs::rename(lost, &away).expect("writable");
+        if lost == &list {
+            fs::write(list.with_extension("gap"), "").expect("writable");
+        }
         broker.restart();
         let mut connection = broker.connect();
         if lost == &store {

@@ -27,6 +27,7 @@ fn no_producer_is_faster_than_remote_storage() {
     let (mut broker, store) = filled(Options::default());
     broker.terminate("TERM");
     fs::remove_dir_all(broker.data_dir().join("t-0")).expect("writable");
+    fs::write(broker.data_dir().join("t-0.gap"), "").expect("writable");
     let away = store.with_file_name("away");
     fs::rename(&store, &away).expect("writable");
     broker.restart();

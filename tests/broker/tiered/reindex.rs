@@ -36,6 +36,7 @@ fn lose_index(broker: &mut Broker) {
 fn lose_index_and_log(broker: &mut Broker) {
     lose_index(broker);
     fs::remove_dir_all(broker.data_dir().join("t-0")).expect("writable");
+    fs::write(broker.data_dir().join("t-0.gap"), "").expect("writable");
     broker.restart();
 }
 

@@ -292,9 +292,7 @@ fn replicas_that_lack_the_same_segment_have_a_leader(topic: &Topic<'_>) {
     topic.stop(1);
     topic.stop(2);
     for broker in [1, 2] {
-        for kind in ["index", "timeindex"] {
-            std::fs::remove_file(topic.segment(broker, 0).with_extension(kind)).expect("an index");
-        }
+        std::fs::write(topic.segment(broker, 0).with_extension("gap"), "").expect("writable");
     }
     topic.start(1);
     assert_eq!(topic.keys(1).len(), 5);

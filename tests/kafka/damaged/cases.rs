@@ -183,7 +183,7 @@ pub const ALL: &[Case] = &[
     case(
         "no partition directory",
         |data| fs::remove_dir_all(data.join("idem-0")).expect("a partition"),
-        Except(&["idem"], "partitions start empty"),
+        Except(&["idem"], "has no segment"),
     ),
     // The owner of the data directory.
     case(

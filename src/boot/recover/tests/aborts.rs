@@ -52,7 +52,9 @@ fn a_restored_segment_has_its_aborts_again() {
         let nobody = Producers::default().encode_snapshot();
         bench.write(9, FileKind::Snapshot, &nobody);
         for (base, _) in &segments[..away] {
-            fs::remove_file(bench.path(*base, FileKind::Log)).unwrap();
+            let log = bench.path(*base, FileKind::Log);
+            fs::write(log.with_extension("gap"), "").unwrap();
+            fs::remove_file(log).unwrap();
         }
         assert_eq!(aborted(&bench), all[away..]);
         restore(&segments[..away]);

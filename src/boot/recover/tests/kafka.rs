@@ -199,6 +199,7 @@ fn an_unreadable_segment_is_refused_with_a_remedy_that_works() {
     ] {
         fs::remove_file(bench.path(100, kind)).unwrap();
     }
+    fs::write(bench.path(100, FileKind::Log).with_extension("gap"), "").unwrap();
     assert_eq!(bench.check_end(None, 300).segments().count(), 2);
 }
 

@@ -34,7 +34,7 @@ fn a_missing_segment_is_damage_at_every_start() {
         (100, true, true, (0, vec![(100, 200)])),
         (200, true, false, (0, vec![(200, 300)])),
         (0, true, false, (0, vec![(0, 100)])),
-        (0, false, false, (100, vec![])),
+        (0, false, false, (0, vec![(0, 100)])),
     ] {
         let mut bench = without(base);
         bench.config.cleanup_compact = is_compacted;
@@ -49,22 +49,26 @@ fn a_missing_segment_is_damage_at_every_start() {
 }
 
 #[test]
-fn a_segment_without_any_file_is_damage_if_it_can_be_copied() {
+fn a_segment_without_any_file_is_damage() {
     type Change = fn(&mut Job);
     fn accept(job: &mut Job) {
         fs::write(job.directory.join("00000000000000000100.gap"), "").unwrap();
+    }
+    fn trim(job: &mut Job) {
+        job.log_start = Offset(150);
+        fs::write(job.directory.join(LEADER_EPOCHS), "0\n1\n1 150\n").unwrap();
     }
     let cases: [(i64, Change, _); 11] = [
         (100, accept, (0, vec![])),
         (200, accept, (0, vec![(200, 300)])),
         (100, |_| {}, (0, vec![(100, 200)])),
         (200, |job| job.clean_end = None, (0, vec![(200, 300)])),
-        (100, |job| job.can_copy = false, (0, vec![])),
+        (100, |job| job.has_others = false, (0, vec![(100, 200)])),
         (100, |job| job.config.cleanup_compact = true, (0, vec![])),
         (100, |job| job.compacted = Some(Offset(300)), (0, vec![])),
         (0, |_| {}, (0, vec![(0, 100)])),
-        (0, |job| job.log_start = Offset(150), (150, vec![])),
-        (0, |job| job.can_copy = false, (100, vec![])),
+        (0, trim, (150, vec![])),
+        (0, |job| job.may_be_tiered = true, (100, vec![])),
         (0, |job| job.clean_end = None, (100, vec![])),
     ];
     for (case, (base, change, expected)) in cases.into_iter().enumerate() {
@@ -76,7 +80,6 @@ fn a_segment_without_any_file_is_damage_if_it_can_be_copied() {
         fs::write(bench.root.path().join(LEADER_EPOCHS), "0\n1\n0 0\n").unwrap();
         let mut job = Job {
             has_others: true,
-            can_copy: true,
             ..bench.job(Some(400))
         };
         change(&mut job);

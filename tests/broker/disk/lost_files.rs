@@ -1,0 +1,142 @@
+//! A single node does not take missing files for the operator's consent to their loss.
+
+use std::fs;
+use std::path::PathBuf;
+
+use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
+use ringlog::protocol::records::BatchBuilder;
+
+use crate::common::broker::Kind;
+use crate::common::codes::{CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR};
+use crate::common::history::now_ms;
+use crate::common::transactions::{marker, write_marker};
+use crate::common::wire::{
+    Connection, EARLIEST, batch, decode_records, fetch_request, produce_request, text,
+};
+use crate::common::{Broker, Options};
+
+fn start() -> (Broker, Connection) {
+    let options = Options::default().set("transaction.partition.verification.enable", false);
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[("segment.bytes", "1048576")]);
+    (broker, connection)
+}
+
+/// No two of these records fit into one segment.
+fn write_large(connection: &mut Connection) -> i64 {
+    let (error, offset) = connection.produce("t", 0, batch(&[&[7; 600_000]]));
+    assert_eq!(error, 0);
+    offset
+}
+
+fn write_in_transaction(connection: &mut Connection, producer: i64, sequence: i32) {
+    let batch = BatchBuilder::new().producer(ProducerId(producer), ProducerEpoch(0), sequence);
+    let mut batch = batch.transactional();
+    batch.push(TimestampMs(now_ms()), None, None, &[]);
+    let request = produce_request("t", 0, -1, batch.build().expect("a batch").into());
+    let response = connection.call(7, &request.with_transactional_id(Some(text("id").into())));
+    assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+}
+
+fn file(broker: &Broker, base: i64, extension: &str) -> PathBuf {
+    (broker.data_dir()).join(format!("t-0/{base:020}.{extension}"))
+}
+
+const ALL_FILES: &[&str] = &["log", "index", "timeindex", "txnindex", "snapshot"];
+
+fn remove(broker: &Broker, base: i64, extensions: &[&str]) {
+    assert!(file(broker, base, "log").exists());
+    for extension in extensions {
+        let _ = fs::remove_file(file(broker, base, extension));
+    }
+}
+
+#[test]
+fn a_lost_segment_is_an_error_until_it_is_accepted() {
+    for (lost, extensions) in [(1, ALL_FILES), (0, ALL_FILES), (0, &["log"][..])] {
+        let (mut broker, mut connection) = start();
+        for offset in 0..3 {
+            assert_eq!(write_large(&mut connection), offset);
+        }
+        broker.terminate("TERM");
+        remove(&broker, lost, extensions);
+        for _ in 0..2 {
+            broker.restart();
+            let errors = [lost, 2].map(|it| broker.connect().fetch("t", 0, it).0);
+            assert_eq!(errors, [CORRUPT_MESSAGE, 0], "{lost} {extensions:?}");
+            broker.terminate("TERM");
+        }
+        fs::write(file(&broker, lost, "gap"), "").expect("writable");
+        broker.restart();
+        let mut connection = broker.connect();
+        let from = connection.list_offset("t", 0, EARLIEST).max(lost);
+        assert_eq!(connection.fetch("t", 0, from).1[0].offset, lost + 1);
+    }
+}
+
+#[test]
+fn a_lost_directory_keeps_its_partition_offline_until_it_is_accepted() {
+    let (mut broker, mut connection) = start();
+    write_large(&mut connection);
+    broker.terminate("TERM");
+    let usual = broker.data_dir().join("t-0");
+    let away = broker.data_dir().with_file_name("away");
+    let produce = |broker: &Broker| broker.connect().produce("t", 0, batch(&[b"new"]));
+    fs::rename(&usual, &away).expect("a directory");
+    for signal in ["KILL", "TERM", "TERM"] {
+        broker.restart();
+        assert_eq!(produce(&broker).0, KAFKA_STORAGE_ERROR);
+        broker.terminate(signal);
+    }
+    fs::rename(&away, &usual).expect("a directory");
+    broker.restart();
+    assert_eq!(produce(&broker), (0, 1));
+    broker.terminate("TERM");
+
+    fs::remove_dir_all(&usual).expect("a directory");
+    let acceptance = broker.data_dir().join("t-0.gap");
+    fs::write(&acceptance, "").expect("writable");
+    broker.restart();
+    assert!(!acceptance.exists(), "it would accept the next loss too");
+    broker.kill_and_restart();
+    assert_eq!(produce(&broker), (0, 0));
+}
+
+#[test]
+fn a_lost_abort_marker_commits_nothing() {
+    let (mut broker, mut connection) = start();
+    write_large(&mut connection);
+    // The first transaction ends in the lost segment, and the second one after it.
+    for producer in [7, 8] {
+        write_in_transaction(&mut connection, producer, 0);
+    }
+    let lost = write_large(&mut connection);
+    assert_eq!(write_marker(&mut connection, marker("t", 7)), 0);
+    write_large(&mut connection);
+    let commit = marker("t", 8).with_transaction_result(true);
+    assert_eq!(write_marker(&mut connection, commit), 0);
+    broker.terminate("TERM");
+    remove(&broker, lost, ALL_FILES);
+
+    let fetch = |broker: &Broker, offset| {
+        let request = fetch_request("t", 0, offset, 1 << 20).with_isolation_level(1);
+        let mut response = broker.connect().call(11, &request);
+        response.responses.remove(0).partitions.remove(0)
+    };
+    broker.restart();
+    assert_eq!(fetch(&broker, 0).error_code, KAFKA_STORAGE_ERROR);
+    broker.terminate("TERM");
+    fs::write(file(&broker, lost, "gap"), "").expect("writable");
+    for signal in ["KILL", "TERM", "TERM"] {
+        broker.restart();
+        let part = fetch(&broker, 0);
+        let aborted = part.aborted_transactions.iter().flatten();
+        let aborted = Vec::from_iter(aborted.map(|it| (it.producer_id.0, it.first_offset)));
+        let found = (part.error_code, part.last_stable_offset, aborted);
+        assert_eq!(found, (0, 7, vec![(7, 1)]));
+        let records = decode_records(fetch(&broker, lost).records.unwrap_or_default());
+        assert!(records[0].control && records[0].producer_id == 7);
+        broker.terminate(signal);
+    }
+}
