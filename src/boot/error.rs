@@ -11,6 +11,7 @@ use super::data_dir::DataDirError;
 use super::recover::places::PlaceError;
 use super::replay::ReplayError;
 use crate::admin::metrics_ports::MetricsPortError;
+use crate::base::Offset;
 use crate::control::member::MemberError;
 use crate::control::metadata_log::MetadataLogError;
 use crate::control::run::ControlError;
@@ -89,6 +90,17 @@ pub enum BootError {
     Place(#[from] PlaceError),
     #[error(transparent)]
     MetadataLog(#[from] MetadataLogError),
+    /// The metadata log of a single node was restored from a copy.
+    #[error(
+        "the metadata log ends at offset {end}, but this node has run with changes up to {known}: put the newer log back. To accept the \
+         older one, back up the data directories and remove {files}. Its users, ACLs and settings then apply again, and a shorter \
+         retention deletes records"
+    )]
+    OldMetadata {
+        end: Offset,
+        known: Offset,
+        files: String,
+    },
     /// The broker cannot join its cluster.
     #[error(transparent)]
     Member(#[from] MemberError),

@@ -15,6 +15,7 @@ pub(crate) mod environment;
 mod error;
 pub(crate) mod images;
 pub(crate) mod join;
+mod metadata_end;
 mod metrics_ports;
 pub(crate) mod next_step;
 mod overrides;
@@ -460,6 +461,7 @@ fn open_metadata(
     let empty = empty.with_log_dirs(log_dirs.iter().map(|it| it.id).collect());
     let now = clock::now().wall;
     let loaded = MetadataLog::load(&directory, empty, now)?;
+    metadata_end::check(data_dirs, loaded.end())?;
     check_settings(loaded.image())?;
     recover::nameless::name_all(log_dirs, loaded.image())?;
     let paths = log_dirs.iter().map(|it| (it.id, &*it.path));
@@ -468,6 +470,7 @@ fn open_metadata(
     // Whatever refuses the start comes before this, so that the next start still finds the marks.
     data_dirs.begin()?;
     let (mut log, image) = loaded.lead(now)?;
+    log.record_end_in(metadata_end::files(data_dirs));
     let is_clean = data_dirs.was_clean() && !is_emptied;
     let mut records = start(&image, is_clean, fresh_id());
     records.extend(relocate(&image, &places));

@@ -5,14 +5,15 @@ use std::path::{Path, PathBuf};
 
 use crate::common::broker::Kind;
 use crate::common::cluster::Cluster;
-use crate::common::codes::KAFKA_STORAGE_ERROR;
+use crate::common::codes::{KAFKA_STORAGE_ERROR, TOPIC_RESOURCE};
 use crate::common::files::{copy_dir, with_extension};
 use crate::common::transactions::new_producer;
 use crate::common::wire::{EARLIEST, LATEST, batch};
-use crate::common::{Broker, Options, groups, journal, topics};
+use crate::common::{Broker, Options, groups, journal, refusal, topics};
 use crate::released::ringlog;
 
 const METADATA_LOG: &str = "__cluster_metadata-0";
+const METADATA_END: &str = "ringlog-metadata-end";
 
 /// A copy of the metadata log of a stopped broker.
 struct MetadataCopy(tempfile::TempDir);
@@ -25,10 +26,15 @@ impl MetadataCopy {
         MetadataCopy(copy)
     }
 
-    fn start(&self, broker: &mut Broker) {
+    fn restore(&self, broker: &Broker) {
         let log = broker.data_dir().join(METADATA_LOG);
         fs::remove_dir_all(&log).expect("a writable directory");
         copy_dir(&self.0.path().join(METADATA_LOG), &log);
+    }
+
+    fn start(&self, broker: &mut Broker) {
+        self.restore(broker);
+        fs::remove_file(broker.data_dir().join(METADATA_END)).expect("a file");
         broker.restart();
     }
 }
@@ -76,6 +82,29 @@ pub(super) fn strays(data_dir: &Path) -> Vec<PathBuf> {
     paths
         .filter(|path| path.to_string_lossy().ends_with("-stray"))
         .collect()
+}
+
+#[test]
+fn older_settings_are_not_applied_without_consent() {
+    for signal in ["TERM", "KILL"] {
+        let mut broker = Broker::start_kind(Kind::Ringlog, Options::default());
+        let mut connection = broker.connect();
+        connection.create_topic("t", 1, &[("retention.ms", "1")]);
+        let old = MetadataCopy::take(&broker);
+        connection.configure(TOPIC_RESOURCE, "t", "retention.ms", Some("-1"));
+        produce(&broker, "t", "real", 3);
+        broker.terminate(signal);
+        let right = MetadataCopy::take(&broker);
+
+        old.restore(&broker);
+        let said = refusal::start(broker.data_dir().parent().expect("a home"), &[]);
+        let notes = String::from_utf8_lossy(&said.stderr);
+        let is_refused = said.status.code() == Some(1) && notes.contains(METADATA_END);
+        assert!(is_refused, "{notes}");
+        right.restore(&broker);
+        broker.restart();
+        assert_records(&broker, "t", 0..3, "real");
+    }
 }
 
 #[test]
@@ -235,6 +264,7 @@ fn a_stray_directory_on_a_replaced_disk_is_not_served() {
         broker.terminate("TERM");
         swap("metadata", away);
         swap(back, "metadata");
+        fs::remove_file(path("old/ringlog-metadata-end")).expect("a file");
         broker.restart();
         // The start with the right metadata gets a new disk, so the partition begins empty.
         broker.configure("log.dirs", &path("new"));

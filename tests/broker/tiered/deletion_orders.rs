@@ -33,6 +33,7 @@ fn restored_after(prepare: impl Fn(&Broker), change: impl Fn(&Broker)) -> Broker
     broker.terminate("TERM");
     fs::remove_dir_all(&log).expect("writable");
     fs::rename(&copy, &log).expect("writable");
+    fs::remove_file(log.with_file_name("ringlog-metadata-end")).expect("writable");
     broker.restart();
     broker
 }

@@ -33,7 +33,8 @@ use crate::kraft::{Batch, Quorum, Record, SnapshotName, Stamp, encode_snapshot};
 use crate::limits::{METADATA_LOG_BYTES_MAX, METADATA_RESERVE_BYTES};
 use crate::log::EpochEntry;
 use crate::log::files::{
-    LEADER_EPOCHS, RECOVERY_POINT, format_leader_epochs, format_recovery_point, parse_leader_epochs,
+    LEADER_EPOCHS, META_PROPERTIES, RECOVERY_POINT, format_leader_epochs, format_recovery_point,
+    parse_leader_epochs,
 };
 use crate::metadata::ClusterImage;
 use error::io_error;
@@ -68,6 +69,8 @@ pub struct MetadataLog {
     /// The length of the log at which a snapshot is taken.
     snapshot_at: u64,
     poisoned: bool,
+    /// The files outside of the log's directory that record its end.
+    end_files: Vec<PathBuf>,
 }
 
 impl MetadataLog {
@@ -172,7 +175,24 @@ impl MetadataLog {
         // detected.
         let point = self.directory.join(RECOVERY_POINT);
         let _ = overwrite(&point, format_recovery_point(next).as_bytes());
+        self.record_end();
         Ok(())
+    }
+
+    /// Keeps the end of the log in these files of the data directories, which outlast a restore of the log.
+    #[doc(hidden)]
+    pub fn record_end_in(&mut self, files: Vec<PathBuf>) {
+        self.end_files = files;
+        self.record_end();
+    }
+
+    fn record_end(&self) {
+        let text = format_recovery_point(self.next_offset);
+        // If a disk was unmounted, a file in its mount point would keep the next start from recognizing an empty directory.
+        let is_mounted = |it: &&PathBuf| it.with_file_name(META_PROPERTIES).exists();
+        for path in self.end_files.iter().filter(is_mounted) {
+            let _ = overwrite(path, text.as_bytes()); // An older offset only proves less.
+        }
     }
 
     /// A second process of Kafka begins its own epoch before it notices that the directory is locked.

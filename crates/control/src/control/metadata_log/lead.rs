@@ -21,6 +21,12 @@ impl Loaded {
         &self.image
     }
 
+    /// The offset after the last record.
+    #[doc(hidden)]
+    pub fn end(&self) -> Offset {
+        self.end
+    }
+
     /// The state with the features that `kafka-storage format` has left for the first leader.
     pub(super) fn preview(self) -> Result<ClusterImage, MetadataLogError> {
         if !self.image.features().is_empty() {
@@ -97,6 +103,7 @@ impl Loaded {
             partitions: self.image.partition_count() as u64,
             snapshot_at: METADATA_LOG_BYTES_MAX,
             poisoned: false,
+            end_files: Vec::new(),
         })
     }
 
