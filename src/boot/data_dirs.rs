@@ -8,6 +8,7 @@ use super::data_dir::{
     DataDir, DataDirError, create, has_metadata_log, owner, partition_in, take_lock,
     wait_for_metadata_log,
 };
+use super::privacy::close_data_dir;
 use super::recover::METADATA_DIRECTORY;
 use crate::base::{NodeId, TopicId};
 use crate::control::metadata_log::keep_private;
@@ -233,6 +234,7 @@ impl DataDirs {
         let locks: Vec<_> = locks.collect::<Result<_, _>>()?;
         wait_for_metadata_log(paths.metadata())?;
         let owners = paths.owners(node)?;
+        paths.all.iter().for_each(|path| close_data_dir(path));
         // A member of a cluster leads no log, but Kafka may have left its copy here.
         if paths.is_member {
             keep_private(&paths.metadata().join(METADATA_DIRECTORY));

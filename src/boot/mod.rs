@@ -22,6 +22,7 @@ mod overrides;
 mod parallel;
 pub(crate) mod peer_check;
 pub(crate) mod preview;
+mod privacy;
 mod producer_ids;
 pub(crate) mod quorum;
 pub mod recover;
@@ -53,7 +54,7 @@ use crate::control::controller::Controller;
 use crate::control::metadata_log::MetadataLog;
 use crate::control::run::{ControlStart, Ending, MetadataLeader};
 use crate::io::worker::block_on;
-use crate::io::{checks, clock, memory, supervisor};
+use crate::io::{checks, clock, files, memory, supervisor};
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::BrokerConfig;
@@ -123,6 +124,7 @@ pub(crate) fn run_placed(
     {
         tracing::warn!(%why, "cannot disable core dumps, which would contain keys and passwords: set ulimit -c 0");
     }
+    files::close_new_files_to_others();
     agent::start(&config.broker, &config.admin)?;
     if config.broker.listeners.is_empty() {
         let certificates = protect(&config.broker)?;

@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::BootError;
+use super::{BootError, privacy};
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::config::remote::{Location, RemoteSettings};
 use crate::shard::tiered::Tiered;
@@ -26,6 +26,9 @@ pub(crate) fn start(config: &BrokerConfig) -> Result<Option<Arc<Tiered>>, BootEr
     let failed =
         |why| BootError::Service(format!("cannot open remote storage at {settings}: {why}"));
     let store = Store::start(settings).map_err(failed)?;
+    if let Location::Directory(root) = &settings.location {
+        privacy::close_if_own(Path::new(root));
+    }
     tracing::info!(target: "ringlog::remote", "topics with remote.storage.enable keep their old segments at {settings}");
     if matches!(&settings.location, Location::Directory(root) if !settings.is_default && !root.starts_with('/'))
     {

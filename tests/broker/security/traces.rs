@@ -134,3 +134,32 @@ fn other_users_cannot_read_credentials() {
     broker.restart();
     check(&left);
 }
+
+#[test]
+fn other_users_cannot_read_records() {
+    let options = Options::default().with_tier();
+    let options = options.started_by(&["sh", "-c", "umask 0 && exec \"$@\"", "sh"]);
+    let mut broker = start(options);
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    assert_eq!(connection.produce("t", 0, batch(&[b"secret"])).0, 0);
+    broker.terminate("TERM");
+    let data = broker.data_dir();
+    let (store, partition) = (data.with_file_name("data-remote"), data.join("t-0"));
+    let mode = |path: &Path| fs::metadata(path).expect("it exists").permissions().mode() & 0o7777;
+    let set = |path: &Path, mode| {
+        fs::set_permissions(path, Permissions::from_mode(mode)).expect("the owner");
+    };
+    assert_eq!(mode(&partition.join(format!("{:020}.log", 0))), 0o660);
+
+    // The first directory is a volume with the fsGroup of Kubernetes, and the second one is shared like /tmp.
+    for (before, after) in [(0o2775, [0o2770, 0o755]), (0o1777, [0o1777, 0o750])] {
+        set(&data, before);
+        set(&store, before);
+        set(&partition, 0o755);
+        broker.restart();
+        broker.terminate("TERM");
+        assert_eq!([mode(&data), mode(&partition)], after);
+        assert_eq!(mode(&store), after[0]);
+    }
+}

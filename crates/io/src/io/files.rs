@@ -50,10 +50,19 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
     }
 }
 
+/// The rights of users other than the owner and the group.
+const OTHERS: u32 = 0o007;
+
+/// Adds all rights of users other than the owner and the group to the umask of the process.
+#[doc(hidden)]
+pub fn close_new_files_to_others() {
+    // SAFETY: umask(2) takes no pointers, and cannot fail.
+    unsafe { libc::umask(libc::umask(OTHERS) | OTHERS) };
+}
+
 /// Takes all rights to a file or directory from users other than its owner and its group. A missing file is not an error.
 #[doc(hidden)]
 pub fn close_to_others(path: &Path) -> io::Result<()> {
-    const OTHERS: u32 = 0o007;
     match path.metadata().map(|it| it.permissions().mode()) {
         Ok(mode) if mode & OTHERS != 0 => {
             std::fs::set_permissions(path, Permissions::from_mode(mode & !OTHERS))
