@@ -99,6 +99,13 @@ pub enum DataDirError {
         path.display()
     )]
     Missing { path: PathBuf, other: PathBuf },
+    /// It is empty, because its disk is missing.
+    #[error(
+        "the data directory {} is empty, and {} from /etc/fstab is not mounted: mount it, or remove its line if that disk is gone for good",
+        path.display(),
+        point.display()
+    )]
+    Unmounted { path: PathBuf, point: PathBuf },
     /// The metadata log is not in the directory of the settings.
     #[error(
         "the data directory {} holds the metadata log, but the broker would look for it in {}: list it first in log.dirs, or set \

@@ -8,6 +8,7 @@ use super::data_dir::{
     DataDir, DataDirError, create, has_metadata_log, owner, partition_in, take_lock,
     wait_for_metadata_log,
 };
+use super::fstab::unmounted_above;
 use super::privacy::close_data_dir;
 use super::recover::METADATA_DIRECTORY;
 use crate::base::{NodeId, TopicId};
@@ -85,6 +86,12 @@ impl DataPaths {
         self.check_distinct()?;
         let owners = self.all.iter().map(|path| owner(path, node));
         let owners: Vec<_> = owners.collect::<Result<_, _>>()?;
+        for (path, _) in self.all.iter().zip(&owners).filter(|it| it.1.is_none()) {
+            if let Some(point) = unmounted_above(path) {
+                let path = path.clone();
+                return Err(DataDirError::Unmounted { path, point });
+            }
+        }
         if !self.is_member {
             self.check_metadata_log(&owners)?;
         }

@@ -13,6 +13,7 @@ pub(crate) mod described_cluster;
 pub(crate) mod directory_lock;
 pub(crate) mod environment;
 mod error;
+mod fstab;
 pub(crate) mod images;
 pub(crate) mod join;
 mod metadata_end;

@@ -1,19 +1,19 @@
 //! A single node does not take missing files for the operator's consent to their loss.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
 
-use crate::common::broker::Kind;
+use crate::common::broker::{Kind, free_address, ringlog_command};
 use crate::common::codes::{CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR};
 use crate::common::history::now_ms;
 use crate::common::transactions::{marker, write_marker};
 use crate::common::wire::{
     Connection, EARLIEST, batch, decode_records, fetch_request, produce_request, text,
 };
-use crate::common::{Broker, Options};
+use crate::common::{Broker, Options, mount, refusal};
 
 fn start() -> (Broker, Connection) {
     let options = Options::default().set("transaction.partition.verification.enable", false);
@@ -139,4 +139,35 @@ fn a_lost_abort_marker_commits_nothing() {
         assert!(records[0].control && records[0].producer_id == 7);
         broker.terminate(signal);
     }
+}
+
+#[test]
+fn an_unmounted_disk_gets_no_new_cluster() {
+    if !mount::may_mount("an_unmounted_disk_gets_no_new_cluster")
+        || !Path::new("/etc/fstab").exists()
+    {
+        return;
+    }
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let (disk, table) = (home.path().join("disk"), home.path().join("fstab"));
+    fs::create_dir(&disk).expect("writable");
+    let line = format!("LABEL=data {} ext4 nofail 0 2\n", disk.display());
+    fs::write(&table, line).expect("writable");
+    // The table and the disk exist only in the broker's mount namespace.
+    let options = |mounts: &str| {
+        let script = format!(
+            "mount --bind {} /etc/fstab && {mounts} exec \"$@\"",
+            table.display()
+        );
+        let options = Options::default().set("log.dirs", disk.join("data").display());
+        options.started_by(&["unshare", "--mount", "sh", "-c", &script, "sh"])
+    };
+    let mut command = ringlog_command(home.path(), free_address(), &options(""));
+    let said = refusal::finish(&mut command);
+    let notes = String::from_utf8_lossy(&said.stderr);
+    assert!(notes.contains("from /etc/fstab is not mounted"), "{notes}");
+    assert!(!disk.join("data").exists());
+
+    let mounts = format!("mount --bind {0} {0} &&", disk.display());
+    Broker::start_kind(Kind::Ringlog, options(&mounts)).terminate("TERM");
 }
