@@ -110,24 +110,38 @@ fn a_start_completes_the_removal_of_deleted_partitions() {
 }
 
 #[test]
-fn a_start_removes_a_deleted_topic_unless_its_name_is_in_use_again() {
+fn a_start_removes_a_deleted_topic_even_if_its_name_is_in_use_again() {
     let mut cluster = Cluster::with_controller(2);
-    for topic in ["gone", "again"] {
+    for topic in ["gone", "again", "here"] {
         cluster.create(topic, [1, 2], "2");
         cluster.write(1, topic, 3);
     }
     cluster.stop(2);
-    for topic in ["gone", "again"] {
+    for topic in ["gone", "again", "here"] {
         assert_eq!(topics::delete(&mut cluster.connect(1), topic), 0);
     }
     assert_eq!(topics::create_on(&mut cluster.connect(1), "again", &[1]), 0);
+    let request = topics::creation(vec![topics::assigned("here", [[1, 2]])]);
+    assert_eq!(cluster.connect(1).call(5, &request).topics[0].error_code, 0);
+    let [usual, backup] = ["data/again-0", "backup"].map(|it| cluster.path(2, it));
+    crate::common::files::copy_dir(&usual, &backup);
     cluster.start(&[2]);
+    let data = cluster.path(2, "data");
     let has = |start: &str, end: &str| {
-        let entries = std::fs::read_dir(cluster.path(2, "data")).expect("a directory");
+        let entries = std::fs::read_dir(&data).expect("a directory");
         let mut names = entries.filter_map(|it| it.ok()?.file_name().into_string().ok());
         names.any(|it| it.starts_with(start) && it.ends_with(end))
     };
-    wait_until("the directory to go", LIMIT, || !has("gone-", ""));
+    assert!(!has("", "-stray"));
+    wait_until("the directories to go", LIMIT, || {
+        !has("gone-", "") && !has("again-", "") && !has("here-", "-delete")
+    });
+
+    // An operator wants the deleted records back.
+    cluster.await_isr(1, "here", 2);
+    cluster.stop(2);
+    std::fs::rename(backup, usual).expect("a directory");
+    cluster.start(&[2]);
     assert!(has("again-", "-stray"));
 }
 

@@ -52,8 +52,10 @@ pub struct Checkpoints {
     data_dir: PathBuf,
     recovery_points: Mutex<Offsets>,
     high_watermarks: Mutex<Offsets>,
-    /// The topics that these offsets belong to, if that is in doubt.
+    /// The topics that Ringlog has last written such offsets for.
     topics: BTreeMap<String, TopicId>,
+    /// If true, the offsets belong to the topics that have the names, and Kafka may have written them.
+    was_clean: bool,
     kept: Mutex<Kept>,
     /// The last report of each shard.
     reported: Mutex<BTreeMap<ShardId, Vec<PartitionCheckpoint>>>,
@@ -86,16 +88,14 @@ impl Checkpoints {
     /// Reads the files of a data directory. After a clean shutdown, their topics all exist. Kafka may have written them, without
     /// the ids.
     pub fn read(data_dir: &Path, was_clean: bool) -> Checkpoints {
-        let topics = match was_clean {
-            true => Vec::new(),
-            false => read_entries(&data_dir.join(CHECKPOINTED_TOPICS), parse_topic_ids),
-        };
+        let topics = read_entries(&data_dir.join(CHECKPOINTED_TOPICS), parse_topic_ids);
         let read = |name| read(&data_dir.join(name));
         Checkpoints {
             data_dir: data_dir.to_owned(),
             recovery_points: Mutex::new(read(RECOVERY_POINTS)),
             high_watermarks: Mutex::new(read(HIGH_WATERMARKS)),
             topics: topics.into_iter().collect(),
+            was_clean,
             kept: Mutex::new(Kept {
                 log_starts: read(LOG_START_OFFSETS),
                 cleaner: read(CLEANER_OFFSETS),
@@ -120,7 +120,13 @@ impl Checkpoints {
     /// True if the files are known to be about this very topic.
     #[doc(hidden)]
     pub fn names(&self, topic: &Topic) -> bool {
-        self.topics.get(&*topic.name) == Some(&topic.id)
+        !self.was_clean && self.last_topic(&topic.name) == Some(topic.id)
+    }
+
+    /// The topic that had this name in the last checkpoints before the start.
+    #[doc(hidden)]
+    pub fn last_topic(&self, name: &str) -> Option<TopicId> {
+        self.topics.get(name).copied()
     }
 
     /// Keeps the offsets of a partition that stays offline. The next start needs them to tell its loss from that of a crash.

@@ -22,18 +22,31 @@ impl Recovery<'_> {
     /// Renames the directory of a partition that this broker does not have. If that fails, the directory stays, which is harmless.
     pub(super) fn pass_over(&self, log_dir: &LogDir, topic: &str, index: PartitionIndex) {
         let directory = log_dir.path.join(partition_directory(topic, index));
-        // If a new topic has the name, an operator may have put the directory back to undo the deletion.
-        let is_deleted = self.image.topic(topic).is_none()
-            && owner(&directory).is_ok_and(|it| it.is_some_and(|id| self.image.was_deleted(id)));
-        let renamed = match is_deleted {
-            true => remove_after_start(log_dir, topic, index),
-            false => self.set_aside(log_dir, topic, index),
-        };
-        if let Err(why) = renamed {
+        if let Err(why) = self.clear_name(log_dir, topic, index) {
             tracing::warn!(
                 target: LOGGER, directory = %directory.display(), %why,
                 "cannot rename the directory of a partition that does not exist here: move it away by hand"
             );
+        }
+    }
+
+    /// Deletes the directory with this name if its topic was deleted, and sets it aside otherwise.
+    pub(super) fn clear_name(
+        &self,
+        log_dir: &LogDir,
+        topic: &str,
+        index: PartitionIndex,
+    ) -> io::Result<()> {
+        let directory = log_dir.path.join(partition_directory(topic, index));
+        // If this broker has already known a new topic with the name, an operator has put the directory back to undo the deletion.
+        let is_left_over = |id| {
+            self.image.was_deleted(id)
+                && (self.image.topic(topic).is_none()
+                    || log_dir.checkpoints.last_topic(topic) == Some(id))
+        };
+        match owner(&directory).is_ok_and(|it| it.is_some_and(is_left_over)) {
+            true => remove_after_start(log_dir, topic, index),
+            false => self.set_aside(log_dir, topic, index),
         }
     }
 

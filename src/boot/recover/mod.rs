@@ -447,7 +447,7 @@ impl Recovery<'_> {
                 return None;
             }
             Ok(Found::OtherTopic) => {
-                match self.set_aside(self.log_dir(job.id), &job.topic, job.id.partition) {
+                match self.clear_name(self.log_dir(job.id), &job.topic, job.id.partition) {
                     Ok(()) => return None,
                     Err(why) => Refusal::io(&job.directory, why),
                 }

@@ -75,6 +75,6 @@ impl Checkpoints {
 
     /// False if the recovery points and high watermarks under this name are known to belong to another topic.
     pub(super) fn may_be_about(&self, name: &str, topic: TopicId) -> bool {
-        self.topics.get(name).is_none_or(|known| *known == topic)
+        self.was_clean || self.last_topic(name).is_none_or(|known| known == topic)
     }
 }
