@@ -16,7 +16,7 @@ use super::start_history::StartHistory;
 use super::turns::{Inflows, Turns};
 use super::used_producer_ids::UsedProducerIds;
 use crate::base::{MonoMs, ProducerId, ShardId, TopicId, TopicPartition, lock};
-use crate::io::files::{is_shortage, remove_file};
+use crate::io::files::is_shortage;
 use crate::io::spare_space;
 use crate::limits::SHARED_WRITE_BACKS;
 use crate::log::files::{LOG_START_OFFSETS, META_PROPERTIES, future_directory};
@@ -96,7 +96,8 @@ impl LogDir {
     /// Removes such entries for good. This blocks.
     #[doc(hidden)]
     pub fn forget_unreplayed(&self, id: TopicPartition) -> io::Result<()> {
-        remove_file(&journal_folder::left_file(&self.path, id))?;
+        let file = journal_folder::left_file(&self.path, id);
+        self.journal_folder.remove(&file)?;
         self.unreplayed().remove(&id);
         Ok(())
     }

@@ -86,7 +86,11 @@ impl Recovery<'_> {
         let time = self.now.wall.0;
         let name = format!("stray.{}.{}.{time}{JOURNAL_SUFFIX}", id.topic, id.partition);
         let kept = log_dir.path.join(name);
-        rename(&left_file(&log_dir.path, id), &kept)?;
+        let file = left_file(&log_dir.path, id);
+        log_dir
+            .journal_folder
+            .release(std::slice::from_ref(&file))?;
+        rename(&file, &kept)?;
         tracing::warn!(
             topic_id = %id.topic, partition = %id.partition, kept_as = %kept.display(),
             "the journal has records of a partition that does not exist here: if the metadata is outdated, stop the broker, move \

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{ReplayError, at};
+use super::{ReplayError, at, founding};
 use crate::io::files::{self, replace};
+use crate::log::files::META_PROPERTIES;
 use crate::log::journal::{self, Entry, Target};
 use crate::node::journal_folder::{self, JournalFolder};
 
@@ -44,4 +46,22 @@ pub(super) fn store(
         files::sync_parent(path).map_err(at(path))?;
     }
     Ok(handled)
+}
+
+/// Lists the files of these entries as the only needed ones, so that a start notices if somebody has removed one.
+pub(super) fn note_needed(data_dir: &Path, left: &[(Target, Vec<u8>)]) -> io::Result<()> {
+    let file = |it: &(Target, _)| journal_folder::left_file(data_dir, it.0.partition);
+    let files: BTreeSet<PathBuf> = left.iter().map(file).collect();
+    let (folder, mut needed) = (
+        JournalFolder::of(data_dir),
+        journal_folder::needed(data_dir)?,
+    );
+    let new = files.iter().filter(|it| !needed.contains(it));
+    for file in new.filter(|_| journal_folder::is_marked(data_dir)) {
+        // A full disk must not stop the start. The next replay tries again.
+        let _ = folder.add(file);
+        founding::hand_over(data_dir, [data_dir.join(META_PROPERTIES)].iter());
+    }
+    needed.retain(|it| !files.contains(it));
+    folder.release(&needed)
 }

@@ -27,7 +27,7 @@ use crate::io::files;
 use crate::io::fs::remove_file;
 use crate::log::files::JOURNAL_FOLDER;
 use crate::log::journal::HeadError;
-use crate::node::journal_folder::{self, JournalFolder};
+use crate::node::journal_folder;
 use crate::node::skipped_damage;
 use directories::Directories;
 use journals::{entries_of, files_of, missing};
@@ -220,9 +220,7 @@ fn replay_one(
         handled.insert(nameless::list_in(data_dir));
     }
     founding::hand_over(data_dir, handled.iter());
-    let needed = journal_folder::needed(data_dir);
-    let released = needed.and_then(|files| JournalFolder::of(data_dir).release(&files));
-    released.map_err(at(data_dir))?;
+    left::note_needed(data_dir, &progress.left).map_err(at(data_dir))?;
     // The oldest go first, so that no note of missing files outlives the one that says that they were made.
     progress.noted.sort();
     for (_, file) in progress.noted {

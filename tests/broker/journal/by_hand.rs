@@ -172,6 +172,29 @@ fn the_records_wait_for_a_directory_that_is_out_of_sight() {
 }
 
 #[test]
+fn the_loss_of_the_waiting_records_is_noticed() {
+    let Some((mut broker, away)) = killed_without_a_directory() else {
+        return;
+    };
+    broker.restart();
+    broker.terminate("TERM");
+    let data = broker.data_dir();
+    let left = with_extension(&data.join(FOLDER), "journal");
+    assert_eq!(left.len(), 1);
+    fs::remove_file(&left[0]).expect("a file");
+    fs::rename(away, data.join("t-1")).expect("a directory");
+    let said = replay(&data, &[]);
+    let notes = String::from_utf8_lossy(&said.stderr);
+    let missing = format!("{} is missing", left[0].display());
+    assert!(
+        !said.status.success() && notes.contains(&missing),
+        "{notes}"
+    );
+    assert!(replay(&data, &["--skip-damage"]).status.success());
+    assert!(!data.join(FOLDER).exists());
+}
+
+#[test]
 fn the_records_wait_for_a_segment_that_is_missing() {
     let Some((mut broker, away)) = killed_without_a_directory() else {
         return;
