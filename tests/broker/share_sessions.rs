@@ -307,8 +307,10 @@ fn the_deletion_of_its_topic_ends_the_wait() {
 }
 
 #[test]
-fn the_lag_is_shown_and_a_dropped_dead_letter_fires_an_alert() {
+fn a_rejected_record_waits_while_its_group_names_a_dead_letter_topic() {
     const LAG: &str = r#"ringlog_share_lag_records{group="g",topic="t"}"#;
+    const DROPPED: &str = "ringlog_dropped_dead_letters_total";
+    const STALLED: &str = "ringlog_stalled_share_partitions";
     let Some(mut queue) = Queue::start() else {
         return;
     };
@@ -318,23 +320,39 @@ fn the_lag_is_shown_and_a_dropped_dead_letter_fires_an_alert() {
             Some(metrics::get(admin, "/metrics")).filter(|it| metrics::value(it, LAG) == Some(lag))
         })
     };
-    let letters = Some("dlq.missing");
-    queue
-        .admin
-        .configure(32, "g", "errors.deadletterqueue.topic.name", letters);
+    let setting = "errors.deadletterqueue.topic.name";
+    queue.admin.configure(32, "g", setting, Some("dlq.late"));
     let mut member = queue.idle_member("a");
-    queue.produce(0, -1);
-    assert_eq!(member.fetch(1, true), [(0, 0, Some(1))]);
     let before = metrics::get(admin, "/metrics");
-    let rejection = AcknowledgementBatch::default().with_acknowledge_types(vec![REJECT]);
-    let partition = FetchPartition::default().with_acknowledgement_batches(vec![rejection]);
-    member.request.topics = vec![queue.topic.clone().with_partitions(vec![partition])];
-    member.fetch(1, false);
-    wait_until("the drop", LIMIT, || {
-        queue.broker.metric("ringlog_dropped_dead_letters_total") == 1
-    });
+    let mut reject = |queue: &mut Queue, offset: i64| {
+        queue.produce(0, -1);
+        assert_eq!(member.fetch(1, true), [(0, 0, Some(1))]);
+        let rejection = AcknowledgementBatch::default()
+            .with_first_offset(offset)
+            .with_last_offset(offset)
+            .with_acknowledge_types(vec![REJECT]);
+        let partition = FetchPartition::default().with_acknowledgement_batches(vec![rejection]);
+        member.request.topics = vec![queue.topic.clone().with_partitions(vec![partition])];
+        member.fetch(1, false);
+        wait_until("the stall", LIMIT, || {
+            assert_eq!(queue.broker.metric(DROPPED), 0);
+            queue.broker.metric(STALLED) == 1
+        });
+    };
+    reject(&mut queue, 0);
+    let stalled = page_with_lag(1.0);
+    let enabled = [("errors.deadletterqueue.group.enable", "true")];
+    queue.admin.create_topic("dlq.late", 1, &enabled);
     page_with_lag(0.0);
-    queue.produce(0, -1);
-    let after = page_with_lag(1.0);
-    alerts::assert_firing(&[[&before, &after]], &["RinglogDeadLettersDropped"]);
+    assert_eq!(queue.admin.fetch("dlq.late", 0, 0).1.len(), 1);
+
+    assert_eq!(topics::delete(&mut queue.admin, "dlq.late"), 0);
+    reject(&mut queue, 1);
+    queue.admin.configure(32, "g", setting, None);
+    wait_until("the drop", LIMIT, || {
+        [DROPPED, STALLED].map(|it| queue.broker.metric(it)) == [1, 0]
+    });
+    let dropped = metrics::get(admin, "/metrics");
+    alerts::assert_firing(&[[&before, &stalled]], &["RinglogDeadLettersStalled"]);
+    alerts::assert_firing(&[[&before, &dropped]], &["RinglogDeadLettersDropped"]);
 }

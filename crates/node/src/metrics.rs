@@ -298,8 +298,10 @@ pub struct ShardMetrics {
     pub share_sessions: Cell,
     /// Records written to dead-letter topics.
     pub dead_letters: Cell,
-    /// Records that were archived without a dead letter, because their topic did not take it.
+    /// Records that were archived without a dead letter, because their group's topic was removed from its settings.
     pub dropped_dead_letters: Cell,
+    /// Share-partitions whose last attempt to write dead letters has failed.
+    pub stalled_dead_letters: Cell,
     /// Records appended.
     pub records_in: Cell,
     /// Batches appended.

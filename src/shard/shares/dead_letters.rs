@@ -27,53 +27,22 @@ use crate::shard::shares::outbox::{Outbox, Sent};
 use crate::shard::shares::served::Served;
 use crate::share_partition::dead_letter::{Origin, dead_letters};
 use crate::share_partition::overdue::gaps;
-use crate::share_partition::{Cause, Span, Undeliverable};
+use crate::share_partition::{Span, Undeliverable};
 
 /// All brokers with dead-letter queues have this version.
 const CREATE_TOPICS_VERSION: i16 = 7;
-
-/// The reasons why dead letters were not written.
-enum Failure {
-    /// The records wait for the next attempt.
-    Passing(DeadLetterError),
-    /// The records up to this offset are archived without a letter, as in Kafka, if [`may_drop`] agrees. They would stop the
-    /// group for good.
-    Lasting(Offset, DeadLetterError),
-}
-
-impl Failure {
-    /// A copy takes writes after its promotion, so the records wait for that.
-    fn read_only(topic: &str) -> Failure {
-        Failure::Passing(DeadLetterError::ReadOnlyCopy(topic.to_owned()))
-    }
-
-    fn of(error: ErrorCode, topic: &str, last: Offset) -> Failure {
-        let why = DeadLetterError::refused(error, topic);
-        match error {
-            ErrorCode::MessageTooLarge
-            | ErrorCode::RecordListTooLarge
-            | ErrorCode::InvalidRecord
-            | ErrorCode::InvalidTopicException
-            | ErrorCode::InvalidConfig
-            | ErrorCode::PolicyViolation
-            | ErrorCode::TopicAuthorizationFailed => Failure::Lasting(last, why),
-            _ => Failure::Passing(why),
-        }
-    }
-}
-
-impl From<io::Error> for Failure {
-    fn from(error: io::Error) -> Failure {
-        Failure::Passing(error.into())
-    }
-}
 
 const RETRIES: Backoff = Backoff::from_ms(SHARE_RETRY_MS, DEAD_LETTER_RETRY_MS_MAX);
 
 /// Runs until no record waits for the dead-letter topic, or until the partition is held for a handover.
 pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox: Outbox) {
     let (group, partition) = (&*served.key.group, served.hosted.name());
-    let mut backoff = RETRIES;
+    let (mut backoff, mut is_stalled) = (RETRIES, false);
+    let mut set_stalled = |is: bool| match (std::mem::replace(&mut is_stalled, is), is) {
+        (false, true) => shares.hub.metrics.stalled_dead_letters.increment(),
+        (true, false) => shares.hub.metrics.stalled_dead_letters.decrement(),
+        _ => {}
+    };
     loop {
         let waiting = served.with(|state| state.undeliverable().collect());
         let waiting: Vec<Undeliverable> = waiting.unwrap_or_default();
@@ -81,19 +50,24 @@ pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox
             break;
         }
         let written = write_some(&shares, &served, &mut outbox, &waiting);
-        let (done, counter) = match shares.turns.take(&served.key.group, written).await {
+        let written = shares.turns.take(&served.key.group, written).await;
+        let settings = shares.settings(&served.key.group);
+        let (done, counter) = match written {
             Ok(done) => (done, &shares.hub.metrics.dead_letters),
-            Err(Failure::Lasting(last, why)) if may_drop(&shares, &served, &waiting) => {
+            // Records wait for as long as the group names a topic. Kafka drops them after a few attempts.
+            Err(_) if settings.group.dead_letter_topic.is_none() => {
+                let last = waiting[waiting.len() - 1].span.last;
                 tracing::warn!(
                     group, %partition, first = %waiting[0].span.first, %last,
-                    "records are archived without dead-letter records: {why}"
+                    "records are archived without dead-letter records, because the group's errors.deadletterqueue.topic.name was removed"
                 );
                 (
                     up_to(&waiting, last),
                     &shares.hub.metrics.dropped_dead_letters,
                 )
             }
-            Err(Failure::Passing(why) | Failure::Lasting(_, why)) => {
+            Err(why) => {
+                set_stalled(true);
                 if backoff.is_at_limit() {
                     tracing::warn!(group, %partition, "dead-letter records wait for their topic: {why}");
                 }
@@ -107,21 +81,14 @@ pub(crate) async fn write_all(shares: Rc<Shares>, served: Rc<Served>, mut outbox
         if let Some(count @ 1..) = count {
             counter.add(count.unsigned_abs());
             backoff = RETRIES;
+            set_stalled(false);
         }
         store(&served).await;
     }
+    set_stalled(false);
     served.outbox.set(Some(outbox));
     served.is_archiving.set(false);
     served.keeper.ring();
-}
-
-/// False if records that were given up for their age must wait for the group's topic. No consumer has refused them, and the
-/// search for old records would go on to drop the whole partition.
-fn may_drop(shares: &Shares, served: &Served, waiting: &[Undeliverable]) -> bool {
-    let is_old =
-        |run: &Undeliverable| matches!(run.cause, Cause::Expired | Cause::RejectedOrExpired);
-    let settings = shares.settings(&served.key.group);
-    !settings.rules.has_dead_letters || !waiting.iter().any(is_old)
 }
 
 /// Waits until the share coordinator has all changes, or the share-partition is closed.
@@ -143,13 +110,13 @@ async fn write_some(
     served: &Served,
     outbox: &mut Outbox,
     waiting: &[Undeliverable],
-) -> Result<Vec<Span>, Failure> {
+) -> Result<Vec<Span>, DeadLetterError> {
     let (first, last) = (waiting[0].span.first, waiting[waiting.len() - 1].span.last);
     let settings = shares.settings(&served.key.group);
     let name = settings.group.dead_letter_topic.as_deref();
-    let topic = destination(shares, name.unwrap_or_default(), last).await?;
+    let topic = destination(shares, name.unwrap_or_default()).await?;
     let to = Destination::of(&shares.hub, topic, served.key.partition.partition);
-    let to = to.ok_or(Failure::Passing(DeadLetterError::NoPartitions))?;
+    let to = to.ok_or(DeadLetterError::NoPartitions)?;
     if !outbox.is_ready(&to) {
         let named = outbox.catch_up(&shares.hub, &to).await?;
         return Ok(named.into_iter().map(|it| Span::new(it, it)).collect());
@@ -174,14 +141,16 @@ async fn write_some(
     let built = blocking::open(move || Ok(dead_letters(&origin, &records, &log, bytes_max, now)));
     let (batch, last) = built.await?;
     if served.is_closed() {
-        return Err(Failure::Passing(DeadLetterError::NewLeader));
+        return Err(DeadLetterError::NewLeader);
     }
     match outbox.send(&shares.hub, &to, batch).await? {
         Sent::Written => Ok(up_to(waiting, last)),
         Sent::InDoubt => Ok(Vec::new()),
         // The leader has learned of a link before this broker.
-        Sent::Failed(ErrorCode::PolicyViolation) => Err(Failure::read_only(&to.topic.name)),
-        Sent::Failed(error) => Err(Failure::of(error, &to.topic.name, last)),
+        Sent::Failed(ErrorCode::PolicyViolation) => {
+            Err(DeadLetterError::ReadOnlyCopy(to.topic.name.to_string()))
+        }
+        Sent::Failed(error) => Err(DeadLetterError::refused(error, &to.topic.name)),
     }
 }
 
@@ -238,36 +207,34 @@ pub(crate) async fn check_destination(
         return Err(DeadLetterError::ShareVersion);
     }
     let name = shares.settings(group).group.dead_letter_topic.clone();
-    match destination(shares, &name.unwrap_or_default(), Offset(-1)).await {
-        Ok(topic) => Ok(topic),
-        Err(Failure::Passing(why) | Failure::Lasting(_, why)) => Err(why),
-    }
+    destination(shares, &name.unwrap_or_default()).await
 }
 
 /// The dead-letter topic with this name, if the settings allow it. They keep a group's administrator from writing to any
 /// topic with the broker's rights.
-async fn destination(shares: &Rc<Shares>, name: &str, last: Offset) -> Result<Arc<Topic>, Failure> {
+async fn destination(shares: &Rc<Shares>, name: &str) -> Result<Arc<Topic>, DeadLetterError> {
     let image = shares.hub.image();
-    let refused = |why| Err(Failure::Lasting(last, why));
     let prefix = image.settings().dead_letter_topic_prefix();
     if name.is_empty() || name.starts_with("__") || !name.starts_with(prefix) {
-        return refused(DeadLetterError::TopicName {
+        return Err(DeadLetterError::TopicName {
             name: name.to_owned(),
             prefix: prefix.to_owned(),
         });
     }
     match image.topic(name) {
-        Some(topic) if topic.is_read_only_copy() => Err(Failure::read_only(name)),
+        Some(topic) if topic.is_read_only_copy() => {
+            Err(DeadLetterError::ReadOnlyCopy(name.to_owned()))
+        }
         Some(topic) if topic.config.accepts_dead_letters => Ok(topic.clone()),
-        Some(_) => refused(DeadLetterError::TopicNotEnabled(name.to_owned())),
+        Some(_) => Err(DeadLetterError::TopicNotEnabled(name.to_owned())),
         None if !image.settings().creates_dead_letter_topics() => {
-            refused(DeadLetterError::UnknownTopic(name.to_owned()))
+            Err(DeadLetterError::UnknownTopic(name.to_owned()))
         }
         None => {
             let error = create(shares, name).await?;
             let topic = shares.hub.image().topic(name).cloned();
             let topic = topic.filter(|topic| topic.config.accepts_dead_letters);
-            topic.ok_or_else(|| Failure::of(error, name, last))
+            topic.ok_or_else(|| DeadLetterError::refused(error, name))
         }
     }
 }

@@ -152,6 +152,11 @@ const GAUGES: &[Row] = &[
         "1 if adaptive placement uses the core for busy partitions and connections, and 0 if the load does not need it",
         |m| &m.active,
     ),
+    (
+        "ringlog_stalled_share_partitions",
+        "Share-partitions with records that wait because their dead-letter topic does not take them",
+        |m| &m.stalled_dead_letters,
+    ),
     ("ringlog_share_sessions", "Open share sessions", |m| {
         &m.share_sessions
     }),

@@ -221,6 +221,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Share groups on {{ $labels.instance }} skip records without writing them to their dead-letter topic"
+          description: The group's dead-letter topic was removed from its settings while records waited for it. The broker's log has their offsets.
+
+      - alert: RinglogDeadLettersStalled
+        expr: sum without (shard) (ringlog_stalled_share_partitions) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Share groups on {{ $labels.instance }} cannot write to their dead-letter topic"
           description: Find the reason in the broker's log. Correct the settings of the group or of its dead-letter topic.
 
       - alert: RinglogRestartsOften
