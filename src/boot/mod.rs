@@ -24,7 +24,6 @@ mod parallel;
 pub(crate) mod peer_check;
 pub(crate) mod preview;
 mod privacy;
-mod producer_ids;
 pub(crate) mod quorum;
 pub mod recover;
 pub(crate) mod remote;
@@ -59,7 +58,7 @@ use crate::io::{checks, clock, files, memory, supervisor};
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PARTITIONS_PER_REQUEST_MAX, TOPICS_NAMED_MAX};
 use crate::mesh::{self, MeshBounds};
 use crate::metadata::config::BrokerConfig;
-use crate::metadata::controller::start;
+use crate::metadata::controller::{skip_producer_ids, start};
 use crate::metadata::{Broker, ClusterImage, Places, relocate};
 use crate::net::listeners as certificates;
 use crate::node::broker_state;
@@ -340,9 +339,7 @@ pub fn load(config: BrokerConfig, broker: Broker, shards: usize) -> Result<Loade
         // Only early releases of Ringlog have misplaced groups. The search for them is slow with many groups.
         recover::groups::note_placed(&log_dirs).map_err(BootError::Recovery)?;
     }
-    let mut loaded = load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)?;
-    producer_ids::skip_used(&mut loaded)?;
-    Ok(loaded)
+    load_partitions(MetadataLeader::Own(log), data_dirs, log_dirs, image, shards)
 }
 
 fn warn_of_indirect(data_dirs: &DataDirs) {
@@ -472,15 +469,21 @@ fn open_metadata(
     let is_emptied = warn_of_lost(log_dirs, loaded.image(), &places);
     // Whatever refuses the start comes before this, so that the next start still finds the marks.
     data_dirs.begin()?;
+    let is_new = loaded.image().features().is_empty();
     let (mut log, image) = loaded.lead(now)?;
     log.record_end_in(metadata_end::files(data_dirs));
     let is_clean = data_dirs.was_clean() && !is_emptied;
     let mut records = start(&image, is_clean, fresh_id());
     records.extend(relocate(&image, &places));
     records.extend(image.new_decoy_key(crate::io::random::text));
-    let image = image.apply(&records)?;
+    let mut image = image.apply(&records)?;
     let batches = records.chunks(PARTITIONS_PER_REQUEST_MAX);
     log.append(&batches.map(<[_]>::to_vec).collect::<Vec<_>>(), now)?;
+    if !is_new {
+        let skip = vec![skip_producer_ids(&image, now)];
+        image = image.apply(&skip)?;
+        log.append_for_start(skip, now)?;
+    }
     Ok((log, Arc::new(image)))
 }
 

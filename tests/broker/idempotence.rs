@@ -6,14 +6,16 @@ use bytes::Bytes;
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
 
-use crate::common::broker::Kind;
-use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::broker::{Kind, free_address};
+use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
 use crate::common::codes::{
     BROKER_RESOURCE, MESSAGE_TOO_LARGE, TOPIC_RESOURCE, UNKNOWN_TOPIC_OR_PARTITION,
 };
+use crate::common::files::copy_dir;
 use crate::common::history::now_ms;
 use crate::common::metrics::{get, value};
 use crate::common::sasl::log_in;
+use crate::common::transactions::new_producer;
 use crate::common::wire::{Connection, produce_request};
 use crate::common::{Broker, Options, wait_until};
 use crate::quotas::limits::{await_metric, logins, with_logins};
@@ -183,4 +185,42 @@ fn a_follower_with_a_lower_limit_remembers_the_producers_of_its_leader() {
     cluster.stop(1);
     cluster.write(2, "t", 1);
     assert_eq!(cluster.connect(2).produce("t", 0, batch(100, 0)), (0, 0));
+}
+
+/// Restores all disks of these nodes. Broker 1 then stores the first batches of earlier producers and of a new one.
+fn assert_restores_repeat_no_producer_id(mut cluster: Cluster, nodes: &[i32]) {
+    cluster.create("t", [1], "1");
+    let new_id = |cluster: &Cluster| new_producer(&mut cluster.connect(1), None).producer_id.0;
+    let mut ids = vec![new_id(&cluster)];
+    assert_eq!(ids, [0]);
+    for id in nodes {
+        cluster.stop(*id);
+        copy_dir(&cluster.path(*id, "data"), &cluster.path(*id, "copy"));
+    }
+    cluster.start(nodes);
+    ids.push(new_id(&cluster));
+    for id in nodes {
+        cluster.stop(*id);
+        cluster.swap(*id, "data", "copy");
+    }
+    cluster.start(nodes);
+    ids.push(new_id(&cluster));
+    for (offset, id) in (0..).zip(ids) {
+        let answer = cluster.connect(1).produce("t", 0, batch(id, 0));
+        assert_eq!(answer, (0, offset), "producer {id}");
+    }
+}
+
+#[test]
+fn a_restored_node_repeats_no_producer_id() {
+    let (mut cluster, address) = (Cluster::empty(), free_address());
+    let settings = format!("listeners=PLAINTEXT://{address}\nlog.dirs=data");
+    cluster.add_as_written(1, address, &settings);
+    cluster.start(&[1]);
+    assert_restores_repeat_no_producer_id(cluster, &[1]);
+}
+
+#[test]
+fn a_restored_cluster_repeats_no_producer_id() {
+    assert_restores_repeat_no_producer_id(Cluster::with_controller(1), &[1, CONTROLLER]);
 }

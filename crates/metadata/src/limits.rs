@@ -5,9 +5,11 @@ pub use ringlog_config::limits::*;
 /// Producer ids in one block of the metadata log. A restart loses the rest of a block.
 pub const PRODUCER_ID_BLOCK: i64 = 1000;
 
-/// The producer ids that are skipped after a loss of metadata. The lost records may have handed out a million blocks.
-#[doc(hidden)]
-pub const PRODUCER_ID_LEAP: i64 = 1_000_000_000;
+/// Producer ids that are ahead of the clock follow it modulo this number. That is 12 days, and allows millions of skips.
+pub(crate) const PRODUCER_ID_CYCLE: i64 = 1 << 40;
+
+/// The range of the clock that producer ids follow, in milliseconds: 278 years. These ids stay below 2^53, so JSON keeps them exact.
+pub(crate) const PRODUCER_ID_CLOCK_MS: i64 = 1 << 43;
 
 /// How long the use of a quota is remembered after a client has left. Kafka remembers it as long.
 pub const QUOTA_BUCKET_IDLE_MS: u64 = 3_600_000;
@@ -256,7 +258,7 @@ pub(crate) const SOURCE_CLUSTER_ID_BYTES_MAX: usize = 255;
 /// The brokers of a link's source. A link may keep a connection to each of them.
 pub(crate) const SOURCE_BROKERS_MAX: usize = 2_000;
 
-/// The range from which a cluster with links picks its next producer id. No cluster counts up to it from 0, two clusters practically
+/// The range from which a cluster with links picks its next producer id. No cluster counts or skips up to it, two clusters practically
 /// never pick neighbors, and it is far below the bit that marks copied ids. It begins above the schema registry's fixed id, after which a
 /// single node of an earlier release may have continued.
 #[doc(hidden)]

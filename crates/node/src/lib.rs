@@ -40,7 +40,6 @@ pub mod split;
 #[doc(hidden)]
 pub mod start_history;
 pub mod turns;
-mod used_producer_ids;
 
 pub use compat::*;
 

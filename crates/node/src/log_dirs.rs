@@ -14,8 +14,7 @@ use super::leaderless::LeaderlessReplicas;
 use super::skipped_damage;
 use super::start_history::StartHistory;
 use super::turns::{Inflows, Turns};
-use super::used_producer_ids::UsedProducerIds;
-use crate::base::{MonoMs, ProducerId, ShardId, TopicId, TopicPartition, lock};
+use crate::base::{MonoMs, ShardId, TopicId, TopicPartition, lock};
 use crate::io::files::is_shortage;
 use crate::io::spare_space;
 use crate::limits::SHARED_WRITE_BACKS;
@@ -45,7 +44,6 @@ pub struct LogDir {
     unreplayed: Mutex<BTreeSet<TopicPartition>>,
     leftovers: Mutex<Vec<PathBuf>>,
     spare_turn: Mutex<Option<(TopicPartition, MonoMs)>>,
-    producer_ids: UsedProducerIds,
     has_failed: AtomicBool,
     is_gone: AtomicBool,
     is_left_open: AtomicBool,
@@ -78,7 +76,6 @@ impl LogDir {
             shared_write_backs_pause_end_ms: AtomicU64::default(),
             leftovers: Mutex::default(),
             spare_turn: Mutex::default(),
-            producer_ids: UsedProducerIds::read(path),
             has_failed: AtomicBool::new(false),
             is_gone: AtomicBool::new(false),
             is_left_open: AtomicBool::new(false),
@@ -345,20 +342,6 @@ impl LogDirs {
         // No broker has the directory of an incomplete replica, and the controller does not elect in a missing one either.
         marks.all(|directory| self.lacks(directory))
             && self.withheld().iter().filter_map(reported).all(is_aside)
-    }
-
-    /// The end of the producer ids that each directory has recorded as used.
-    #[doc(hidden)]
-    pub fn producer_id_ends(&self) -> impl Iterator<Item = ProducerId> {
-        self.iter().map(|it| it.producer_ids.end())
-    }
-
-    /// Records durably that the producer ids below `end` are used. This blocks.
-    #[doc(hidden)]
-    pub fn record_producer_ids(&self, end: ProducerId) {
-        for log_dir in self.iter().filter(|it| !it.has_failed()) {
-            log_dir.producer_ids.raise(&log_dir.path, end);
-        }
     }
 
     /// The directory with this id. Old metadata logs do not name directories. Their partitions are in the first one.

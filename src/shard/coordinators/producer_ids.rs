@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use crate::base::ProducerId;
-use crate::io::blocking;
 use crate::limits::LINKED_PRODUCER_IDS;
 use crate::node::calls::control::NextProducerIds;
 use crate::protocol::ErrorCode;
@@ -40,17 +39,6 @@ pub(crate) async fn next_id(hub: &Rc<Hub>, ids: &Rc<ProducerIds>) -> Result<Prod
 
 async fn refill(hub: Rc<Hub>, ids: Rc<ProducerIds>) {
     let answer = hub.ask_control(NextProducerIds).await;
-    if let Some(Ok(block)) = answer
-        && hub.image().is_alone()
-    {
-        let log_dirs = hub.partitions.log_dirs.clone();
-        let record = move || {
-            log_dirs.record_producer_ids(ProducerId(block.first.get() + block.len));
-            Ok(())
-        };
-        let _ = blocking::run(record).await;
-    }
-
     let waiting = ids.waiting.take();
     if let Some(Ok(block)) = answer {
         let first = block.first.get();

@@ -205,7 +205,7 @@ impl Survivor {
             }
         }
         if !has(Defect::RecoveryReusesProducerIds) {
-            let skip = skip_producer_ids(&self.image, self.image.next_producer_id());
+            let skip = skip_producer_ids(&self.image, clock::now().wall);
             batches.push(Batch::Records(vec![skip]));
         }
         let mut stamp = Stamp {

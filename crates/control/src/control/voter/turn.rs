@@ -17,6 +17,7 @@ use super::office::Office;
 use super::sessions::Sessions;
 use super::shared::{Event, Finding, Status};
 use super::state::VoterError;
+use crate::base::defects::{Defect, has};
 use crate::base::{MonoMs, NodeId, Offset};
 use crate::control::metadata_log::replicated::ReplicatedLog;
 use crate::io::files::replace;
@@ -24,7 +25,7 @@ use crate::io::worker::{sleep, spawn, within};
 use crate::io::{clock, random};
 use crate::kraft::{Quorum, Record, SnapshotName, encode_snapshot, new_cluster, new_cluster_at};
 use crate::limits::METADATA_LOG_BYTES_MAX;
-use crate::metadata::controller::first_settings;
+use crate::metadata::controller::{first_settings, skip_producer_ids};
 use crate::protocol::messages::metadata_records::AbortTransactionRecord;
 use crate::quorum::limits::{HEARTBEAT_TICKS, TICK_MS, URGE_TICKS};
 use crate::quorum::log::Snapshot;
@@ -432,6 +433,8 @@ impl Machine {
             }
             records.extend(self.first_records());
             records.extend(first_settings(image.settings(), &records));
+        } else if !has(Defect::RecoveryReusesProducerIds) {
+            records.push(skip_producer_ids(&image, now.wall));
         }
         office.change(records)?;
         let key = office.head.new_decoy_key(random::text);

@@ -2,9 +2,9 @@
 
 use super::create_topics::{CreateTopic, create_topics};
 use super::{ApiError, Mutations, Outcome};
-use crate::base::{ProducerId, TopicId};
+use crate::base::{ProducerId, TimestampMs, TopicId};
 use crate::kraft::Record;
-use crate::limits::{PRODUCER_ID_BLOCK, PRODUCER_ID_LEAP};
+use crate::limits::{PRODUCER_ID_BLOCK, PRODUCER_ID_CLOCK_MS, PRODUCER_ID_CYCLE};
 use crate::metadata::config::remote::MetadataTopic;
 use crate::metadata::image::ClusterImage;
 use crate::metadata::topic_name;
@@ -231,10 +231,19 @@ pub fn allocate_producer_ids(image: &ClusterImage) -> Option<Outcome<ProducerIdB
     })
 }
 
-/// The record that moves the next producer id far beyond `used`, after metadata was lost. A new producer with the id of an earlier one
-/// would have its first batches acknowledged as duplicates, and never stored.
+/// The record with which every leader of the metadata log but the first one moves the next producer id up to the clock.
+///
+/// No node can tell that all disks were restored from copies. A new producer with the id of an earlier one would then have its first
+/// batches acknowledged as duplicates, and never stored. The clock counts one block per millisecond, so it is ahead of the forgotten ids.
+/// If the ids are ahead instead, as in a cluster with links, they take only its low bits.
 #[doc(hidden)]
-pub fn skip_producer_ids(image: &ClusterImage, used: ProducerId) -> Record {
-    let last = used.max(image.next_producer_id()).get();
-    image.producer_ids(ProducerId(last.saturating_add(PRODUCER_ID_LEAP)))
+pub fn skip_producer_ids(image: &ClusterImage, now: TimestampMs) -> Record {
+    let clock = now.0.rem_euclid(PRODUCER_ID_CLOCK_MS) * PRODUCER_ID_BLOCK;
+    // Kafka rejects a record that does not raise the id.
+    let lowest = image.next_producer_id().get().saturating_add(1);
+    let next = match clock >= lowest {
+        true => clock,
+        false => lowest.saturating_add((clock - lowest).rem_euclid(PRODUCER_ID_CYCLE)),
+    };
+    image.producer_ids(ProducerId(next))
 }

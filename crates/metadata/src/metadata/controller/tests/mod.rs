@@ -145,6 +145,21 @@ fn producer_ids_come_in_blocks() {
 }
 
 #[test]
+fn later_starts_from_the_same_metadata_take_distant_producer_ids() {
+    const NOW_MS: i64 = 1_800_000_000_000;
+    for next in [0, NOW_MS * 1000, (1 << 57) + 12_345] {
+        let image = image();
+        let image = applied(&image, &[image.producer_ids(ProducerId(next))]);
+        let [first, second] = [NOW_MS, NOW_MS + 1000].map(|ms| {
+            let skip = skip_producer_ids(&image, crate::base::TimestampMs(ms));
+            applied(&image, &[skip]).next_producer_id().get()
+        });
+        assert!(first > next && second > next);
+        assert!(first.abs_diff(second) >= 1_000_000, "{first} {second}");
+    }
+}
+
+#[test]
 fn the_first_start_registers_the_broker_as_fenced() {
     let image = image();
     let records = start(&image, true, id(0x1c));
