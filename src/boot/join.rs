@@ -23,6 +23,7 @@ use crate::io::worker::{block_on, within};
 use crate::kraft::is_supported;
 use crate::limits::CONTROLLER_ANSWER_MS_MAX;
 use crate::metadata::config::BrokerConfig;
+use crate::metadata::controller::min_insync_feature;
 use crate::metadata::{Broker, ClusterImage, Places, own_incarnation, quick_incarnation};
 use crate::node::ids::fresh_id;
 use crate::node::journal_folder;
@@ -138,6 +139,7 @@ impl Joining {
             },
             log_dirs: self.log_dirs.clone(),
             previous_epoch: clean_epoch.filter(|_| !is_emptied),
+            min_insync: min_insync_feature(image.static_settings()),
         };
         suspects::note_start(&self.log_dirs, image, registration.incarnation)?;
         Ok((places, registration))

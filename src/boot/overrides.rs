@@ -1,7 +1,7 @@
 //! Finds the settings of the start that have no effect, because the cluster has stored another value.
 //!
 //! An operator who edits server.properties and restarts the node expects a change. That fails silently for every setting that was
-//! once changed at run time, and for `min.insync.replicas`, which a new cluster stores by itself (KIP-966).
+//! once changed at run time.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +12,7 @@ use crate::metadata::config::{
     BrokerConfig, ConfigEntry, ConfigSource, ConfigSynonym, ENABLED_MECHANISMS, REPORTER_ALLOWLIST,
     broker_config_def, describe_broker_config, describe_topic_config,
 };
+use crate::metadata::controller::raise_min_insync;
 
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
@@ -24,7 +25,10 @@ pub(super) fn log(image: &ClusterImage) {
 /// One warning for each overridden setting, and one if stored settings conflict with Cruise Control.
 pub(super) fn warnings(image: &ClusterImage) -> Vec<String> {
     let (given, effective) = (image.static_settings(), image.settings());
-    let mut warnings = between(given, effective);
+    // A dedicated controller logs this before it takes office and raises the value.
+    let raise = raise_min_insync(image).filter(|_| given.listeners.is_empty());
+    let raised = raise.and_then(|(_, records)| image.apply(&records).ok());
+    let mut warnings = between(given, raised.as_ref().map_or(effective, |it| it.settings()));
     warnings.extend(overridden_by_start(given, effective));
     // A conflict within the startup settings has already been reported.
     if given.cruise_control_conflict().is_none() {
@@ -115,8 +119,7 @@ fn describe(stored: &ConfigSynonym, written: &ConfigSynonym, given: &BrokerConfi
         ),
         // This value cannot be removed while the cluster has eligible leaders.
         _ if name == MIN_INSYNC_REPLICAS => format!(
-            "A cluster stores this setting at its first start. To change it, run `ringlog config set {}` once all topics have \
-             enough replicas",
+            "To change the stored value, run `ringlog config set {}`",
             shown(written)
         ),
         _ => format!("To remove the stored value, run `ringlog config set {name}=`"),

@@ -1,26 +1,49 @@
-//! A setting in the file that a stored value overrides has a warning.
+//! A setting in the file that a stored value overrides has a warning, unless the cluster has stored that value by itself.
+
+use kafka_protocol::messages::DescribeConfigsRequest;
 
 use super::check;
 use crate::common::broker::free_address;
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
 use crate::common::wait_until;
+use crate::common::wire::all_configs_of;
 
 const OVERRIDDEN: &str = "in this node's settings has no effect";
 
+/// The value for the topic `t` on broker 1, once that has all metadata so far.
+fn min_insync(cluster: &Cluster, marker: &str) -> String {
+    cluster.create(marker, [1], "1");
+    let request = DescribeConfigsRequest::default().with_resources(vec![all_configs_of(2, "t")]);
+    let configs = cluster
+        .connect(1)
+        .call(4, &request)
+        .results
+        .remove(0)
+        .configs;
+    let found = configs.iter().find(|it| &*it.name == "min.insync.replicas");
+    found.and_then(|it| it.value.as_deref()).unwrap().to_owned()
+}
+
 #[test]
-fn raising_min_insync_replicas_in_the_files_warns_on_every_node() {
+fn min_insync_replicas_rises_with_the_files_unless_an_operator_has_lowered_it() {
     let mut cluster = Cluster::with_controller(1);
-    for id in [1, CONTROLLER] {
-        assert!(!cluster.log(id).contains(OVERRIDDEN));
+    assert_eq!(cluster.run(1, "topic create t").0, 0);
+    for (id, value) in [(CONTROLLER, "2"), (1, "3")] {
         cluster.stop(id);
-        cluster.configure(id, "min.insync.replicas=2");
+        cluster.configure(id, &format!("min.insync.replicas={value}"));
+        cluster.start(&[id]);
+        assert_eq!(min_insync(&cluster, value), value);
+        assert!(!cluster.log(id).contains(OVERRIDDEN), "{id}");
     }
+
+    assert_eq!(cluster.run(1, "config set min.insync.replicas=1").0, 0);
+    cluster.stop(1);
+    cluster.stop(CONTROLLER);
     cluster.start(&[CONTROLLER, 1]);
-    let advice = "config set min.insync.replicas=2";
-    for id in [1, CONTROLLER] {
-        cluster.await_log(id, advice);
-        assert!(check(&cluster, id, "warning").concat().contains(advice));
-    }
+    assert_eq!(min_insync(&cluster, "lowered"), "1");
+    let advice = "config set min.insync.replicas=3";
+    cluster.await_log(1, advice);
+    assert!(check(&cluster, 1, "warning").concat().contains(advice));
     assert_eq!(cluster.run(1, advice).0, 0);
     wait_until("the warning to end", LIMIT, || {
         check(&cluster, 1, "warning").is_empty()

@@ -187,7 +187,7 @@ fn the_topics_of_a_single_node_get_replicas_when_it_grows() {
         let all = cluster.placement(1);
         all.len() == 13 && all.iter().all(|it| it.len() == 3) && cluster.reassignments(1) == 0
     });
-    cluster.wait_for_line(&[1, 2, 3], "config set min.insync.replicas=2");
+    cluster.wait_for_line(&[1, 2, 3], "raised the cluster's min.insync.replicas");
     wait_until("the setting", LIMIT, || {
         let needed = cluster.stored(2, Some("__transaction_state"), "min.insync.replicas");
         needed.as_deref() == Some("2")

@@ -282,6 +282,8 @@ table! {
         string "ringlog.links.directory" => #[doc(hidden)] links_directory: Option<String>;
         /// With strimzi or confluent, /metrics also exposes Kafka's metrics, under the names that the JMX exporter rules of that vendor produce.
         string "ringlog.metrics.names" = "ringlog", one_of(&["ringlog", "strimzi", "confluent"]), dynamic;
+        /// The min.insync.replicas that the nodes' settings had when an operator stored a lower value for the cluster. The controllers manage it.
+        int "ringlog.min.insync.replicas.overridden", at_least(1), internal, dynamic;
         /// The token claim that lists the user's groups. ACLs and super.users refer to a group as Group:NAME.
         string "ringlog.oauthbearer.groups.claim.name";
         /// The token claim that lists the user's roles. ACLs and super.users refer to a role as Role:NAME.

@@ -35,6 +35,8 @@ pub struct Registration {
     /// The broker epoch before a clean shutdown. `None` if records may be missing: the controller then does not trust this
     /// broker's replicas.
     pub previous_epoch: Option<i64>,
+    /// The feature and its highest level that stand for the `min.insync.replicas` in this broker's settings.
+    pub min_insync: Option<(&'static str, i16)>,
 }
 
 /// The state that the broker requests with its heartbeats.
@@ -155,6 +157,11 @@ async fn try_to_register(
         security_protocol: endpoint.security_protocol,
     });
     let features = supported_features().chain([(LINKS_FEATURE, 0..=1)]);
+    let features = features.chain(
+        registration
+            .min_insync
+            .map(|(name, level)| (name, 0..=level)),
+    );
     let features = features.map(|(name, levels)| SupportedFeature {
         name,
         min_supported_version: *levels.start(),

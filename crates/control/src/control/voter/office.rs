@@ -14,8 +14,8 @@ use crate::base::{LeaderEpoch, MonoMs, NodeId, Now, Offset};
 use crate::control::draft::Draft;
 use crate::io::clock;
 use crate::kraft::{Batch, Quorum, Record, Stamp};
-use crate::metadata::controller::ApiError;
 use crate::metadata::controller::cluster::{Decider, Elections};
+use crate::metadata::controller::{ApiError, raise_min_insync};
 use crate::metadata::{ClusterImage, is_quick};
 use crate::quorum::log::Stored;
 use crate::quota::Buckets;
@@ -98,6 +98,15 @@ impl Office {
         let decided = elections.force(self.decider(), self.now.mono, topic, index);
         self.elections = elections;
         decided
+    }
+
+    /// Raises the cluster's `min.insync.replicas` to the value in the nodes' settings.
+    pub(super) fn raise_min_insync(&mut self) -> Result<(), ProposalError> {
+        if let Some((value, records)) = raise_min_insync(&self.head) {
+            self.change(records)?;
+            tracing::info!(target: "ringlog::control::voter", value, "raised the cluster's min.insync.replicas to the value in a node's settings");
+        }
+        Ok(())
     }
 
     /// Takes the changes of a draft that is based on `self.head`. After an error, nothing has changed.

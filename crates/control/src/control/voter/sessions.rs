@@ -136,6 +136,7 @@ impl Sessions {
         }
         let (broker_epoch, records) = decided;
         office.change(records)?;
+        office.raise_min_insync()?;
         Ok(BrokerRegistrationResponse {
             broker_epoch,
             ..Default::default()

@@ -439,6 +439,7 @@ impl Machine {
         office.change(records)?;
         let key = office.head.new_decoy_key(random::text);
         office.change(Vec::from_iter(key))?;
+        office.raise_min_insync()?;
         // The last leader has been silent since before the election.
         let silent = |node| {
             self.contacts

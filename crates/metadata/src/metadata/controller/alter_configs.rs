@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use super::broker_changes::{check_broker, settings_with};
 use super::cluster::cleared_eligible;
 use super::group_configs::{check_client_metrics, check_group, find};
-use super::{ApiError, Outcome, batch_too_large, invalid_request, links, resource};
+use super::{ApiError, Outcome, batch_too_large, invalid_request, links, min_insync, resource};
 use crate::access::{Access, Operation, ResourceType};
 use crate::base::NodeId;
 use crate::kraft::Record;
@@ -266,7 +266,15 @@ fn alter_broker(
     let broker = broker_of(image, &resource.name)?;
     let none = Configs::new();
     let before = image.broker_configs(broker).unwrap_or(&none);
-    let after = altered(before, resource, replace, broker_config_def)?;
+    let mut after = altered(before, resource, replace, broker_config_def)?;
+    if broker.is_none()
+        && resource
+            .configs
+            .iter()
+            .any(|it| it.name == min_insync::NAME)
+    {
+        min_insync::note_choice(image, &mut after);
+    }
     let changes = Vec::from_iter(differences(before, &after));
     // A stored setting that has become invalid blocks other changes, as in Kafka. It must not block the failover of a link.
     let is_of_link = |config: &AlterConfig| links::is_link_setting(&config.name);
@@ -384,7 +392,7 @@ fn check_min_isr(
     before: &Configs,
     after: &Configs,
 ) -> Result<(), ApiError> {
-    const NAME: &str = "min.insync.replicas";
+    use min_insync::NAME;
     let is_named = resource.configs.iter().any(|config| config.name == NAME);
     let is_touched = is_named || before.get(NAME) != after.get(NAME);
     let why = match broker {

@@ -25,6 +25,7 @@ pub mod link_requests;
 #[doc(hidden)]
 pub mod links;
 mod loggers;
+mod min_insync;
 mod mutations;
 mod placement;
 mod replicas;
@@ -59,6 +60,7 @@ pub use housekeeping::{
     internal_topic, missing_topics, skip_producer_ids,
 };
 pub use loggers::check_loggers;
+pub use min_insync::{min_insync_feature, raise_min_insync};
 pub use mutations::Mutations;
 #[doc(hidden)]
 pub use placement::is_cordon_rejection;

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use crate::base::NodeId;
 use crate::metadata::ClusterImage;
 use crate::metadata::balance::{Goal, Move, Obstacle, Plan, Rest};
-use crate::metadata::controller::cluster::steering::overridden_min_insync;
 
 #[derive(Default)]
 pub(super) struct Story {
@@ -14,9 +13,8 @@ pub(super) struct Story {
     drained: Vec<NodeId>,
     lacks_sizes: bool,
     is_done: bool,
-    /// The moves since the cluster was last done, and whether one of them has added replicas.
+    /// The moves since the cluster was last done.
     moves: usize,
-    has_grown: bool,
 }
 
 impl Story {
@@ -60,13 +58,12 @@ impl Story {
         self.obstacles = plan.obstacles.keys().copied().collect();
         self.is_done = self.obstacles.is_empty();
         if self.is_done && !was_done {
-            self.tell_end(image);
+            self.tell_end();
         }
     }
 
     fn tell_moves(&mut self, moves: &[Move], image: &ClusterImage) {
         self.moves += moves.len();
-        self.has_grown |= moves.iter().any(|it| it.goal == Goal::Replicas);
         if moves.iter().all(|it| it.goal == Goal::Leaders) {
             let (count, first) = (moves.len(), &moves[0].place);
             return tracing::info!(target: "ringlog::control::balance", count, %first, "changing the preferred leaders of partitions");
@@ -83,23 +80,9 @@ impl Story {
         }
     }
 
-    fn tell_end(&mut self, image: &ClusterImage) {
+    fn tell_end(&mut self) {
         let moves = std::mem::take(&mut self.moves);
         tracing::info!(target: "ringlog::control::balance", moves, "all planned replica moves are complete");
-        if std::mem::take(&mut self.has_grown) {
-            warn_of_min_insync(image);
-        }
-    }
-}
-
-/// A single node that has grown keeps the value of its first start, so one disk still acknowledges alone.
-fn warn_of_min_insync(image: &ClusterImage) {
-    if let Some((stored, given)) = overridden_min_insync(image) {
-        tracing::warn!(
-            target: "ringlog::control::balance",
-            "the cluster has stored min.insync.replicas={stored}, which overrides the {given} in this node's settings: once all \
-             topics have their replicas, run ringlog config set min.insync.replicas={given}"
-        );
     }
 }
 

@@ -384,11 +384,3 @@ fn soft_topics(image: &ClusterImage, replicas_min: usize) -> Vec<(&str, usize)> 
     });
     soft.collect()
 }
-
-/// The `min.insync.replicas` of the cluster and that of this node's file, if the first one overrides a higher value. A node stores it
-/// at its first start.
-pub fn overridden_min_insync(image: &ClusterImage) -> Option<(i64, i64)> {
-    let stored = image.settings().number(MIN_INSYNC)?;
-    let given = image.static_settings().number(MIN_INSYNC)?;
-    (stored < given).then_some((stored, given))
-}

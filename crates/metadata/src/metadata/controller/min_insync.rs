@@ -1,0 +1,58 @@
+//! Keeps the cluster's `min.insync.replicas` as high as the nodes' settings ask for.
+//!
+//! A new cluster stores the value by itself (KIP-966), and a stored value overrides all files. So the active controller raises it.
+//! A lower value that an operator has stored stays, until the files ask for even more than they did then.
+
+use std::collections::BTreeMap;
+
+use super::cluster::cleared_eligible;
+use crate::kraft::Record;
+use crate::metadata::config::BrokerConfig;
+use crate::metadata::image::ClusterImage;
+use crate::metadata::snapshot::broker_config;
+
+pub(super) const NAME: &str = "min.insync.replicas";
+
+/// The stored setting with the value of the files that an operator has overridden.
+const OVERRIDDEN: &str = "ringlog.min.insync.replicas.overridden";
+
+/// A broker registers the value in its settings as the highest level of this feature. No cluster enables it.
+const FEATURE: &str = "ringlog.min.insync.replicas";
+
+/// The feature for the registration of a broker with these settings, and its highest level.
+pub fn min_insync_feature(given: &BrokerConfig) -> Option<(&'static str, i16)> {
+    let value = given.number(NAME).filter(|it| *it > 1)?;
+    Some((FEATURE, i16::try_from(value).unwrap_or(i16::MAX)))
+}
+
+/// The highest value in the settings of this node and of the registered brokers.
+fn wanted(image: &ClusterImage) -> i64 {
+    let features = image.registrations().flat_map(|it| &it.features);
+    let of_brokers = features.filter(|it| it.name == FEATURE);
+    let of_brokers = of_brokers.map(|it| i64::from(it.max_supported_version));
+    of_brokers.fold(image.static_settings().number(NAME).unwrap_or(1), i64::max)
+}
+
+fn number(stored: &BTreeMap<String, String>, name: &str) -> Option<i64> {
+    stored.get(name)?.trim().parse().ok()
+}
+
+/// The value to which the stored one must rise, and the records for that.
+pub fn raise_min_insync(image: &ClusterImage) -> Option<(i64, Vec<Record>)> {
+    let (stored, wanted) = (image.broker_configs(None)?, wanted(image));
+    let settled = number(stored, NAME)?.max(number(stored, OVERRIDDEN).unwrap_or(0));
+    (wanted > settled).then(|| {
+        let mut records = vec![broker_config(None, NAME, Some(&wanted.to_string()))];
+        records.extend(cleared_eligible(image, &records));
+        (wanted, records)
+    })
+}
+
+/// Notes in the settings of all brokers that an operator has chosen their value.
+pub(super) fn note_choice(image: &ClusterImage, stored: &mut BTreeMap<String, String>) {
+    let wanted = wanted(image);
+    match number(stored, NAME).is_some_and(|it| it < wanted) {
+        true => stored.insert(OVERRIDDEN.to_owned(), wanted.to_string()),
+        false => stored.remove(OVERRIDDEN),
+    };
+}
