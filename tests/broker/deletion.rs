@@ -7,7 +7,8 @@ use kafka_protocol::messages::ProduceRequest;
 
 use crate::common::broker::Kind;
 use crate::common::cluster::Cluster;
-use crate::common::codes::UNKNOWN_TOPIC_OR_PARTITION;
+use crate::common::codes::{BROKER_RESOURCE, POLICY_VIOLATION, UNKNOWN_TOPIC_OR_PARTITION};
+use crate::common::groups::await_coordinator;
 use crate::common::wire::{
     Connection, EARLIEST, Heard, LATEST, batch, produce_request, produce_to_all,
 };
@@ -363,4 +364,28 @@ fn directories(broker: &Broker, topic: &str) -> Vec<String> {
         .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
         .filter(|name| name.starts_with(&format!("{topic}-")))
         .collect()
+}
+
+#[test]
+fn the_topics_that_others_depend_on_are_deleted_only_with_a_setting() {
+    const INVALID_TOPIC: i16 = 17;
+    let options = Options::default()
+        .set("offsets.topic.num.partitions", 1)
+        .set("transaction.state.log.num.partitions", 1);
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let (mut connection, index) = (broker.connect(), "__remote_log_metadata");
+    await_coordinator(&mut connection, "g", 0);
+    await_coordinator(&mut connection, "t", 1);
+    connection.create_topic(index, 1, &[]);
+    let names = ["__consumer_offsets", "__transaction_state", index];
+    for name in names {
+        assert_eq!(
+            topics::delete_records(&mut connection, name, -1).0,
+            INVALID_TOPIC
+        );
+        assert_eq!(topics::delete(&mut connection, name), POLICY_VIOLATION);
+    }
+    let setting = "ringlog.internal.topics.delete.enable";
+    connection.configure(BROKER_RESOURCE, "", setting, Some("true"));
+    assert_eq!(names.map(|it| topics::delete(&mut connection, it)), [0; 3]);
 }

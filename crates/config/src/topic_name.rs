@@ -14,6 +14,11 @@ pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 /// The log of the cluster's metadata. Clients never see it.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
 
+/// True if other topics depend on the records of this one: their offsets, their transactions or their remote segments.
+pub fn is_vital(name: &str) -> bool {
+    is_internal(name) || name == REMOTE_LOG_METADATA
+}
+
 /// Why a topic name is invalid, in Kafka's words.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum TopicNameError {

@@ -4,7 +4,7 @@
 //! - The response comes when the new start is durable, and known to all replicas in sync. The next retention pass deletes
 //!   the segments before it.
 //! - An offset beyond the high watermark is OFFSET_OUT_OF_RANGE. A topic that is only compacted is POLICY_VIOLATION, and
-//!   an internal one INVALID_TOPIC_EXCEPTION.
+//!   an internal one or the index of remote segments INVALID_TOPIC_EXCEPTION.
 //! - A duplicate partition is answered once, for its last offset.
 
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 use crate::access::Operation;
 use crate::base::{Offset, PartitionIndex};
-use crate::metadata::topic_name::is_internal;
+use crate::metadata::topic_name::is_vital;
 use crate::node::calls::shard::DeleteRecords;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::delete_records::{
@@ -45,7 +45,7 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         for (index, offset) in partitions {
             let route = || shard.partitions.route(topic, PartitionIndex(*index));
             let route = access.and_then(|()| route());
-            let question = route.and_then(|route| match is_internal(topic) {
+            let question = route.and_then(|route| match is_vital(topic) {
                 true => Err(ErrorCode::InvalidTopicException),
                 false => Ok((
                     route.owner,

@@ -122,6 +122,7 @@ pub(super) fn settings(host: u32, plan: &Plan) -> BrokerConfig {
         let compresses = host == 1 && !plan.mix.has(Ingredient::Mistakes);
         settings.extend([
             ("ringlog.remote.url", plan.store_url),
+            ("ringlog.internal.topics.delete.enable", "true"),
             ("remote.log.manager.task.interval.ms", "2000"),
             ("ringlog.remote.orphan.retention.ms", "10000"),
             ("rlmm.config.remote.log.metadata.topic.num.partitions", "1"),

@@ -28,6 +28,9 @@ fn reindex(broker: &Broker, store: &Path, words: &[&str]) -> (i32, Value, String
 
 /// Deletes the index, and stops the broker, which still has it in memory.
 fn lose_index(broker: &mut Broker) {
+    broker
+        .connect()
+        .configure(4, "", "ringlog.internal.topics.delete.enable", Some("true"));
     assert_eq!(topics::delete(&mut broker.connect(), INDEX), 0);
     broker.terminate("TERM");
 }

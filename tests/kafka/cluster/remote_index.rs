@@ -131,6 +131,9 @@ fn the_index_of_kafkas_bucket_is_rebuilt_for_both_brokers() {
     connection.await_remote(21);
     broker.terminate("TERM");
     broker.restart_as(Kind::Ringlog);
+    broker
+        .connect()
+        .configure(4, "", "ringlog.internal.topics.delete.enable", Some("true"));
     assert_eq!(topics::delete(&mut broker.connect(), INDEX), 0);
     broker.stop_and_restart();
     let url = format!("file://{}/old", store.path().display());

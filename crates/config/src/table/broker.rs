@@ -268,6 +268,8 @@ table! {
         long "ringlog.group.offsets.max.bytes" = "2147483648", at_least(0), dynamic;
         /// Ringlog-specific group settings, as GROUP:NAME:VALUE. Use this with Kafka controllers, which reject these settings on the group itself.
         list "ringlog.group.overrides" = "", distinct, dynamic;
+        /// Allows clients to delete the topics of the coordinators and __remote_log_metadata, and with them all offsets, transactions or the index of remote records.
+        boolean "ringlog.internal.topics.delete.enable" = "false", dynamic;
         /// The I/O backend for sockets and disks. With auto, the broker uses io_uring if the host allows it, and otherwise epoll.
         string "ringlog.io" = "auto", one_of(&["auto", "io_uring", "epoll"]);
         /// The JMX exporter's configuration file, in JSON. Ringlog does not apply its rules, but logs a warning if they produce other names than Strimzi's example rules.

@@ -8,8 +8,11 @@ use crate::access::{Access, CLUSTER, Operation, ResourceType};
 use crate::base::TopicId;
 use crate::kraft::Record;
 use crate::metadata::image::ClusterImage;
+use crate::metadata::topic_name::is_vital;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::metadata_records::RemoveTopicRecord;
+
+const DELETES_INTERNAL: &str = "ringlog.internal.topics.delete.enable";
 
 /// A topic to delete, by name or by id. Requests before version 6 have only names.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,8 +34,8 @@ pub struct DeletedTopic {
     pub result: Result<(), ApiError>,
 }
 
-/// Deletes topics by name or id. An error of one topic does not affect the others. As in Kafka, internal topics can be
-/// deleted, too.
+/// Deletes topics by name or id. An error of one topic does not affect the others. Unlike Kafka, this refuses
+/// internal topics by default, because a cleanup by pattern would take all offsets or remote records with it.
 ///
 /// The order of the results differs from the request: first invalid entries, then ids, then names.
 pub fn delete_topics(
@@ -60,7 +63,7 @@ pub fn delete_topics(
     let found_by_id = request.find_ids(image, &deletable, ids);
     let found_by_name = request.find_names(image, &deletable, names, &found_by_id);
     let found = found_by_id.into_iter().chain(found_by_name);
-    request.delete(found, mutations);
+    request.delete(found, image.settings().flag(DELETES_INTERNAL), mutations);
     Outcome {
         result: request.answers,
         records: request.records,
@@ -223,7 +226,12 @@ impl Request {
         found
     }
 
-    fn delete(&mut self, topics: impl Iterator<Item = Found>, mutations: &mut Mutations) {
+    fn delete(
+        &mut self,
+        topics: impl Iterator<Item = Found>,
+        deletes_internal: bool,
+        mutations: &mut Mutations,
+    ) {
         for Found {
             id,
             name,
@@ -233,6 +241,13 @@ impl Request {
             // Kafka ignores the id of a topic that has both name and id in the request, and answers only for the
             // name.
             if self.repeated.contains(&id) {
+                continue;
+            }
+            if is_vital(&name) && !deletes_internal {
+                let message = format!(
+                    "The cluster needs the records of {name}. To delete it anyway, set {DELETES_INTERNAL}=true."
+                );
+                self.refuse(Some(&name), id, ErrorCode::PolicyViolation, &message);
                 continue;
             }
             let result = mutations.take(partitions);
