@@ -13,6 +13,9 @@ pub const READABLE_WAIT_MS_MAX: i64 = 5_000;
 /// How long a connection to another broker may take. It is tried again.
 pub const PEER_CONNECT_MS_MAX: u64 = 5_000;
 
+/// How soon a coordinator asks a silent follower again for its leader epoch, and notices that the follower has left the ISR.
+pub const WITNESS_PAUSE_MS: u64 = 50;
+
 /// The single requests of a shard that are in flight to one other broker, each on a connection of its own. Further ones wait.
 pub const BUSY_LINKS_MAX: usize = 128;
 

@@ -19,6 +19,7 @@ mod copies;
 mod counters;
 mod cruise_control;
 mod deletion;
+mod deposed_coordinators;
 mod disk;
 mod durability;
 mod elections;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::rc::Rc;
 
 use rustc_hash::FxHashMap;
+use tokio::sync::Mutex;
 
 use crate::base::{LogLimit, MonoMs, Offset, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
@@ -50,6 +51,14 @@ pub(super) struct Awaited<M: Machine> {
     pub result: Peeker<Result<(), ErrorCode>>,
 }
 
+/// The rounds of questions to the [witnesses](super::witnesses). One runs at a time, and serves all requests that came before it began.
+#[derive(Default)]
+pub(super) struct Rounds {
+    pub begun: Cell<u64>,
+    /// The number of the last round that has succeeded.
+    pub confirmed: Mutex<u64>,
+}
+
 /// What the coordinators of a shard share.
 #[derive(Default)]
 pub struct Shared {
@@ -90,6 +99,7 @@ pub struct Host<M: Machine> {
     pub(super) replies: RefCell<FxHashMap<ReplyToken, Sender<Answer<M>>>>,
     /// While many requests wait: an end of the log, and the time at which it should be committed.
     due: Cell<(Offset, MonoMs)>,
+    pub(super) rounds: Rounds,
     too_large: RefCell<LogLimit<1, STORY_WINDOW_MS>>,
 }
 
@@ -179,6 +189,7 @@ impl<M: Machine> Host<M> {
             next_token: Cell::new(0),
             replies: RefCell::default(),
             due: Cell::new((Offset::ZERO, MonoMs(0))),
+            rounds: Rounds::default(),
             too_large: RefCell::default(),
         })
     }

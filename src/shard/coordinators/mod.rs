@@ -15,6 +15,7 @@ pub(crate) mod share_groups;
 mod share_peers;
 pub(crate) mod share_state;
 pub(crate) mod spread;
+mod witnesses;
 
 #[cfg(test)]
 mod tests;
@@ -36,7 +37,7 @@ use crate::shard::hub::Hub;
 use crate::shard::partitions::settings::{group_config, transaction_config};
 use crate::share_state as shares;
 use crate::transaction;
-use host::{AnyHost, Host, Shared};
+use host::{Answer, AnyHost, Host, Shared};
 use producer_ids::ProducerIds;
 
 type Hosts<M> = RefCell<HashMap<TopicPartition, Rc<Host<M>>>>;
@@ -102,7 +103,11 @@ impl Coordinators {
         hub: &Rc<Hub>,
         job: GroupJob,
     ) -> impl Future<Output = Result<group::Response, ErrorCode>> + use<> {
-        ask(&self.groups, hub, job.partition, job.request)
+        let is_stable =
+            matches!(&job.request, group::Request::OffsetFetch(it) if it.require_stable);
+        ask(&self.groups, hub, job.partition, job.request, move |it| {
+            is_stable && it.is_ok()
+        })
     }
 
     /// Passes a request to the transaction coordinator of a partition. Its changes are complete when this returns.
@@ -115,7 +120,13 @@ impl Coordinators {
             let version = hub.image().transaction_version();
             host.machine().set_version(version);
         }
-        ask(&self.transactions, hub, job.partition, job.request)
+        ask(
+            &self.transactions,
+            hub,
+            job.partition,
+            job.request,
+            ends_producer,
+        )
     }
 
     /// The same for a request of the shard on which the coordinator ran before. The limits for clients do not apply.
@@ -136,7 +147,7 @@ impl Coordinators {
         hub: &Rc<Hub>,
         job: ShareStateJob,
     ) -> impl Future<Output = Result<shares::Response, ErrorCode>> + use<> {
-        ask(&self.shares, hub, job.partition, job.request)
+        ask(&self.shares, hub, job.partition, job.request, |_| false)
     }
 
     /// Loads the coordinator of a partition, if its topic has coordinators. Call it together with
@@ -248,14 +259,36 @@ impl Coordinators {
     }
 }
 
-fn ask<M: Machine>(
+/// An answer that `needs_witnesses` is given only if the coordinator has no successor.
+fn ask<M: Machine, F: FnOnce(&Answer<M>) -> bool>(
     hosts: &Hosts<M>,
     hub: &Rc<Hub>,
     partition: TopicPartition,
     request: M::Request,
-) -> impl Future<Output = Result<M::Response, ErrorCode>> + use<M> {
-    let host = hosts.borrow().get(&partition).cloned();
-    or_not_coordinator(host.map(|host| host.ask_for_client(hub, request)))
+    needs_witnesses: F,
+) -> impl Future<Output = Answer<M>> + use<M, F> {
+    let (host, hub) = (hosts.borrow().get(&partition).cloned(), hub.clone());
+    let answer = host.clone().map(|host| host.ask_for_client(&hub, request));
+    async move {
+        let answer = or_not_coordinator(answer).await;
+        if let Some(host) = host.filter(|_| needs_witnesses(&answer)) {
+            // In a box, so that the futures of all other requests stay small.
+            Box::pin(host.confirm(&hub)).await?;
+        }
+        answer
+    }
+}
+
+/// True for the refusals that a producer does not retry, and that an outdated state can cause.
+fn ends_producer(answer: &Answer<transaction::Coordinator>) -> bool {
+    use ErrorCode::{InvalidProducerIdMapping, InvalidTxnState, ProducerFenced};
+    match answer {
+        Ok(transaction::Response::VerifyPartitions(codes)) => codes.iter().any(|it| !it.is_none()),
+        other => matches!(
+            other,
+            Err(ProducerFenced | InvalidProducerIdMapping | InvalidTxnState)
+        ),
+    }
 }
 
 async fn or_not_coordinator<R>(

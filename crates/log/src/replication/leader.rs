@@ -239,6 +239,12 @@ impl Leader {
         Some(ends.fold(own_end, Offset::min))
     }
 
+    /// The followers that are in the ISR, or proposed for it.
+    pub fn electable(&self) -> impl Iterator<Item = NodeId> {
+        let counted = self.followers.iter().filter(|f| f.counts());
+        counted.map(|it| it.replica.node)
+    }
+
     /// True if no follower that could be elected has records that this leader lacks.
     pub(crate) fn are_all_compared(&self) -> bool {
         let mut counted = self.followers.iter().filter(|f| f.counts());

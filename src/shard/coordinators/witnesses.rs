@@ -1,0 +1,99 @@
+//! Confirms that a coordinator has no successor, for the answers that write nothing.
+//!
+//! A broker that was frozen or cut off does not know of an election, and would answer from its old state. So it asks the in-sync
+//! followers of the coordinator's partition, because a successor would be one of them. That needs no controller and no disk.
+
+use std::time::Duration;
+
+use futures_lite::future::or;
+
+use super::host::Host;
+use crate::base::{LeaderEpoch, NodeId};
+use crate::coordinator::Machine;
+use crate::io::timer::{in_time, sleep};
+use crate::limits::WITNESS_PAUSE_MS;
+use crate::protocol::ErrorCode;
+use crate::protocol::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
+    OffsetForLeaderTopic,
+};
+use crate::shard::calls::oneshot::join_all;
+use crate::shard::hub::Hub;
+
+/// The version of OffsetForLeaderEpoch.
+const VERSION: i16 = 4;
+
+const PAUSE: Duration = Duration::from_millis(WITNESS_PAUSE_MS);
+
+impl<M: Machine> Host<M> {
+    /// Succeeds if no other broker had taken over when this was called.
+    pub(super) async fn confirm(&self, hub: &Hub) -> Result<(), ErrorCode> {
+        let Some(timeout_ms) = hub.config().commit_timeout_ms() else {
+            return Ok(());
+        };
+        let (rounds, earlier) = (&self.rounds, self.rounds.begun.get());
+        let confirmed = in_time(timeout_ms, async {
+            let mut confirmed = rounds.confirmed.lock().await;
+            if *confirmed <= earlier {
+                rounds.begun.set(rounds.begun.get() + 1);
+                let (epoch, witnesses) = self.witnesses()?;
+                let answers = witnesses.into_iter().map(|it| self.hear(hub, it, epoch));
+                let answers = join_all(answers).await;
+                answers.into_iter().all(|it| it).then_some(())?;
+                *confirmed = rounds.begun.get();
+            }
+            Some(())
+        });
+        confirmed.await.flatten().ok_or(ErrorCode::NotCoordinator)
+    }
+
+    /// The leader epoch, and the followers that could be elected. `None` if this coordinator has ended.
+    fn witnesses(&self) -> Option<(LeaderEpoch, Vec<NodeId>)> {
+        let state = self.is_open().then(|| self.partition.state.borrow())?;
+        Some((
+            state.leader_epoch(),
+            state.as_leader()?.electable().collect(),
+        ))
+    }
+
+    /// True if a follower knows no later epoch, or leaves the ISR while this broker leads.
+    async fn hear(&self, hub: &Hub, node: NodeId, epoch: LeaderEpoch) -> bool {
+        let answer = async {
+            loop {
+                match self.ask_witness(hub, node, epoch).await {
+                    Some(code) => return code != ErrorCode::FencedLeaderEpoch.code(),
+                    None => sleep(PAUSE).await,
+                }
+            }
+        };
+        let departure = async {
+            loop {
+                sleep(PAUSE).await;
+                match self.witnesses() {
+                    Some((_, witnesses)) if witnesses.contains(&node) => {}
+                    left => return left.is_some(),
+                }
+            }
+        };
+        or(answer, departure).await
+    }
+
+    /// The error code of a follower. Brokers of both makes compare the epoch before they refuse the request as a follower.
+    async fn ask_witness(&self, hub: &Hub, node: NodeId, epoch: LeaderEpoch) -> Option<i16> {
+        let (image, topic) = (hub.image(), self.partition.topic.borrow().name.clone());
+        let request = OffsetForLeaderEpochRequest {
+            topics: vec![OffsetForLeaderTopic {
+                topic: &topic,
+                partitions: vec![OffsetForLeaderPartition {
+                    partition: self.partition.id.partition.get(),
+                    current_leader_epoch: epoch.get(),
+                    leader_epoch: epoch.get(),
+                }],
+            }],
+            ..Default::default()
+        };
+        let answer = hub.links.call(&image, node, VERSION, &request).await.ok()?;
+        let response: OffsetForLeaderEpochResponse<'_> = answer.read().ok()?;
+        Some(response.topics.first()?.partitions.first()?.error_code)
+    }
+}
