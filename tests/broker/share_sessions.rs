@@ -7,7 +7,7 @@ use kafka_protocol::messages::share_fetch_request::{
 };
 use kafka_protocol::messages::{GroupId, ShareFetchRequest};
 
-use crate::common::groups::{find_request, share_join};
+use crate::common::groups::{self, find_request, share_join};
 use crate::common::history::read_all;
 use crate::common::wire::{Connection, batch, produce_request, text};
 use crate::common::{Broker, Options, alerts, is_ringlog, metrics, topics, wait_for, wait_until};
@@ -355,4 +355,34 @@ fn a_rejected_record_waits_while_its_group_names_a_dead_letter_topic() {
     let dropped = metrics::get(admin, "/metrics");
     alerts::assert_firing(&[[&before, &stalled]], &["RinglogDeadLettersStalled"]);
     alerts::assert_firing(&[[&before, &dropped]], &["RinglogDeadLettersDropped"]);
+}
+
+#[test]
+fn the_skip_of_overdue_records_overwrites_no_other_commit() {
+    let Some(mut queue) = Queue::start() else {
+        return;
+    };
+    (0..3).for_each(|_| queue.produce(0, -1));
+    let admin = &mut queue.admin;
+    groups::await_commit(admin, 7, &groups::commit_request("c", "t", 1, ""));
+    // The commit of a leader that has read the offset 0 before.
+    let late = groups::commit_request("c", "t", 2, "");
+    groups::await_commit(
+        admin,
+        7,
+        &late.with_member_id(text("ringlog-if-unchanged 0")),
+    );
+    assert_eq!(groups::offset(admin, "c", "t"), Ok(1));
+
+    admin.create_topic(
+        "dlq.c",
+        1,
+        &[("errors.deadletterqueue.group.enable", "true")],
+    );
+    admin.configure(32, "c", "errors.deadletterqueue.topic.name", Some("dlq.c"));
+    admin.configure(32, "c", "ringlog.deadletterqueue.skip.enable", Some("true"));
+    admin.configure(32, "c", "ringlog.deadletterqueue.after.ms", Some("1000"));
+    wait_until("the skip", LIMIT, || {
+        groups::offset(admin, "c", "t") == Ok(3)
+    });
 }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::{GenerationId, LeaderEpoch, NodeId, Offset, PartitionIndex, TopicPartition};
-use crate::group::{CommitPartition, CommitTopic, OffsetCommit, OffsetFetch};
+use crate::group::{CommitPartition, CommitTopic, IF_UNCHANGED, OffsetCommit, OffsetFetch};
 use crate::limits::OVERDUE_COMMIT_PARTITIONS_MAX;
 use crate::metadata::Elsewhere;
 use crate::metadata::topic_name::CONSUMER_OFFSETS;
@@ -97,8 +97,14 @@ async fn fetch_at(
     Ok(all)
 }
 
-/// Commits as a client that is no member. A group with members refuses that with UNKNOWN_MEMBER_ID.
-pub(super) async fn commit(hub: &Rc<Hub>, group: &str, offsets: &Offsets) -> Result<(), ErrorCode> {
+/// Commits as a client that is no member. A group with members refuses that with UNKNOWN_MEMBER_ID. With the offsets that were
+/// `seen`, Ringlog's coordinator leaves out the partitions that have changed since.
+pub(super) async fn commit(
+    hub: &Rc<Hub>,
+    group: &str,
+    offsets: &Offsets,
+    seen: Option<&Offsets>,
+) -> Result<(), ErrorCode> {
     let image = hub.image();
     let topics = offsets.iter().filter_map(|(id, (offset, metadata))| {
         Some(CommitTopic {
@@ -114,15 +120,16 @@ pub(super) async fn commit(hub: &Rc<Hub>, group: &str, offsets: &Offsets) -> Res
     });
     let topics: Vec<_> = topics.collect();
     for topics in topics.chunks(OVERDUE_COMMIT_PARTITIONS_MAX) {
+        let member_id = seen.map_or_else(String::new, |seen| condition(topics, seen));
         if let Some(node) = peer(hub, group) {
-            commit_at(hub, node, group, topics).await?;
+            commit_at(hub, node, group, &member_id, topics).await?;
             continue;
         }
         let request = OffsetCommit {
             group_id: group.to_owned(),
             api_version: VERSION,
             generation_id: GenerationId(-1),
-            member_id: String::new(),
+            member_id,
             group_instance_id: None,
             retention_time_ms: -1,
             topics: topics.to_vec(),
@@ -132,10 +139,24 @@ pub(super) async fn commit(hub: &Rc<Hub>, group: &str, offsets: &Offsets) -> Res
     Ok(())
 }
 
+/// The member id that makes a commit depend on these offsets.
+fn condition(topics: &[CommitTopic], seen: &Offsets) -> String {
+    let mut words = vec![IF_UNCHANGED.to_owned()];
+    for of_topic in topics {
+        for it in &of_topic.partitions {
+            let (topic, partition) = (of_topic.topic_id, it.partition);
+            let seen = seen.get(&TopicPartition { topic, partition });
+            words.push(seen.map_or(-1, |it| it.0.get()).to_string());
+        }
+    }
+    words.join(" ")
+}
+
 async fn commit_at(
     hub: &Hub,
     node: NodeId,
     group_id: &str,
+    member_id: &str,
     topics: &[CommitTopic],
 ) -> Result<(), ErrorCode> {
     let topics = topics.chunk_by(|a, b| a.topic_id == b.topic_id);
@@ -155,6 +176,7 @@ async fn commit_at(
     });
     let request = OffsetCommitRequest {
         group_id,
+        member_id,
         topics: topics.collect(),
         ..Default::default()
     };

@@ -140,7 +140,7 @@ impl Overdue {
                 changes.insert(*id, (progress.end, progress.metadata().into()));
             }
         }
-        offsets::commit(&shares.hub, &self.ledger, &changes).await?;
+        offsets::commit(&shares.hub, &self.ledger, &changes, None).await?;
         if self.renew_at <= now {
             self.renew_at = now.plus_ms(shares.hub.config().offsets_retention_ms / 4);
         }
@@ -155,12 +155,12 @@ impl Overdue {
             return Ok(());
         }
         let skipped = async {
-            // A commit overwrites any offset, so it is decided on the latest ones.
+            // Kafka's coordinator overwrites any offset, so the commit is decided on the latest ones.
             let latest = offsets::fetch(&shares.hub, &self.group, true).await?;
             let changes = self.partitions.iter().filter_map(|(id, watched)| {
                 Some((*id, (target(watched, latest.get(id)?.0)?, Arc::default())))
             });
-            offsets::commit(&shares.hub, &self.group, &changes.collect()).await
+            offsets::commit(&shares.hub, &self.group, &changes.collect(), Some(&latest)).await
         };
         match skipped.await {
             Ok(()) | Err(ErrorCode::UnknownMemberId) => Ok(()),

@@ -7,6 +7,10 @@ use crate::base::{GenerationId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 /// The first version of OffsetCommit for members with an epoch.
 pub(super) const VERSION_MEMBER_EPOCH: i16 = 9;
 
+/// A member id that begins with this makes a commit conditional. It continues with the offset that each partition must still have,
+/// separated by spaces. Kafka's coordinator ignores the member id of a commit to an empty group.
+pub const IF_UNCHANGED: &str = "ringlog-if-unchanged";
+
 /// An OffsetCommit request. Its topic ids are already resolved to names.
 #[derive(Clone, Debug)]
 pub struct OffsetCommit {

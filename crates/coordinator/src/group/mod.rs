@@ -48,7 +48,7 @@ pub use classic::requests::{
 };
 #[doc(hidden)]
 pub use commit::LinkCommit;
-pub use commit::{CommitPartition, CommitTopic, OffsetCommit};
+pub use commit::{CommitPartition, CommitTopic, IF_UNCHANGED, OffsetCommit};
 pub use config::GroupConfig;
 pub use consumer::requests::{
     ConsumerHeartbeat, ConsumerHeartbeatResponse, DescribeConsumerGroups, DescribedConsumer,

@@ -9,7 +9,7 @@
 use std::sync::Arc;
 
 use super::appends::{InFlight, OffsetChange, Then, client_error};
-use super::commit::{CommitPartition, CommitTopic, LinkCommit, OffsetCommit};
+use super::commit::{CommitPartition, CommitTopic, IF_UNCHANGED, LinkCommit, OffsetCommit};
 use super::config::GroupConfig;
 use super::coordinator::Coordinator;
 use super::groups::Group;
@@ -38,7 +38,40 @@ impl Coordinator {
         token: ReplyToken,
         out: &mut Effects,
     ) {
+        if request.member_id.starts_with(IF_UNCHANGED) && request.generation_id.get() < 0 {
+            return self.commit_if_unchanged(now, request, token, out);
+        }
         self.commit_and_reply(now, request, token, out, Response::OffsetCommit);
+    }
+
+    /// Handles the commit that skips overdue records. It leaves out the offsets that others have changed since the sender read them.
+    #[cold]
+    fn commit_if_unchanged(
+        &mut self,
+        now: Now,
+        mut request: OffsetCommit,
+        token: ReplyToken,
+        out: &mut Effects,
+    ) {
+        let count = request.topics.iter().map(|it| it.partitions.len()).sum();
+        let seen = request.member_id.split(' ').skip(1);
+        // The offsets cannot be matched if the broker has left out an unknown partition.
+        let is_whole = seen.clone().count() == count;
+        let (mut seen, group) = (seen.map(|it| it.parse::<i64>().ok()), &*request.group_id);
+        for topic in &mut request.topics {
+            topic.partitions.retain(|commit| {
+                let named = (Arc::clone(&topic.name), commit.partition);
+                let stored = self.offsets.get(group, &topic.name, commit.partition);
+                let seen = seen.next().flatten().filter(|_| is_whole);
+                stored.is_some_and(|it| Some(it.offset.get()) == seen)
+                    && !self.appends.is_changing(group, &named)
+                    && !self.pending.has(group, &named)
+            });
+        }
+        self.commit_and_reply(now, request, token, out, |results| {
+            let error = results.into_iter().find(|it| !it.is_none());
+            Response::OffsetCommit(vec![error.unwrap_or(ErrorCode::None); count])
+        });
     }
 
     /// Handles the OffsetCommit of a cluster link.
