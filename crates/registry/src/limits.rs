@@ -145,9 +145,6 @@ pub const STEPS_PER_LOOK_AT_CLOCK: usize = 4096;
 /// All turns of one batch. Producers wait 30 seconds for an answer.
 pub const BATCH_CHECK_MAX: Duration = Duration::from_secs(20);
 
-/// The least time between two warnings that records are not decoded because their schema cannot be parsed. Every batch has a cause.
-pub(crate) const UNPARSED_WARNING_PAUSE: Duration = Duration::from_secs(60);
-
 /// The open files of a server: its share of the process's limit, and the most. Half of them are for its clients.
 pub const DESCRIPTORS_SHARE: u64 = 8;
 pub const DESCRIPTORS_MAX: u64 = 16_384;

@@ -42,7 +42,7 @@ fn with_topic() -> (Broker, Connection) {
 }
 
 #[test]
-fn what_cannot_be_checked_is_accepted() {
+fn an_unchecked_keyword_rejects_no_record() {
     let (broker, mut connection) = with_topic();
     let either = r#"{"type":"string","oneOf":[{"pattern":"^(?!sku/)"},{"pattern":"^sku/"}]}"#;
     let id = register(&broker.registry(), "t-value", typed("JSON", either));
@@ -51,13 +51,28 @@ fn what_cannot_be_checked_is_accepted() {
         assert_eq!(send(&mut connection, id, valid.as_bytes()), "");
     }
     assert!(send(&mut connection, id, b"1").contains("is not of the type string"));
+}
 
-    // Another registry has stored a version that Ringlog cannot parse.
+#[test]
+fn a_custom_meta_schema_turns_no_keyword_off() {
+    let (broker, mut connection) = with_topic();
+    let custom = r#"{"$schema":"urn:custom","minimum":10}"#;
+    let id = register(&broker.registry(), "t-value", typed("JSON", custom));
+    validate(&broker, "t-value", "STRICT");
+    assert_eq!(send(&mut connection, id, b"10"), "");
+    assert!(send(&mut connection, id, b"1").contains("does not match"));
+}
+
+#[test]
+fn strict_validation_rejects_the_records_of_a_schema_that_cannot_be_parsed() {
+    let (broker, mut connection) = with_topic();
+    validate(&broker, "t-value", "STRICT");
     let key = r#"{"keytype":"SCHEMA","subject":"t-value","version":2,"magic":1}"#;
     let stored = json!({"subject": "t-value", "version": 2, "id": 9, "schema": r#""Undefined""#, "deleted": false});
     write(&mut connection, key, Some(stored));
+    assert!(send(&mut connection, 9, b"anything").contains("cannot parse schema 9"));
+    validate(&broker, "t-value", "ID");
     assert_eq!(send(&mut connection, 9, b"anything"), "");
-    broker.await_log(&["cannot parse a schema, so validation checks only"]);
     assert!(send(&mut connection, 8, b"anything").contains("not registered"));
 }
 

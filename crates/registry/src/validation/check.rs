@@ -1,14 +1,11 @@
 //! The check of one batch. It can pause between two records, so that a slow batch does not hold up those of others.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::rule::{Live, Rule};
 use crate::access::{Access, Operation};
-use crate::base::lock;
-use crate::limits::{
-    BATCH_CHECK_MAX, RECORD_ERRORS_MAX, STEPS_PER_LOOK_AT_CLOCK, UNPARSED_WARNING_PAUSE,
-};
+use crate::limits::{BATCH_CHECK_MAX, RECORD_ERRORS_MAX, STEPS_PER_LOOK_AT_CLOCK};
 use crate::log::Log;
 use crate::names;
 use crate::protocol::ErrorCode;
@@ -41,8 +38,6 @@ pub(super) struct Check<'a> {
     pub findings: &'a mut Findings,
     /// The producer's permissions decide how much an error may tell, but never whether a record is accepted.
     pub producer: &'a Access,
-    /// The time of the last warning about a schema that cannot be parsed.
-    pub last_warning: &'a Mutex<Option<Instant>>,
     pub inflated_bytes_max: usize,
     pub turn_end: Instant,
 }
@@ -54,7 +49,7 @@ pub(super) struct Paused;
 struct Known {
     name: SchemaName,
     version: Live,
-    /// `None` if the rule does not need it, or if it cannot be parsed.
+    /// `None` if the rule does not need it, or if it cannot be parsed and the rule is not strict.
     schema: Option<Arc<Schema>>,
     /// The names of the last record whose subject a record-name strategy has found.
     record_names: Option<Vec<String>>,
@@ -201,7 +196,7 @@ impl Check<'_> {
         let version = rule.find(&self.log.glance().state, name);
         let version = version.ok_or_else(|| self.unregistered(rule, name, None))?;
         let schema = match rule.is_strict || rule.strategy != Strategy::Topic {
-            true => self.parse(&version)?,
+            true => self.parse(rule, &version)?,
             false => None,
         };
         Ok(Known {
@@ -212,8 +207,8 @@ impl Check<'_> {
         })
     }
 
-    /// `None` if the schema is invalid to Ringlog's parsers. Another registry has accepted it, so its records may well be valid.
-    fn parse(&mut self, version: &Live) -> schemas::Result<Option<Arc<Schema>>> {
+    /// `None` if another registry has stored a schema that is invalid to Ringlog's parsers, and the rule decodes no records.
+    fn parse(&mut self, rule: &Rule, version: &Live) -> schemas::Result<Option<Arc<Schema>>> {
         let Live {
             subject,
             id,
@@ -224,17 +219,10 @@ impl Check<'_> {
         match parsed.map_err(|it| invalid(self.findings.outage.insert(it.message)))? {
             Ok(schema) => Ok(Some(schema)),
             Err(limit @ schemas::Error::TooLarge(_)) => Err(self.told(version, limit)),
-            Err(why) => {
-                let mut last = lock(self.last_warning);
-                if last.is_none_or(|it| it.elapsed() >= UNPARSED_WARNING_PAUSE) {
-                    *last = Some(Instant::now());
-                    tracing::warn!(
-                        target: "ringlog::registry", subject, id, why = ?why.to_string(),
-                        "cannot parse a schema, so validation checks only the schema ID of its records"
-                    );
-                }
-                Ok(None)
-            }
+            Err(why) if rule.is_strict => Err(self.told(version, why).within(format_args!(
+                "the broker cannot parse schema {id}, so register a corrected version or set validation=id"
+            ))),
+            Err(_) => Ok(None),
         }
     }
 

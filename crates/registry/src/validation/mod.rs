@@ -36,7 +36,6 @@ pub(crate) struct Validation {
     notes: Option<Notes>,
     changes: AtomicU64,
     refused: AtomicU64,
-    last_warning: Mutex<Option<Instant>>,
 }
 
 impl Validation {
@@ -60,7 +59,6 @@ impl Validation {
             notes,
             changes: AtomicU64::new(1),
             refused: AtomicU64::new(0),
-            last_warning: Mutex::default(),
         })
     }
 
@@ -153,7 +151,6 @@ impl Validation {
                 parsed: &self.parsed,
                 findings: &mut case.findings,
                 producer: &case.producer,
-                last_warning: &self.last_warning,
                 inflated_bytes_max: case.submission.inflated_bytes_max,
                 turn_end,
             };

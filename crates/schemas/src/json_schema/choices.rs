@@ -67,7 +67,7 @@ fn listed<'a>(
         _ => std::slice::from_ref(&id),
     };
     parts.iter().find_map(|it| match &shapes[*it] {
-        Shape::OneOfValues(values) if coverage[id].max(coverage[*it]) < Coverage::Custom => {
+        Shape::OneOfValues(values) if coverage[id].max(coverage[*it]) < Coverage::Absent => {
             Some(values)
         }
         _ => None,

@@ -7,7 +7,7 @@ use indexmap::{IndexMap, IndexSet};
 use super::bound::{Number, decimal};
 use super::choices::Choices;
 use super::documents::{Documents, Located, Target, base_of, join};
-use super::draft::{Dialect, Draft, Keywords};
+use super::draft::{Draft, Keywords};
 use super::pattern::Patterns;
 use super::{
     ANYTHING, ArrayRules, Bound, Combination, Counts, Coverage, JsonSchema, NOTHING, NumberRules,
@@ -68,15 +68,15 @@ impl JsonSchema {
         };
         let imported = imports.iter().map(parse).collect::<Result<Vec<_>>>()?;
         let (mut documents, base) = (Documents::default(), base_of(&document, "")?);
-        let dialect = Dialect::of(&document, Dialect::default());
-        documents.add(&[""], &document, dialect)?;
+        let draft = Draft::of(&document, None);
+        documents.add(&[""], &document, draft)?;
         for (import, parsed) in imports.iter().zip(&imported) {
-            documents.add(&[&join(&base, import.name), import.name], parsed, dialect)?;
+            documents.add(&[&join(&base, import.name), import.name], parsed, draft)?;
         }
         let mut compiler = Compiler {
             documents,
             is_strict: origin == Origin::New,
-            dialect,
+            draft,
             shapes: vec![Shape::Anything, Shape::Nothing, Shape::Anything],
             coverage: vec![Coverage::Full, Coverage::Full, Coverage::Partial],
             known: HashMap::new(),
@@ -87,7 +87,7 @@ impl JsonSchema {
         let root = compiler.any(&document, "")?;
         // A chain of references may be longer than the stack.
         while let Some((id, reference, target)) = compiler.waiting.pop() {
-            compiler.dialect = target.dialect;
+            compiler.draft = target.draft;
             compiler.shapes[id] = Shape::Reference(
                 compiler
                     .any(target.part, &target.outer)
@@ -112,8 +112,8 @@ impl JsonSchema {
 struct Compiler<'a> {
     documents: Documents<'a>,
     is_strict: bool,
-    /// The dialect of the object that is being compiled.
-    dialect: Dialect,
+    /// The draft of the object that is being compiled.
+    draft: Option<Draft>,
     shapes: Vec<Shape>,
     coverage: Vec<Coverage>,
     /// The shapes of objects, by their addresses in memory.
@@ -140,24 +140,15 @@ impl<'a> Compiler<'a> {
             return Ok(*id);
         }
         self.budget.spend(1 + outer.len() / 16)?;
-        let (outer_dialect, dialect) = (self.dialect, Dialect::of(schema, self.dialect));
-        let keywords = Keywords {
-            object,
-            draft: dialect.draft,
-        };
-        self.dialect = dialect;
+        let (outer_draft, draft) = (self.draft, Draft::of(schema, self.draft));
+        let keywords = Keywords { object, draft };
+        self.draft = draft;
         let parts = self.parts(keywords, outer, &base_of(schema, outer)?)?;
-        self.dialect = outer_dialect;
+        self.draft = outer_draft;
         let mut id = self.combine(Combination::All, parts);
         if keywords.has_unchecked() {
             id = if id == ANYTHING { UNCHECKED } else { id };
             self.coverage[id] = self.coverage[id].max(Coverage::Partial);
-        }
-        if dialect.is_custom {
-            id = if id == ANYTHING { UNCHECKED } else { id };
-            if id != UNCHECKED {
-                self.coverage[id] = self.coverage[id].max(Coverage::Custom);
-            }
         }
         self.known.insert(schema, id);
         Ok(id)

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::draft::{Dialect, Keywords};
+use super::draft::{Draft, Keywords};
 use crate::json::Json;
 use crate::limits::{ALL_NAMES_BYTES_MAX, check_name_length};
 use crate::{Error, Result};
@@ -13,7 +13,7 @@ pub(super) struct Located<'a> {
     pub part: &'a Json,
     /// The address to which its `$id` and its references are relative.
     pub outer: String,
-    pub dialect: Dialect,
+    pub draft: Option<Draft>,
 }
 
 pub(super) enum Target<'a> {
@@ -39,18 +39,18 @@ impl<'a> Documents<'a> {
         &mut self,
         names: &[&str],
         document: &'a Json,
-        dialect: Dialect,
+        draft: Option<Draft>,
     ) -> Result<()> {
         for (at, name) in names.iter().enumerate() {
             let located = Located {
                 part: document,
                 outer: (*name).to_owned(),
-                dialect,
+                draft,
             };
             self.by_address.entry((*name).to_owned()).or_insert(located);
             // Further names must not count the same anchors again.
             let anchors = (at > 0).then(|| std::mem::take(&mut self.dynamic_anchors));
-            self.add_ids(document, name, dialect, true)?;
+            self.add_ids(document, name, draft, true)?;
             if let Some(anchors) = anchors {
                 self.dynamic_anchors = anchors;
             }
@@ -62,7 +62,7 @@ impl<'a> Documents<'a> {
         &mut self,
         part: &'a Json,
         outer: &str,
-        outer_dialect: Dialect,
+        outer_draft: Option<Draft>,
         is_root: bool,
     ) -> Result<()> {
         let Json::Object(object) = part else {
@@ -70,16 +70,13 @@ impl<'a> Documents<'a> {
                 .as_array()
                 .unwrap_or_default()
                 .iter()
-                .try_for_each(|it| self.add_ids(it, outer, outer_dialect, false));
+                .try_for_each(|it| self.add_ids(it, outer, outer_draft, false));
         };
-        let (base, dialect) = (base_of(part, outer)?, Dialect::of(part, outer_dialect));
+        let (base, draft) = (base_of(part, outer)?, Draft::of(part, outer_draft));
         if let Some(name) = dynamic_anchor(part) {
             *self.dynamic_anchors.entry(name).or_default() += 1;
         }
-        let keywords = Keywords {
-            object,
-            draft: dialect.draft,
-        };
+        let keywords = Keywords { object, draft };
         let is_hidden = !is_root && keywords.has("$ref") && keywords.references_hide_siblings();
         let anchors = ["$anchor", "$dynamicAnchor"]
             .into_iter()
@@ -104,7 +101,7 @@ impl<'a> Documents<'a> {
                 .or_insert(Located {
                     part,
                     outer: outer.to_owned(),
-                    dialect: outer_dialect,
+                    draft: outer_draft,
                 });
         }
         for (key, value) in object.iter() {
@@ -113,8 +110,8 @@ impl<'a> Documents<'a> {
                 // Their keys are names, and may look like keywords.
                 ("properties" | "definitions" | "$defs", Json::Object(named)) => named
                     .values()
-                    .try_for_each(|it| self.add_ids(it, &base, dialect, false))?,
-                _ => self.add_ids(value, &base, dialect, false)?,
+                    .try_for_each(|it| self.add_ids(it, &base, draft, false))?,
+                _ => self.add_ids(value, &base, draft, false)?,
             }
         }
         Ok(())
@@ -142,7 +139,7 @@ impl<'a> Documents<'a> {
         for step in percent_decoded(fragment).split('/').skip(1) {
             found = Located {
                 outer: base_of(found.part, &found.outer).ok()?,
-                dialect: Dialect::of(found.part, found.dialect),
+                draft: Draft::of(found.part, found.draft),
                 part: match found.part {
                     Json::Array(items) => items.get(step.parse::<usize>().ok()?)?,
                     part => part.get(&step.replace("~1", "/").replace("~0", "~"))?,

@@ -52,20 +52,10 @@ const ANNOTATIONS: [&str; 12] = [
     "title",
 ];
 
-/// What a `$schema` says about a part of a document, and about the parts within it.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Dialect {
-    pub draft: Option<Draft>,
-    /// The `$vocabulary` of a custom meta-schema can turn any keyword off, and the registry never loads one.
-    pub is_custom: bool,
-}
-
-impl Dialect {
-    /// The dialect that this part of a document declares, or else the dialect of its parent.
-    pub(super) fn of(part: &Json, outer: Dialect) -> Dialect {
-        let Some(address) = part.get("$schema").and_then(Json::as_str) else {
-            return outer;
-        };
+impl Draft {
+    /// The draft that this part of a document declares, or else the draft of its parent. The registry never loads a custom
+    /// meta-schema, so that turns no keyword off.
+    pub(super) fn of(part: &Json, outer: Option<Draft>) -> Option<Draft> {
         let known = [
             ("/draft-04/", Draft::V4),
             ("/draft-06/", Draft::V6),
@@ -73,30 +63,10 @@ impl Dialect {
             ("/draft/2019-09/", Draft::V2019),
             ("/draft/20", Draft::V2020),
         ];
-        let declared = known.iter().find(|it| address.contains(it.0));
-        Dialect {
-            draft: declared.map(|it| it.1).or(outer.draft),
-            is_custom: is_custom(address),
-        }
+        let address = part.get("$schema").and_then(Json::as_str);
+        let declared = address.and_then(|address| known.iter().find(|it| address.contains(it.0)));
+        declared.map(|it| it.1).or(outer)
     }
-}
-
-/// False if the address means a meta-schema with all standard keywords, even if it is misspelled.
-fn is_custom(address: &str) -> bool {
-    // Drafts 4 to 7 have no vocabularies. The dialects of Snowplow and OpenAPI only add keywords.
-    const MARKS: [&str; 4] = [
-        "jsonschemaorg",
-        "draft0",
-        "iglucentralcom",
-        "specopenapisorg",
-    ];
-    const ENDINGS: [&str; 2] = ["201909schema", "202012schema"];
-    let letters = address.chars().filter(char::is_ascii_alphanumeric);
-    let letters = String::from_iter(letters).to_ascii_lowercase();
-    let is_standard = MARKS.iter().any(|it| letters.contains(it))
-        || ENDINGS.iter().any(|it| letters.ends_with(it));
-    // The address of a meta-schema needs a scheme. Those in `/meta/` have a single vocabulary each.
-    address.contains(':') && (!is_standard || address.contains("/meta/"))
 }
 
 /// The keywords of one schema object that its draft has. A schema that declares no draft has all keywords.

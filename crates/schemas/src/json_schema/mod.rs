@@ -59,8 +59,6 @@ enum Coverage {
     Full,
     /// The object has unchecked keywords too, so a value that fits the shape may still be invalid.
     Partial,
-    /// The object has a custom meta-schema, which may turn its keywords off. Only comparisons assume that they count.
-    Custom,
     /// The shape is a dynamic reference whose target depends on the path to it, so its result says nothing.
     Absent,
 }

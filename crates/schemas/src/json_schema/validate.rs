@@ -25,20 +25,13 @@ impl JsonSchema {
     }
 
     pub(crate) fn validate(&self, value: &Json, budget: &mut Budget) -> Result<()> {
-        let mut validator = Validator {
-            schema: self,
-            budget,
-            is_comparing: false,
-        };
-        validator.any(self.root, value, 0).map(drop)
+        self.validate_as(self.root, value, budget)
     }
 
-    /// For comparisons.
     pub(super) fn validate_as(&self, id: ShapeId, value: &Json, budget: &mut Budget) -> Result<()> {
         let mut validator = Validator {
             schema: self,
             budget,
-            is_comparing: true,
         };
         validator.any(id, value, 0).map(drop)
     }
@@ -83,7 +76,6 @@ impl Matches {
 struct Validator<'a> {
     schema: &'a JsonSchema,
     budget: &'a mut Budget,
-    is_comparing: bool,
 }
 
 fn demand(holds: bool, why: Arguments<'_>) -> Result<()> {
@@ -119,8 +111,7 @@ impl Validator<'_> {
         match self.schema.coverage[id] {
             Coverage::Full => self.shape(id, value, depth + 1),
             Coverage::Partial => self.shape(id, value, depth + 1).map(|_| Pass::Unknown),
-            Coverage::Custom if self.is_comparing => self.shape(id, value, depth + 1),
-            Coverage::Custom | Coverage::Absent => Ok(Pass::Unknown),
+            Coverage::Absent => Ok(Pass::Unknown),
         }
     }
 

@@ -32,53 +32,6 @@ fn check(draft: &str, rows: &[(&str, &str, &str)]) {
 }
 
 #[test]
-fn a_custom_meta_schema_may_turn_keywords_off() {
-    for (address, is_checked) in [
-        (
-            "http://localhost:1234/draft2020-12/metaschema-no-validation.json",
-            false,
-        ),
-        ("https://example.org/draft/2020-12/no-validation", false),
-        (
-            "https://json-schema.org/draft/2020-12/meta/applicator",
-            false,
-        ),
-        ("http://json-schema.org/schema#", true),
-        ("https://json-schema.org/draft-07/schema", true),
-        ("https://www.JSON-Schema.org/draft7/schema#", true),
-        ("http://jsonschema.org/draft-2020-12/schema", true),
-        ("http://json-shema.org/draft-07/schema#", true),
-        ("https://json-schema.com/draft/2020-12/schema#", true),
-        ("https://spec.openapis.org/oas/3.1/dialect/base", true),
-        ("draft7", true),
-        ("", true),
-    ] {
-        let schema = Json.of(&format!("{{'$schema':'{address}','minimum':10}}"));
-        assert_eq!(accepts(&schema, "1"), !is_checked, "{address}");
-    }
-
-    // The rest of the schema still counts.
-    let custom = "'$schema':'urn:custom'";
-    let constants = crate::testing::many(8, ",", |it| format!("{{'const':{it}}}"));
-    for members in [
-        format!("'not':{{{custom},'minimum':1}}"),
-        format!(
-            "'$ref':'#/$defs/a/$defs/b','$defs':{{'a':{{{custom},'$defs':{{'b':{{'minimum':10}}}}}}}}"
-        ),
-        format!("'anyOf':[{constants},{{{custom},'const':10}}]"),
-    ] {
-        check(
-            DRAFT_2020,
-            &[(&format!("'maximum':9,{members}"), "9", "10")],
-        );
-    }
-
-    let [reader, writer] =
-        ["'type':'string'", "'enum':[1]"].map(|it| Json.of(&format!("{{{custom},{it}}}")));
-    assert!(!reader.reasons(&writer).is_empty());
-}
-
-#[test]
 fn an_unchecked_keyword_is_neither_negated_nor_counted() {
     check(
         "",
