@@ -16,6 +16,10 @@ pub(crate) const ANY_CONTEXT: &str = ":*:";
 /// The settings of this subject carry the highest id of its context.
 pub(crate) const ID_KEEPER: &str = "__ringlog_highest_id";
 
+/// Followed by a subject. The config of that name has a copy of the subject's validation rule, because other registries do not know
+/// the rule's fields, and drop them when they change the subject's own config.
+pub(crate) const RULE_KEEPER: &str = "__ringlog_validation:";
+
 /// The context of a subject, and its name there.
 pub fn split(subject: &str) -> (&str, &str) {
     match subject.strip_prefix(':').filter(|it| it.starts_with('.')) {
@@ -64,6 +68,7 @@ pub(crate) fn check(subject: &str, is_scope: bool) -> Result<()> {
     } else if ["__GLOBAL", "__EMPTY", ID_KEEPER].contains(&name)
         || name.starts_with(":.")
         || name.starts_with(ANY_CONTEXT)
+        || name.starts_with(RULE_KEEPER)
     {
         "that name is reserved".to_owned()
     } else if subject.starts_with(ALL_CONTEXTS) && !(is_scope && name.is_empty()) {

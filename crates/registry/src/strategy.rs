@@ -1,7 +1,6 @@
 //! Subject name strategies: how a serializer chooses the subject of a record's schema.
 
 use crate::names;
-use crate::record::Kind;
 use crate::state::State;
 
 /// The field of a subject's config. Confluent Server and Redpanda have it as a topic setting, which Kafka's controllers reject.
@@ -39,7 +38,7 @@ impl Strategy {
 
     /// The strategy in the config of `TOPIC-key` or `TOPIC-value`.
     pub(crate) fn of(state: &State, subject: &str) -> Strategy {
-        let config = state.own_settings(subject, Kind::Config);
+        let config = state.config_with_rule(subject);
         let name = config.and_then(|it| it.get(STRATEGY)?.as_str());
         name.and_then(Strategy::parse).unwrap_or_default()
     }

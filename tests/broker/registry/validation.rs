@@ -8,6 +8,7 @@ use ringlog::protocol::records::{BatchBuilder, Codec, Header};
 use ringlog_schemas::wire::Guid;
 use serde_json::{Value, json};
 
+use super::topic::write;
 use crate::common::broker::Kind;
 use crate::common::history::now_ms;
 use crate::common::transactions::{begin_transaction, new_producer};
@@ -341,6 +342,22 @@ fn each_partition_of_a_request_has_its_own_verdict() {
         Vec::from_iter(refused),
         [3, 50, 99].map(|it| (it, INVALID_RECORD))
     );
+}
+
+#[test]
+fn another_registry_cannot_end_validation() {
+    const KEY: &str = r#"{"keytype":"CONFIG","subject":"t-value","magic":0}"#;
+    let (mut broker, _) = start("STRICT");
+    for config in [Some(json!({"compatibilityLevel": "FULL"})), None] {
+        write(&mut broker.connect(), KEY, config);
+        broker.kill_and_restart();
+        let produced = broker.connect().produce("t", 0, batch(&[CUT]));
+        assert_eq!(produced.0, INVALID_RECORD);
+        let config = broker.registry().get("/config/t-value");
+        assert_eq!(config["validation"], "STRICT");
+    }
+    validate(&broker, "t-value", "NONE");
+    assert_eq!(broker.connect().produce("t", 0, batch(&[CUT])), (0, 0));
 }
 
 #[test]

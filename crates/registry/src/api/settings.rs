@@ -118,10 +118,53 @@ impl State {
 
     /// `ID` or `STRICT`, if the subject asks for a validation of its topic's records.
     pub fn validation(&self, subject: &str) -> Option<&str> {
-        let config = self.own_settings(subject, Kind::Config)?;
-        let mode = config.get(VALIDATION)?.as_str();
+        let mode = self.config_with_rule(subject)?.get(VALIDATION)?.as_str();
         mode.filter(|it| matches!(*it, "ID" | "STRICT"))
     }
+
+    /// The subject's own config, or the copy of its rule if another registry has dropped that.
+    pub(crate) fn config_with_rule(&self, subject: &str) -> Option<&Fields> {
+        let own = self.own_settings(subject, Kind::Config);
+        let kept = || self.own_settings(&keeper_of(subject), Kind::Config);
+        own.filter(|it| it.contains_key(VALIDATION))
+            .or_else(kept)
+            .or(own)
+    }
+
+    /// The subject's own config, with the rule that another registry may have dropped.
+    fn whole_config(&self, subject: &str) -> Fields {
+        let own = self.own_settings(subject, Kind::Config);
+        let mut fields = own.cloned().unwrap_or_default();
+        fields.extend(
+            self.config_with_rule(subject)
+                .map(rule_in)
+                .unwrap_or_default(),
+        );
+        fields
+    }
+
+    /// The records that give a scope this config.
+    fn config_records(&self, scope: &str, fields: &Fields) -> Vec<Entry> {
+        let key = Key::new(scope, Kind::Config);
+        match self.own_settings(scope, Kind::Config) {
+            old if old.map_or(fields.is_empty(), |it| it == fields) => Vec::new(),
+            _ if fields.is_empty() => self.tombstones(&key),
+            _ => vec![key.with(fields)],
+        }
+    }
+}
+
+fn keeper_of(subject: &str) -> String {
+    format!("{}{subject}", names::RULE_KEEPER)
+}
+
+/// The fields of a config that make its validation rule. Empty if it has none.
+fn rule_in(config: &Fields) -> Fields {
+    let mut rule = config.clone();
+    rule.retain(|name, _| {
+        name == VALIDATION || name == STRATEGY && config.contains_key(VALIDATION)
+    });
+    rule
 }
 
 impl Call<'_> {
@@ -157,11 +200,7 @@ impl Call<'_> {
 
     pub(super) fn config(&self) -> Result<Outcome> {
         let scope = self.readable_scope(Kind::Config)?;
-        let mut fields = self
-            .state
-            .own_settings(&scope, Kind::Config)
-            .cloned()
-            .unwrap_or_default();
+        let mut fields = self.state.whole_config(&scope);
         let inherits = self.request.flag("defaultToGlobal");
         for inherited in self
             .state
@@ -209,7 +248,8 @@ impl Call<'_> {
         }
         let has_answer = self.request.name.is_empty()
             || self.request.flag("defaultToGlobal")
-            || self.state.own_settings(&scope, kind).is_some();
+            || self.state.own_settings(&scope, kind).is_some()
+            || kind == Kind::Config && self.state.validation(&scope).is_some();
         if has_answer {
             Ok(scope)
         } else {
@@ -229,11 +269,7 @@ impl Call<'_> {
     /// Changes the fields that the request has. A null removes one.
     pub(super) fn set_config(&self) -> Result<Outcome> {
         let scope = self.changed_scope()?;
-        let mut fields = self
-            .state
-            .own_settings(&scope, Kind::Config)
-            .cloned()
-            .unwrap_or_default();
+        let mut fields = self.state.whole_config(&scope);
         let (mut answer, mut unknown) = (Fields::new(), None);
         let had_strategy = fields.contains_key(STRATEGY);
         for (name, value) in self.request.body::<Fields>()? {
@@ -291,12 +327,13 @@ impl Call<'_> {
             versions
                 .try_for_each(|it| self.demand_unreferenced(&scope, it.number, &|_, _| true))?;
         }
-        let key = Key::new(&scope, Kind::Config);
-        let records = match self.state.own_settings(&scope, Kind::Config) {
-            old if old.map_or(fields.is_empty(), |it| *it == fields) => Vec::new(),
-            _ if fields.is_empty() => self.state.tombstones(&key),
-            _ => vec![key.with(&fields)],
-        };
+        let mut records = self.state.config_records(&scope, &fields);
+        let mut kept = rule_in(&fields);
+        if !kept.is_empty() {
+            // Some registries expect a level in each config.
+            kept.insert(LEVEL.to_owned(), "NONE".into());
+        }
+        records.extend(self.state.config_records(&keeper_of(&scope), &kept));
         Ok(Outcome::after(records, Value::from(answer)))
     }
 
@@ -364,10 +401,7 @@ impl Call<'_> {
         let (key, Some(own)) = (Key::new(scope, kind), self.state.own_settings(scope, kind)) else {
             return Vec::new();
         };
-        let mut kept = own.clone();
-        kept.retain(|name, _| {
-            name == VALIDATION || name == STRATEGY && own.contains_key(VALIDATION)
-        });
+        let kept = rule_in(own);
         match kept.len() {
             0 => self.state.tombstones(&key),
             all if all == own.len() => Vec::new(),

@@ -17,6 +17,7 @@ use crate::limits::{
     BATCH_BYTES, CHANGE_MAX, RETRY_PAUSE, WAITING_BYTES_MAX, WRITE_MAX, WRITES_IN_A_ROW_MAX,
 };
 use crate::log::{Appended, Position, WriteId};
+use crate::names::RULE_KEEPER;
 use crate::record::{Entry, Key};
 
 /// A batch that may be in the topic.
@@ -222,7 +223,9 @@ impl Change {
             }
             log.check_unlinked()?;
             let forwarded = match log.foreign_writer(&registry.group).await {
-                Ok(Some(url)) if self.lost_keys.is_empty() => self.forward(url).await.map(Some),
+                Ok(Some(url)) if self.lost_keys.is_empty() => {
+                    self.forward(url, &outcome).await.map(Some)
+                }
                 other => other.map(|_| None),
             };
             match forwarded {
@@ -326,8 +329,12 @@ impl Change {
         log.append(position, write, records).await
     }
 
-    async fn forward(&mut self, url: String) -> Result<Ended> {
-        if self.request.sets_validation() {
+    async fn forward(&mut self, url: String, outcome: &Outcome) -> Result<Ended> {
+        let mut keys = outcome
+            .records
+            .iter()
+            .filter_map(|it| Key::parse(&it.key).ok()?);
+        if self.request.sets_validation() || keys.any(|it| it.subject.starts_with(RULE_KEEPER)) {
             let why = format_args!(
                 "The registry at {url} writes to the topic and does not support schema validation: stop the other registries first"
             );

@@ -66,8 +66,9 @@ impl Validation {
     pub(crate) fn adopt(&self, state: &State) -> BTreeSet<String> {
         let with_rule = state
             .configs()
-            .filter(|it| state.validation(it.0).is_some())
-            .filter_map(|it| names::topic_of(it.0));
+            .map(|it| it.0.strip_prefix(names::RULE_KEEPER).unwrap_or(it.0))
+            .filter(|it| state.validation(it).is_some())
+            .filter_map(names::topic_of);
         let topics = with_rule
             .map(|it| it.0)
             .filter(|it| can_be_validated(it, &self.log.own_topics));
@@ -76,7 +77,6 @@ impl Validation {
         let before = std::mem::replace(&mut *known, Validated::Only(topics.clone()));
         self.changes.fetch_add(1, Ordering::Release);
         drop(known);
-        // Other registries do not know the field, and drop it when they change the config.
         if let Validated::Only(before) = before
             && let Some(topic) = before.difference(&topics).next()
         {
