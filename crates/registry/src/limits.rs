@@ -145,6 +145,13 @@ pub const STEPS_PER_LOOK_AT_CLOCK: usize = 4096;
 /// All turns of one batch. Producers wait 30 seconds for an answer.
 pub const BATCH_CHECK_MAX: Duration = Duration::from_secs(20);
 
+/// The time that a node leaves to the one that has changed a rule, before it corrects the cluster's settings itself. It also limits
+/// how often a node compares them with the rules.
+pub(crate) const ANNOUNCE_DELAY: Duration = Duration::from_millis(500);
+
+/// The pause after such a correction has failed. A missing permission lasts, and each attempt is a denial in the controller's log.
+pub(crate) const ANNOUNCE_RETRY_PAUSE: Duration = Duration::from_secs(10);
+
 /// The open files of a server: its share of the process's limit, and the most. Half of them are for its clients.
 pub const DESCRIPTORS_SHARE: u64 = 8;
 pub const DESCRIPTORS_MAX: u64 = 16_384;

@@ -44,7 +44,7 @@ use crate::shard::Shard;
 use crate::shard::api::opening::{has_to_be_opened, open_ahead};
 use crate::shard::api::request::{Header, Request};
 use crate::shard::api::response::{Response, estimate_bytes};
-use crate::shard::api::validating::validate;
+use crate::shard::api::validating::{needs_validation, validate};
 use crate::shard::coordinators::joining::{Arrival, ClientTransaction, join};
 use crate::shard::coordinators::route::owned;
 use crate::shard::hub::pending::Pending;
@@ -218,9 +218,7 @@ impl Plan {
                 true => image.topic(data.name),
                 false => image.topic_by_id(data.topic_id),
             };
-            if let (Some(validation), Some(topic)) = (shard.validation.get(), topic) {
-                plan.is_validated |= validation.is_wanted_for(&topic.name);
-            }
+            plan.is_validated |= topic.is_some_and(|it| needs_validation(shard, &image, &it.name));
             match refused {
                 true => plan.refuse_topic(data),
                 false => plan.add_topic(request, data, &image, topic),

@@ -1,6 +1,8 @@
 //! Has the registry check the batches of topics whose subjects ask for that, before they are appended.
 
 use crate::limits::RECORD_ERRORS_PER_REQUEST_MAX;
+use crate::metadata::ClusterImage;
+use crate::metadata::registry::VALIDATED;
 use crate::node::calls::shard::ProduceItem;
 use crate::node::services::Submission;
 use crate::protocol::records::BatchError;
@@ -12,6 +14,13 @@ use crate::shard::partitions::append::keep_errors;
 use crate::shard::peers::peer::Peer;
 use crate::shard::peers::pressure::Held;
 
+/// The cluster's settings also count, because this broker may run no registry, or may have missed a rule.
+#[inline]
+pub(super) fn needs_validation(shard: &Shard, image: &ClusterImage, topic: &str) -> bool {
+    let own = shard.validation.get();
+    image.is_validated(topic) || own.is_some_and(|it| it.is_wanted_for(topic))
+}
+
 /// Meanwhile the connection starts no other request, so that appends keep their order. If it ends, `held` still counts until the
 /// check does.
 pub(super) async fn validate(
@@ -20,14 +29,20 @@ pub(super) async fn validate(
     items: impl Iterator<Item = &mut ProduceItem>,
     held: Option<Held>,
 ) -> Option<Held> {
-    let (image, validation) = (shard.image(), shard.validation.get()?);
+    let image = shard.image();
     let is_open = |it: &&mut ProduceItem| it.checked.as_deref().is_none_or(Result::is_ok);
     let wanted = items.filter(is_open).filter_map(|item| {
         let topic = image
             .topic_by_id(item.partition.topic)
-            .filter(|it| validation.is_wanted_for(&it.name))?;
+            .filter(|it| needs_validation(shard, &image, &it.name))?;
         Some(((topic.name.clone(), item.records.clone()), item))
     });
+    let Some(validation) = shard.validation.get() else {
+        for ((topic, _), item) in wanted {
+            item.checked = Some(Box::new(Err(without_registry(&topic))));
+        }
+        return held;
+    };
     let (batches, items): (Vec<_>, Vec<_>) = wanted.unzip();
     let inflated_bytes_max = shard.config().limit(Limit::DecompressedBatch);
     let (verdicts, (sender, receiver)) = (
@@ -67,5 +82,17 @@ fn unchecked() -> BatchError {
         message: String::new(),
         record_errors: Vec::new(),
         reached_log: true,
+    }
+}
+
+/// Producers retry, so their records arrive once the registry is on, or another broker leads.
+fn without_registry(topic: &str) -> BatchError {
+    BatchError {
+        code: ErrorCode::RequestTimedOut,
+        message: format!(
+            "The topic is validated, but this broker has no schema registry: set ringlog.registry.listeners. To end validation \
+             without any registry, run `ringlog config set {VALIDATED}{topic}=`"
+        ),
+        ..unchecked()
     }
 }

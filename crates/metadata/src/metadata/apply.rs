@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::config::{DynamicConfigs, InvalidValue, TopicConfig, topic_config_def};
 use super::image::ClusterImage;
+use super::registry::VALIDATED;
 use super::resource;
 use super::topic::{PartitionInfo, Topic};
 use super::topic_name;
@@ -146,6 +147,13 @@ impl Draft {
         };
         if configs.is_empty() {
             self.image.broker_configs.remove(&broker);
+        }
+        if let Some(topic) = name.strip_prefix(VALIDATED).filter(|_| broker.is_none()) {
+            let validated = Arc::make_mut(&mut self.image.validated);
+            match value {
+                Some(_) => validated.insert(topic.into()),
+                None => validated.remove(topic),
+            };
         }
         self.is_reconfigured = true;
     }

@@ -97,6 +97,8 @@ pub struct ClusterImage {
     pub(super) carried: Carried,
     /// The settings of brokers that were changed at run time: of one broker, or of all brokers (`None`).
     pub(super) broker_configs: BTreeMap<Option<NodeId>, BTreeMap<String, String>>,
+    /// The topics that the settings of all brokers name as validated. Each produce request looks here.
+    pub(super) validated: Arc<BTreeSet<Box<str>>>,
     /// The settings that this broker was started with.
     pub(super) static_settings: Arc<BrokerConfig>,
     /// The settings in effect on this broker.
@@ -137,6 +139,7 @@ impl ClusterImage {
             subscriptions: Subscriptions::default(),
             carried: Carried::default(),
             broker_configs: BTreeMap::new(),
+            validated: Arc::default(),
             static_settings: settings.clone(),
             settings,
             directory: TopicId::ZERO,

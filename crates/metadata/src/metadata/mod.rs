@@ -24,6 +24,7 @@ mod membership;
 mod nodes;
 mod partition_record;
 mod reconcile;
+pub mod registry;
 mod resource;
 mod route;
 mod snapshot;

@@ -1,5 +1,6 @@
 //! The thread that reads the topic into the mirror.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, PoisonError};
@@ -125,7 +126,10 @@ impl Follower {
         let mut image = self.log.image.clone();
         let waiting = tokio::runtime::Builder::new_current_thread().build();
         loop {
-            let topic = image.borrow_and_update().topic(&self.log.name).cloned();
+            let current = image.borrow_and_update().clone();
+            let topic = current.topic(&self.log.name).cloned();
+            self.keep_ids(&current.lost_schema_ids());
+            drop(current);
             let version = topic.as_deref().and_then(copy_version);
             if std::mem::replace(&mut self.copy_version, version) != version {
                 (self.is_current, self.unfinished) = (false, None);
@@ -147,6 +151,19 @@ impl Follower {
                 topic => self.load(topic.as_deref()),
             };
             self.report(stepped);
+        }
+    }
+
+    /// Takes over the ids that other nodes have reported as lost.
+    fn keep_ids(&self, ids: &BTreeMap<String, i32>) {
+        let log = &self.log;
+        if ids
+            .iter()
+            .any(|(context, id)| log.glance().state.highest_id(context) < *id)
+        {
+            let _steady = log.steady.write().unwrap_or_else(PoisonError::into_inner);
+            let mut mirror = log.mirror.write().unwrap_or_else(PoisonError::into_inner);
+            mirror.state.keep_ids(ids);
         }
     }
 
@@ -232,7 +249,13 @@ impl Follower {
                     .progress
                     .send_modify(|it| it.has_lost_topic = true);
             }
-            mirror.state.keep_ids(&old.state.highest_ids());
+            let mut lost_ids = old.state.highest_ids();
+            lost_ids.retain(|context, id| mirror.state.highest_id(context) < *id);
+            mirror.state.keep_ids(&lost_ids);
+            follower
+                .log
+                .progress
+                .send_modify(|it| it.lost_ids = lost_ids);
             mirror.state.config_changes += old.state.config_changes + 1;
             std::mem::replace(old, mirror)
         });

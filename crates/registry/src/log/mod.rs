@@ -10,7 +10,7 @@ pub(crate) mod foreign;
 mod witnesses;
 mod write;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::{Duration, Instant};
@@ -84,6 +84,8 @@ pub(crate) struct Progress {
     pub trouble: Option<(Instant, String)>,
     /// True if a missing topic is a lost one: this node has seen it go with its schemas, or knew it before its start.
     has_lost_topic: bool,
+    /// By context, the highest ids that this node knows, but did not find when it last read the whole topic.
+    pub lost_ids: BTreeMap<String, i32>,
 }
 
 pub(crate) struct Log {
@@ -100,6 +102,7 @@ pub(crate) struct Log {
     end: tokio::sync::Mutex<Option<(Instant, End)>>,
     for_ends: Mutex<(Brokers, Witnesses)>,
     for_writes: Mutex<Brokers>,
+    for_settings: Arc<tokio::sync::Mutex<Brokers>>,
     /// One thread for each of those.
     threads: Pool,
 }
@@ -130,7 +133,8 @@ impl Log {
             end: tokio::sync::Mutex::default(),
             for_ends: Mutex::new((brokers(), Witnesses::new(brokers()))),
             for_writes: Mutex::new(brokers()),
-            threads: Pool::new("registry-log", 2)?,
+            for_settings: Arc::new(brokers().into()),
+            threads: Pool::new("registry-log", 3)?,
             image,
         })
     }

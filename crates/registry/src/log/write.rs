@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ringlog_client::admin::settings::{NewValue, Resource, submit_each};
 use ringlog_client::{ClientError, writer};
 use ringlog_metadata::links::topics::Selection;
 
@@ -55,6 +56,27 @@ impl Log {
         }
     }
 
+    /// Changes the settings of all brokers.
+    pub(crate) async fn configure(&self, changes: Vec<NewValue>) -> Result<()> {
+        let mut brokers = self.for_settings.clone().lock_owned().await;
+        let job = move || {
+            let changes = [(Resource::AllNodes, &changes[..])];
+            let what = |_: &str| "changing the settings of all brokers".to_owned();
+            let submitted = brokers
+                .own()
+                .and_then(|it| submit_each(it, &changes, false, what));
+            let refusal = submitted.map_or_else(Some, |mut all| all.pop().map(|it| it.1));
+            refusal.map_or(Ok(()), |why| {
+                let advice = match why.is(ErrorCode::ClusterAuthorizationFailed) {
+                    true => ": allow the brokers' user alter-configs on the cluster",
+                    false => "",
+                };
+                Err(Fault::new(fault::STORE, format_args!("{why}{advice}")))
+            })
+        };
+        self.threads.run(job).await
+    }
+
     /// Creates the topic instead if it does not exist.
     pub(crate) async fn append(
         self: &Arc<Self>,
@@ -101,7 +123,10 @@ impl Log {
             let (mut brokers, image) = (lock(&log.for_writes), log.image());
             let sent = match image.topic(&log.name) {
                 // A new topic would give ids again after a restart, and stand in the way of a restore.
-                None if log.progress.borrow().has_lost_topic => {
+                None if log.progress.borrow().has_lost_topic
+                    || image.validated_topics().next().is_some()
+                    || !image.lost_schema_ids().is_empty() =>
+                {
                     let name = &log.name;
                     let why = format_args!(
                         "The topic {name} was deleted: restore it from a backup, or begin again with `ringlog topic create {name} cleanup.policy=compact`"

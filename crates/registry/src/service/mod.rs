@@ -26,6 +26,7 @@ use crate::log::foreign::FORWARDED;
 use crate::log::{Log, Mirror};
 use crate::metadata::ClusterImage;
 use crate::metadata::config::AuditKind;
+use crate::names;
 use crate::node::services::{Door, Figure, Service, Validator};
 use crate::notes::{NoteFiles, Notes};
 use crate::protocol::ApiKey;
@@ -104,6 +105,7 @@ impl Registry {
             });
         };
         log.follow(door, Box::new(watcher))?;
+        server.spawn(Box::pin(validation.clone().keep_announcing()));
         let registry = Arc::new(Registry {
             log,
             server: server.clone(),
@@ -133,7 +135,13 @@ impl Registry {
         request.has_acls = has_acls(caller);
         let request = Arc::new(request);
         let answered = self.answer(caller, &request, authorization).await;
-        answered.inspect_err(|fault| record_denial(caller, request.nature, fault))
+        let answer = answered.inspect_err(|fault| record_denial(caller, request.nature, fault))?;
+        if request.method == "PUT"
+            && let Some((topic, _)) = names::topic_of(&request.scope())
+        {
+            self.validation.announce_topic(topic).await?;
+        }
+        Ok(answer)
     }
 
     /// The same for another service of this process. The answer is JSON.

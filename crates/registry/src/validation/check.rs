@@ -26,7 +26,7 @@ pub(super) struct Findings {
     time: Duration,
     /// Why a schema cannot be parsed right now. The producer should retry.
     outage: Option<String>,
-    /// True if a record names a schema that this node does not know for its subject.
+    /// True if a record names a schema that this node does not know for its subject, or if the node may have missed the rule.
     pub is_doubtful: bool,
 }
 
@@ -71,6 +71,7 @@ impl Check<'_> {
         }
         let rules = Rule::all_of(&mirror.state, topic);
         drop(mirror);
+        self.findings.is_doubtful |= self.may_have_rule && rules.is_empty();
         let mut rules = Vec::from_iter(rules.into_iter().map(|rule| (rule, None)));
         // The log refuses a damaged batch with Kafka's error.
         let batch = BatchView::first(bytes).ok();

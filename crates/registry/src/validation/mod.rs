@@ -1,5 +1,6 @@
 //! Checks the records of the topics whose subjects ask for that. Shards send their batches here, and wait for the verdicts.
 
+mod announce;
 mod check;
 mod rule;
 
@@ -144,7 +145,8 @@ impl Validation {
     fn take_turn(self: Arc<Self>, mut case: Case) {
         let turn_end = Instant::now() + VALIDATION_TURN;
         while let Some((topic, batch)) = case.submission.batches.get(case.verdicts.len()) {
-            let may_have_rule = lock(&self.topics).has(topic);
+            let is_listed = self.log.image.borrow().is_validated(topic);
+            let may_have_rule = is_listed || lock(&self.topics).has(topic);
             let mut check = Check {
                 may_have_rule: may_have_rule && can_be_validated(topic, &self.log.own_topics),
                 log: &self.log,

@@ -38,6 +38,9 @@ use crate::protocol::messages::create_topics::{
     CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
 };
 use crate::protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
+use crate::protocol::messages::incremental_alter_configs::{
+    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+};
 use crate::protocol::{
     ApiKey, Encoded, ErrorCode, LossyStrings, Message, RequestHeader, Writer, encode_response,
 };
@@ -172,8 +175,12 @@ impl Asker<'_> {
     ) -> Result<ForwardedResponse, ForwardError> {
         let is_own = !request.access.is_controlled() && *request.principal == Principal::registry();
         let link = request.client_id.as_deref().and_then(link_of_client);
-        if request.api == ApiKey::CreateTopics && is_own && link.is_none() {
-            return self.create_for_registry(request).await;
+        if is_own && link.is_none() {
+            match request.api {
+                ApiKey::CreateTopics => return self.create_for_registry(request).await,
+                ApiKey::IncrementalAlterConfigs => return self.alter_for_registry(request).await,
+                _ => {}
+            }
         }
         let client_host_address = match request.host {
             // Without an address, a Ringlog controller applies the permissions of this broker.
@@ -228,6 +235,32 @@ impl Asker<'_> {
             let frame = encode_response(request.correlation_id, request.version, &response)
                 .map_err(io::Error::other)?;
             Ok((response.topics.first().map_or(0, |it| it.error_code), frame))
+        });
+        Ok(ForwardedResponse {
+            frame: answered
+                .await
+                .ok_or(ForwardError::Failed(ErrorCode::RequestTimedOut))?,
+            mutations: request.mutations,
+        })
+    }
+
+    /// The same for the settings in which the registry names the validated topics.
+    async fn alter_for_registry(
+        &mut self,
+        request: &ForwardedRequest,
+    ) -> Result<ForwardedResponse, ForwardError> {
+        let lossy = LossyStrings::default();
+        let asked =
+            IncrementalAlterConfigsRequest::decode(&mut request.reader(&lossy), request.version)
+                .map_err(ForwardError::Malformed)?;
+        let answered = self.ask(&asked, |answer| {
+            let response: IncrementalAlterConfigsResponse<'_> = answer.read()?;
+            let frame = encode_response(request.correlation_id, request.version, &response)
+                .map_err(io::Error::other)?;
+            Ok((
+                response.responses.first().map_or(0, |it| it.error_code),
+                frame,
+            ))
         });
         Ok(ForwardedResponse {
             frame: answered

@@ -1,0 +1,88 @@
+//! Brokers that run no registry, or that have missed a change of its topic.
+
+use serde_json::json;
+
+use crate::common::broker::free_address;
+use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::http::Http;
+use crate::common::topics::{self, assigned, configs, creation};
+use crate::common::wait_until;
+use crate::common::wire::batch;
+
+const REQUEST_TIMED_OUT: i16 = 7;
+
+/// Two brokers, and the registries of those that have one. Broker 2 leads the topics `t` and `free`.
+fn start<const N: usize, const R: usize>(
+    with_registry: [i32; N],
+    replicas: [i32; R],
+) -> (Cluster, [Http; N]) {
+    let mut cluster = Cluster::with_controller(2);
+    let registries = with_registry.map(|id| {
+        let address = free_address();
+        cluster.stop(id);
+        cluster.configure(id, &format!("ringlog.registry.listeners=http://{address}"));
+        Http::at(address)
+    });
+    cluster.start(&with_registry);
+    let settings = configs(&[("cleanup.policy", "compact"), ("min.insync.replicas", "1")]);
+    let topic = assigned("_schemas", [replicas]).with_configs(settings);
+    let created = cluster.connect(1).call(5, &creation(vec![topic]));
+    assert_eq!(created.topics[0].error_code, 0, "{created:?}");
+    for topic in ["t", "free"] {
+        cluster.create(topic, [2], "1");
+    }
+    (cluster, registries)
+}
+
+fn validate(registry: &Http, mode: &str) {
+    registry.ok("PUT /config/t-value", json!({"validation": mode}));
+}
+
+/// The error code of broker 2 for a record without a schema.
+fn send(cluster: &Cluster, topic: &str) -> i16 {
+    // It applies the metadata in order, so it then has all earlier changes.
+    let marker = format!("marker-{}", crate::common::history::now_ms());
+    cluster.create(&marker, [2], "1");
+    cluster.await_leader(2, topic);
+    cluster.connect(2).produce(topic, 0, batch(&[b"text"])).0
+}
+
+#[test]
+fn a_broker_without_the_registry_closes_only_validated_topics() {
+    let (mut cluster, [registry]) = start([1], [1]);
+    validate(&registry, "ID");
+    assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
+    assert_eq!(send(&cluster, "free"), 0);
+    validate(&registry, "NONE");
+    assert_eq!(send(&cluster, "t"), 0);
+
+    validate(&registry, "ID");
+    cluster.stop(1);
+    assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
+    let (code, said) = cluster.run(2, "config set ringlog.registry.validated.t=");
+    assert_eq!(code, 0, "{said}");
+    assert_eq!(send(&cluster, "t"), 0);
+}
+
+#[test]
+fn a_broker_that_was_down_knows_the_rules_and_the_ids_of_a_deleted_topic() {
+    let (mut cluster, [first, second]) = start([1, 2], [1]);
+    cluster.stop(2);
+    assert_eq!(first.register("t-value", r#""string""#), 1);
+    validate(&first, "ID");
+    assert_eq!(topics::delete(&mut cluster.connect(1), "_schemas"), 0);
+    cluster.start(&[2]);
+    assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
+    assert_eq!(send(&cluster, "free"), 0);
+
+    cluster.await_log(1, "ringlog.registry.lost.id.");
+    cluster.stop(1);
+    let (code, said) = cluster.run(
+        2,
+        "topic create _schemas --replicas 1 cleanup.policy=compact",
+    );
+    assert_eq!(code, 0, "{said}");
+    cluster.await_leader(2, "_schemas");
+    assert_eq!(second.register("other", r#""int""#), 2);
+    wait_until("the end of the rule", LIMIT, || send(&cluster, "t") == 0);
+}
