@@ -20,7 +20,8 @@ pub struct ServicePort {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RegistrySettings {
     pub topic: String,
-    pub group: String,
+    /// The group whose writer gets the changes.
+    pub group: Option<String>,
     pub level: String,
 }
 
@@ -82,7 +83,7 @@ impl BrokerConfig {
         let text = |name: &str| self.text(&format!("ringlog.registry.{name}")).to_owned();
         RegistrySettings {
             topic: text("topic"),
-            group: text("group.id"),
+            group: Some(text("group.id")).filter(|it| !it.is_empty()),
             level: text("compatibility.level"),
         }
     }

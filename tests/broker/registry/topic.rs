@@ -161,8 +161,8 @@ fn a_record_that_cannot_be_read_is_logged_and_passed_over() {
     broker.await_log(&["cannot be read"]);
 }
 
-/// Answers one request, and returns its first line and its body.
-fn answer_once(listener: &TcpListener, answer: &str) -> (String, String) {
+/// Answers one request after `work`, and returns its first line and its body.
+fn answer_once(listener: &TcpListener, answer: &str, work: impl FnOnce()) -> (String, String) {
     let mut stream = BufReader::new(listener.accept().unwrap().0);
     let head = Vec::from_iter(
         stream
@@ -174,9 +174,10 @@ fn answer_once(listener: &TcpListener, answer: &str) -> (String, String) {
     let length = head
         .iter()
         .find_map(|it| it.strip_prefix("content-length: "))
-        .unwrap();
+        .unwrap_or("0");
     let mut body = vec![0; length.parse().unwrap()];
     stream.read_exact(&mut body).unwrap();
+    work();
     write!(
         stream.get_mut(),
         "HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{answer}",
@@ -186,12 +187,9 @@ fn answer_once(listener: &TcpListener, answer: &str) -> (String, String) {
     (head[0].clone(), String::from_utf8(body).unwrap())
 }
 
-#[test]
-fn changes_go_to_the_writer_of_other_registries_until_the_last_has_left() {
-    let (broker, group) = (
-        Broker::start(Options::quick_groups().with_registry()),
-        "schema-registry",
-    );
+/// Joins the group of the registries as their writer. Returns the connection, the writer's port, and the request to leave.
+fn elect_writer(broker: &Broker) -> (Connection, TcpListener, LeaveGroupRequest) {
+    let group = "schema-registry";
     let (mut connection, writer) = (broker.connect(), TcpListener::bind("127.0.0.1:0").unwrap());
     connection.create_topic(TOPIC, 1, &[("cleanup.policy", "compact")]);
     await_coordinator(&mut connection, group, 0);
@@ -218,23 +216,92 @@ fn changes_go_to_the_writer_of_other_registries_until_the_last_has_left() {
             .error_code,
         0
     );
+    let leave = LeaveGroupRequest::default()
+        .with_group_id(GroupId(text(group)))
+        .with_member_id(joined.member_id);
+    (connection, writer, leave)
+}
 
-    let forwarded = thread::spawn(move || answer_once(&writer, r#"{"id":41}"#));
-    assert_eq!(broker.registry().register("a", r#""int""#), 41);
+fn forwarding() -> Broker {
+    let options = Options::quick_groups().with_registry();
+    Broker::start(options.set("ringlog.registry.group.id", "schema-registry"))
+}
+
+#[test]
+fn a_member_of_a_group_that_no_setting_names_gets_no_change() {
+    let broker = Broker::start(Options::quick_groups().with_registry());
+    let (mut connection, writer, leave) = elect_writer(&broker);
+    let asked = thread::spawn(move || answer_once(&writer, r#"{"id":41}"#, || {}));
+    let body = json!({"schema": r#""int""#});
+    let why = broker
+        .registry()
+        .refused("POST /subjects/a/versions", body, 42205);
+    assert!(why.contains("ringlog.registry.group.id"), "{why}");
+    assert!(!asked.is_finished());
+    assert_eq!(connection.call(1, &leave).error_code, 0);
+    assert_eq!(broker.registry().register("a", r#""int""#), 1);
+}
+
+#[test]
+fn a_forwarded_change_succeeds_only_if_the_topic_has_it() {
+    const KEY: &str = r#"{"keytype":"CONFIG","subject":"a","magic":0}"#;
+    let broker = forwarding();
+    let (mut connection, writer, _) = elect_writer(&broker);
+    let level = json!({"compatibility": "FULL"});
+    let mut status = |line: &str, body: &Value, record: Option<Option<Value>>| {
+        let work = || {
+            record
+                .into_iter()
+                .for_each(|it| write(&mut connection, KEY, it))
+        };
+        thread::scope(|scope| {
+            scope.spawn(|| answer_once(&writer, r#"{"id":1}"#, work));
+            broker.registry().call(line, body.clone()).0
+        })
+    };
+    assert_eq!(
+        status(
+            "POST /subjects/a/versions",
+            &json!({"schema": r#""int""#}),
+            None
+        ),
+        500
+    );
+    for (line, body, record) in [
+        (
+            "PUT /config/a",
+            level,
+            Some(json!({"compatibilityLevel": "FULL"})),
+        ),
+        ("DELETE /config/a", Value::Null, None),
+    ] {
+        assert_eq!(status(line, &body, None), 500, "{line}");
+        assert_eq!(status(line, &body, Some(record)), 200, "{line}");
+    }
+}
+
+#[test]
+fn changes_go_to_the_writer_of_other_registries_until_the_last_has_left() {
+    let broker = forwarding();
+    let (mut connection, writer, leave) = elect_writer(&broker);
+    let mut own = broker.connect();
+    let forwarded = thread::spawn(move || {
+        let key = r#"{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}"#;
+        let value = json!({"subject": "a", "version": 1, "id": 41, "schema": r#""long""#});
+        answer_once(&writer, r#"{"id":41}"#, || {
+            write(&mut own, key, Some(value))
+        })
+    });
+    assert_eq!(broker.registry().register("a", r#""long""#), 41);
     let (line, body) = forwarded.join().unwrap();
     assert_eq!(
         (&*line, &*body),
         (
             "POST /subjects/a/versions HTTP/1.1",
-            r#"{"schema":"\"int\""}"#
+            r#"{"schema":"\"long\""}"#
         )
     );
-    assert_eq!(connection.list_offset(TOPIC, 0, LATEST), 0);
-    write(
-        &mut connection,
-        r#"{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}"#,
-        schema("a", 41),
-    );
+    assert_eq!(connection.list_offset(TOPIC, 0, LATEST), 1);
 
     broker
         .registry()
@@ -247,9 +314,6 @@ fn changes_go_to_the_writer_of_other_registries_until_the_last_has_left() {
     // The writer's port is closed now, so the change waits until the group is empty.
     let registry = broker.registry();
     let waiting = thread::spawn(move || registry.register("b", r#""int""#));
-    let leave = LeaveGroupRequest::default()
-        .with_group_id(GroupId(text(group)))
-        .with_member_id(joined.member_id);
     assert_eq!(connection.call(1, &leave).error_code, 0);
     assert_eq!(waiting.join().unwrap(), 42);
 }

@@ -324,8 +324,8 @@ table! {
         string "ringlog.registry.compatibility.level" = "BACKWARD", check(Check::OneOfAnyCase(COMPATIBILITY_LEVELS));
         /// The origins of the web pages that may use the schema registry, such as https://app.example.org, or * for all pages.
         list "ringlog.registry.cors.origins" = "", distinct;
-        /// The group that other schema registry implementations use for the same topic. While that group has a writer, changes are forwarded to it.
-        string "ringlog.registry.group.id" = "schema-registry";
+        /// The group in which other schema registries elect the writer of the same topic. Changes are forwarded to that writer. If this is not set, changes fail while the group schema-registry has a writer.
+        string "ringlog.registry.group.id";
         /// The listener whose TLS and authentication settings apply to the schema registry. The default is the admin port's listener, or else the strictest listener.
         string "ringlog.registry.listener.name";
         /// Enables the schema registry at these addresses: http://HOST:PORT or https://HOST:PORT.

@@ -1,5 +1,6 @@
-//! Registries of other makes elect their writer in a group. While that group has one, changes are forwarded to it. So such
-//! registries can be replaced one by one. Ringlog's nodes do not join the group: the others could not fence them there.
+//! Registries of other makes elect their writer in a group. While that group has one, Ringlog does not write. If the operator
+//! has named the group, changes are forwarded to its writer, so such registries can be replaced one by one. Ringlog's nodes do not
+//! join the group: the others could not fence them there.
 
 use std::io;
 use std::sync::Arc;
@@ -26,6 +27,9 @@ use crate::protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse};
 /// The newest version in which a missing group is no error.
 const MISSING_GROUP_IS_DEAD: i16 = 5;
 
+/// The default of Confluent's registry.
+const USUAL_GROUP: &str = "schema-registry";
+
 /// The header of a request that a registry has passed on.
 pub(crate) const FORWARDED: &str = "x-forward";
 
@@ -44,12 +48,18 @@ struct Identity {
 
 impl Log {
     /// The URL of the writer that the group has elected, if it has members.
-    pub(crate) async fn foreign_writer(self: &Arc<Self>, group: &str) -> Result<Option<String>> {
+    ///
+    /// # Errors
+    /// Also if `named` is `None` and the usual group has a writer. Any consumer that may join a group could pose as one.
+    pub(crate) async fn foreign_writer(
+        self: &Arc<Self>,
+        named: Option<&str>,
+    ) -> Result<Option<String>> {
         // Without that topic, no group has ever had a member, and the question would create it.
         if self.image().topic(CONSUMER_OFFSETS).is_none() {
             return Ok(None);
         }
-        let (log, group) = (self.clone(), group.to_owned());
+        let (log, group) = (self.clone(), named.unwrap_or(USUAL_GROUP).to_owned());
         let unknown = |why| {
             Fault::new(
                 fault::NO_LEADER,
@@ -58,9 +68,14 @@ impl Log {
                 ),
             )
         };
-        self.threads
-            .run(move || ask(&mut lock(&log.for_writes), &group).map_err(unknown))
-            .await
+        let job = move || ask(&mut lock(&log.for_writes), &group).map_err(unknown);
+        match self.threads.run(job).await? {
+            Some(url) if named.is_none() => Err(fault::not_permitted(format_args!(
+                "The group {USUAL_GROUP} names the registry at {url} as the writer of the topic: stop that registry, or set \
+                 ringlog.registry.group.id={USUAL_GROUP} to forward changes to it"
+            ))),
+            writer => Ok(writer),
+        }
     }
 
     /// Returns the status and the body of the writer's answer.

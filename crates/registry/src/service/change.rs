@@ -39,6 +39,8 @@ struct Change {
     body: Option<String>,
     /// The keys of this node's records that came too late for their id.
     lost_keys: Vec<Vec<u8>>,
+    /// This node's decision on a change that another registry has reported as made.
+    forwarded: Option<Outcome>,
     /// The reason why the change is not complete yet.
     obstacle: Fault,
 }
@@ -62,6 +64,7 @@ impl Registry {
             attempts: Vec::new(),
             body: None,
             lost_keys: Vec::new(),
+            forwarded: None,
             obstacle,
         };
         let (sender, receiver) = oneshot::channel();
@@ -101,7 +104,8 @@ impl Change {
             limit.as_secs(),
             &self.obstacle.message,
         );
-        let outlook = if self.attempts.is_empty() && self.body.is_none() {
+        let outlook = if self.attempts.is_empty() && self.body.is_none() && self.forwarded.is_none()
+        {
             ""
         } else {
             " It may still take effect."
@@ -215,6 +219,15 @@ impl Change {
             {
                 continue;
             }
+            if !matches!(decision, Ok(None))
+                && let Some(before) = self.forwarded.take()
+            {
+                let after = match decision {
+                    Err(fault) if fault.status() >= 500 => return Err(fault),
+                    decision => decision.ok().flatten().map(|it| it.0),
+                };
+                return self.check_forwarded(before, after).map(Some);
+            }
             let Some((outcome, position)) = decision? else {
                 return Ok(None);
             };
@@ -222,14 +235,18 @@ impl Change {
                 return Ok(Some((200, self.body.take().unwrap_or(outcome.body).into())));
             }
             log.check_unlinked()?;
-            let forwarded = match log.foreign_writer(&registry.group).await {
+            let forwarded = match log.foreign_writer(registry.group.as_deref()).await {
                 Ok(Some(url)) if self.lost_keys.is_empty() => {
                     self.forward(url, &outcome).await.map(Some)
                 }
                 other => other.map(|_| None),
             };
             match forwarded {
-                Ok(Some(ended)) => return Ok(Some(ended)),
+                Ok(Some((..300, _))) => {
+                    self.forwarded = Some(outcome);
+                    continue;
+                }
+                Ok(Some(refusal)) => return Ok(Some(refusal)),
                 Ok(None) => {}
                 // The group will have another writer soon, or none.
                 Err(fault) if fault.code == fault::NO_LEADER => {
@@ -341,11 +358,22 @@ impl Change {
             return Err(fault::not_permitted(why));
         }
         let log = &self.registry.log;
-        let ended = log
-            .forward(url, &self.request, self.authorization.clone())
-            .await?;
-        // The next request may be a look-up by id on this node.
-        let _ = log.catch_up(WRITE_MAX / 4).await;
-        Ok(ended)
+        log.forward(url, &self.request, self.authorization.clone())
+            .await
+    }
+
+    /// Only the topic tells whether the other registry has made the change, and which id a schema has. `after` is the decision on
+    /// the same request at the new end of the topic, unless the request is refused there.
+    fn check_forwarded(&self, before: Outcome, after: Option<Outcome>) -> Result<Ended> {
+        let is_registration = self.request.method == "POST";
+        let body = match after {
+            Some(after) if is_registration => after.records.is_empty().then_some(after.body),
+            Some(after) => (after.records != before.records).then_some(before.body),
+            // What was to be deleted is gone, or the new mode allows no further change.
+            None => (!is_registration).then_some(before.body),
+        };
+        let why = "The registry that writes the topic has confirmed the change, but the topic does not have it";
+        body.map(|it| (200, it.into()))
+            .ok_or_else(|| Fault::new(fault::FORWARDING, why))
     }
 }

@@ -47,7 +47,8 @@ pub struct Registry {
     validation: Arc<Validation>,
     parsed: Arc<Parsed>,
     level: Level,
-    group: String,
+    /// The group whose writer gets the changes, if the operator has named one.
+    group: Option<String>,
     started: Instant,
     /// This node's changes take turns. It has the number of those that followed each other without a pause.
     writing: tokio::sync::Mutex<(usize, Instant)>,
@@ -381,7 +382,11 @@ impl Handler for Registry {
             // The group may name this node, if it has taken the address of the writer. It would then wait for itself.
             if exchange.header(FORWARDED) == Some("true")
                 && matches!(request.nature, Nature::Change(_))
-                && self.log.foreign_writer(&self.group).await?.is_some()
+                && self
+                    .log
+                    .foreign_writer(self.group.as_deref())
+                    .await?
+                    .is_some()
             {
                 return Err(Fault::new(
                     fault::NO_LEADER,
