@@ -95,8 +95,12 @@ const _: () = assert!(HANDOVER_MAX.as_secs() < BROKER_ANSWER_MAX.as_secs());
 /// How long a consumer waits at first for another node's answer to a fetch, a heartbeat or a commit. Its other partitions wait, too.
 pub(crate) const PROMPT_ANSWER_MAX: Duration = Duration::from_secs(2);
 
-/// How long a poll waits for the answer before it to be sent. After that, it returns the same records again.
+/// How long a request waits for the answer before it to arrive. After that, a poll returns the same records again.
 pub(crate) const SENDING_WAIT: Duration = Duration::from_secs(1);
+
+/// The answers in a row whose records are repeated because a reset followed them. Some load balancers end every connection with a
+/// reset, and a consumer behind them would never advance.
+pub(crate) const RESETS_REPEATED_MAX: usize = 3;
 
 /// How long the stop of a node waits for its consumers to leave their groups.
 pub(crate) const LEAVING_MAX: Duration = Duration::from_secs(2);

@@ -245,6 +245,54 @@ fn an_answer_that_is_not_sent_to_its_end_moves_nothing() {
     assert_eq!(consumer.committed(&[0]), [0]);
 }
 
+/// Polls, and closes the connection without reading the answer, which resets it.
+fn abandon_poll(consumer: &Consumer) {
+    let (socket, mut answer) = (begin(consumer, "GET /records?timeout=50000"), [0; 1000]);
+    wait_until("the answer", PATIENCE, || {
+        let len = socket.peek(&mut answer).unwrap();
+        answer[..len].ends_with(b"}]")
+    });
+}
+
+#[test]
+fn an_answer_that_the_client_has_not_read_comes_again() {
+    let (_broker, http) = start(options(), 1);
+    let consumer = Consumer::new(&http, "g", json!({})).subscribed();
+    for value in 0..5 {
+        write(&http, 0, &[value]);
+        abandon_poll(&consumer);
+        let again = consumer.ok("GET /records?timeout=5000", NOTHING);
+        assert_eq!(column(&again, "value"), [value]);
+        assert_eq!(consumer.committed(&[0]), [value]);
+    }
+}
+
+#[test]
+fn a_consumer_advances_however_its_connections_end() {
+    let (_broker, http) = start(options(), 1);
+    write(&http, 0, &[0, 1, 2, 3]);
+    let consumer = Consumer::new(&http, "g", json!({})).subscribed();
+    let line = consumer.line("GET /records?timeout=50000&max_bytes=1");
+    let mut open = Vec::new();
+    for (value, header) in ["keep-alive", "close", "keep-alive"].iter().enumerate() {
+        let (mut socket, mut answer) = (TcpStream::connect(http.address).unwrap(), String::new());
+        write!(
+            socket,
+            "{line} HTTP/1.1\r\nhost: x\r\nconnection: {header}\r\n\r\n"
+        )
+        .unwrap();
+        while !answer.ends_with("}]") {
+            (&socket).take(1).read_to_string(&mut answer).unwrap();
+        }
+        assert!(answer.contains(&format!("\"value\":{value}")), "{answer}");
+        open.push(socket);
+    }
+    // As behind a load balancer that resets every connection.
+    (0..4).for_each(|_| abandon_poll(&consumer));
+    assert!(consumer.poll().is_empty());
+    assert_eq!(consumer.committed(&[0]), [4]);
+}
+
 #[test]
 fn a_late_commit_does_not_reach_a_new_topic_of_the_same_name() {
     let (broker, http) = start(options(), 1);

@@ -12,7 +12,7 @@ use hyper::body::{Body, Frame, Incoming, SizeHint};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use super::{Budget, Charge, Purpose};
+use super::{Budget, Charge, Purpose, Receipt};
 use crate::fault::{self, Fault, Result};
 use crate::limits::{
     ARRIVAL_MAX, FREE_BODY_BYTES, MEMORY_WAIT_MAX, SHORTAGE_ARRIVAL_MAX, SHORTAGE_STALL_MAX,
@@ -138,15 +138,12 @@ fn busy() -> Fault {
     )
 }
 
-/// Gets a message once the last byte of an answer is written to its connection. It is dropped if that never happens.
-type Receipt = std::sync::mpsc::Sender<()>;
-
 /// The body of an answer.
 pub enum Payload {
     Whole(Bytes),
     /// The answer reports work that is done, so it is sent even if the server has no room.
     Owed(Bytes),
-    /// The work counts as done only once the answer is sent. The handler charges these bytes, and also charges pieces.
+    /// The work counts as done only once the answer has arrived. The handler charges these bytes, and also charges pieces.
     Tracked(Bytes, Receipt),
     Pieces(mpsc::Receiver<Bytes>),
 }
@@ -184,7 +181,7 @@ impl Buf for Unsent {
     fn advance(&mut self, count: usize) {
         self.0.advance(count);
         if let Some(receipt) = self.1.take_if(|_| self.0.is_empty()) {
-            let _ = receipt.send(());
+            receipt.note_written();
         }
     }
 }
@@ -225,9 +222,9 @@ impl Body for Payload {
 async fn an_answer_needs_room_and_has_a_receipt_only_at_its_end() {
     const LEN: usize = 2 * FREE_BODY_BYTES;
     let (room, body) = (Budget::new(LEN + 1), Bytes::from(vec![0; LEN]));
-    let (sent, receipt) = std::sync::mpsc::channel();
+    let receipt = Receipt::default();
     let charged = room.charge(Purpose::Response).cover(body.clone());
-    let frame = Payload::Tracked(charged, sent).frame().await;
+    let frame = Payload::Tracked(charged, receipt.clone()).frame().await;
     let mut unsent = frame.unwrap().unwrap().into_data().ok().unwrap();
     let whole = || Payload::Whole(body.clone()).charged(&room);
     let overdraft = whole().unwrap();
@@ -236,7 +233,7 @@ async fn an_answer_needs_room_and_has_a_receipt_only_at_its_end() {
     drop(overdraft);
     assert_eq!(room.free_bytes(), 0);
     unsent.advance(LEN - 1);
-    assert!(receipt.try_recv().is_err());
+    assert!(!receipt.is_written());
     unsent.advance(1);
-    assert!(receipt.try_recv().is_ok());
+    assert!(receipt.is_written());
 }

@@ -27,6 +27,8 @@ use crate::fault::{self, Fault, Result};
 use crate::gate::{Caller, Denied, Gate, challenges};
 use crate::limits::{HEAD_BYTES_MAX, HELD_BYTES_MAX};
 pub use crate::server::budget::{Budget, Charge, Purpose};
+use crate::server::receipt::Outbox;
+pub use crate::server::receipt::{Fate, Receipt};
 use crate::server::{self, ConnectionLimits, HttpServer, OpenConnections, TlsMode};
 pub use body::{Arriving, Payload};
 use cors::Permission;
@@ -182,6 +184,7 @@ impl Server {
         handler: Arc<dyn Handler>,
     ) -> Result<Response<Payload>, Infallible> {
         let (head, body) = request.into_parts();
+        let outbox = head.extensions.get::<Outbox>().cloned();
         let content_type = handler.content_type();
         let mut headers = HeaderMap::new();
         let page = Permission::grant(self.name, &head, &mut headers);
@@ -229,6 +232,9 @@ impl Server {
             status: fault.status(),
             ..Answer::of(fault.body())
         });
+        if let (Payload::Tracked(_, receipt), Some(outbox)) = (&answer.payload, outbox) {
+            outbox.track(receipt.clone());
+        }
         headers.insert(
             CONTENT_TYPE,
             HeaderValue::from_static(answer.content_type.unwrap_or(content_type)),

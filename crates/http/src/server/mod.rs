@@ -5,11 +5,13 @@
 
 pub mod budget;
 mod connections;
+pub(crate) mod receipt;
 mod stall;
 
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::AsRawFd;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +35,7 @@ use crate::limits::{ARRIVAL_MAX, EXHAUSTED_PAUSE, IDLE_MAX, STALL_MAX};
 use budget::Budget;
 use connections::Activity;
 pub use connections::OpenConnections;
+use receipt::Outbox;
 use stall::Watched;
 
 /// The first byte of every TLS connection.
@@ -108,16 +111,23 @@ where
             certificate: None,
             last_login: Arc::default(),
         };
+        let outbox = Outbox::of(socket.as_raw_fd());
         let Ok(Ok(mut stream)) = timeout(ARRIVAL_MAX, secure(socket, tls, &mut origin)).await
         else {
             return;
         };
         if let Some(budget) = &self.limits.budget {
-            stream = Box::new(Watched::new(stream, STALL_MAX, budget.clone()));
+            stream = Box::new(Watched::new(
+                stream,
+                STALL_MAX,
+                budget.clone(),
+                outbox.clone(),
+            ));
         }
         let service = service_fn(|mut request: Request<Incoming>| {
             activity.note_request();
             request.extensions_mut().insert(origin.clone());
+            request.extensions_mut().insert(outbox.clone());
             self.service.call(request)
         });
         let connection = http1::Builder::new()

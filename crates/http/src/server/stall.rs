@@ -1,4 +1,5 @@
-//! Closes a connection whose client stops reading its response. The response would otherwise hold its memory forever.
+//! Closes a connection whose client stops reading its response. The response would otherwise hold its memory forever. The same
+//! wrapper reports the events of the connection to its [`Outbox`].
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -7,11 +8,12 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use super::Stream;
 use super::budget::Budget;
-use crate::limits::{SHORTAGE_RESPONSE_MAX, SHORTAGE_STALL_MAX};
+use super::receipt::Outbox;
+use crate::limits::{RECEIPT_LINGER, SHORTAGE_RESPONSE_MAX, SHORTAGE_STALL_MAX};
 
 pub(super) struct Watched {
     stream: Box<dyn Stream>,
@@ -21,16 +23,26 @@ pub(super) struct Watched {
     /// When the current response first had to wait.
     blocked_since: Option<Instant>,
     budget: Arc<Budget>,
+    outbox: Outbox,
+    /// Runs while the shutdown waits for the client.
+    linger: Option<Pin<Box<Sleep>>>,
 }
 
 impl Watched {
-    pub(super) fn new(stream: Box<dyn Stream>, limit: Duration, budget: Arc<Budget>) -> Watched {
+    pub(super) fn new(
+        stream: Box<dyn Stream>,
+        limit: Duration,
+        budget: Arc<Budget>,
+        outbox: Outbox,
+    ) -> Watched {
         Watched {
             stream,
             limit,
             stall: None,
             blocked_since: None,
             budget,
+            outbox,
+            linger: None,
         }
     }
 
@@ -59,13 +71,21 @@ impl Watched {
     }
 }
 
+impl Drop for Watched {
+    fn drop(&mut self) {
+        self.outbox.close();
+    }
+}
+
 impl AsyncRead for Watched {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(cx, buf)
+        let read = ready!(Pin::new(&mut self.stream).poll_read(cx, buf));
+        self.outbox.review();
+        Poll::Ready(read)
     }
 }
 
@@ -99,12 +119,30 @@ impl AsyncWrite for Watched {
             flushed => {
                 // hyper flushes only after it has written all that it has.
                 self.blocked_since = None;
+                if matches!(flushed, Poll::Ready(Ok(()))) {
+                    self.outbox.note_flushed();
+                }
                 flushed
             }
         }
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        // A client that sends anything now has ended its side, or has no answer to expect.
+        while self.outbox.is_waiting()
+            && self
+                .as_mut()
+                .poll_read(cx, &mut ReadBuf::new(&mut [0]))
+                .is_pending()
+        {
+            let linger = self
+                .linger
+                .get_or_insert_with(|| Box::pin(sleep(RECEIPT_LINGER)));
+            ready!(linger.as_mut().poll(cx));
+            self.linger = None;
+            self.outbox.review();
+        }
+        self.outbox.close();
         let ended = Pin::new(&mut self.stream).poll_shutdown(cx);
         self.watch(cx, ended)
     }
@@ -117,7 +155,12 @@ async fn a_write_fails_only_if_the_client_takes_nothing() {
 
     let (near, mut far) = tokio::io::duplex(4);
     let (mut near, mut taken) = (
-        Watched::new(Box::new(near), Duration::from_millis(1), Budget::new(0)),
+        Watched::new(
+            Box::new(near),
+            Duration::from_millis(1),
+            Budget::new(0),
+            Outbox::of(-1),
+        ),
         [0; 64],
     );
     let (written, read) = tokio::join!(near.write_all(&[7; 64]), far.read_exact(&mut taken));

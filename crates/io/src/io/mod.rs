@@ -10,6 +10,7 @@
 //! | read how much processor time a process has used | [`cpu_clock`] |
 //! | wait for another task, or another thread | [`condition`], [`event`] |
 //! | open, accept and use connections | [`connect`], [`dial`], [`listener`], [`socket`], [`recv_buffer`], [`send_queue`], [`shared_buffer`] |
+//! | learn whether the peer has received what was written | [`delivery`] |
 //! | resolve a host name | [`resolver`] |
 //! | encrypt a connection | [`tls`], [`kernel_tls`] |
 //! | verify and get tickets of Kerberos | [`gssapi`] |
@@ -45,6 +46,7 @@ pub mod chunk;
 #[doc(hidden)]
 pub mod condition;
 pub mod cpu_clock;
+pub mod delivery;
 pub mod dial;
 pub mod direct_read;
 mod disk_op;

@@ -1,11 +1,10 @@
 //! The requests to a consumer that exists.
 
 use std::collections::BTreeSet;
-use std::sync::mpsc;
 use std::time::Instant;
 
 use ringlog_client::leaders::{EARLIEST, LATEST, Place};
-use ringlog_http::rest::{Answer, Payload};
+use ringlog_http::rest::{Answer, Payload, Receipt};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
@@ -106,19 +105,19 @@ impl Instance<'_> {
         let polled = self.poll(request, &|| !reply.is_closed() && !consumers.is_stopping());
         self.overtaken.clear();
         let answer = polled.map(|polled| {
-            let (sent, receipt) = mpsc::channel();
+            let receipt = Receipt::default();
             if !polled.records.is_empty() {
                 self.delivered = Some(Instant::now());
                 self.sending = Some(Sending {
                     positions: polled.positions,
-                    receipt,
+                    receipt: receipt.clone(),
                 });
             }
             let body = ["[", polled.records.trim_end_matches(','), "]"].concat();
             Answer {
                 status: 200,
                 content_type: Some(self.settings.format.content_type()),
-                payload: Payload::Tracked(polled.charge.cover(body.into()), sent),
+                payload: Payload::Tracked(polled.charge.cover(body.into()), receipt),
             }
         });
         drop(reply.send(answer));

@@ -1,11 +1,11 @@
 //! One consumer: what it reads, and how far it is.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use ringlog_client::leaders::{Isolation, Place, Topic};
 use ringlog_client::{ClientError, Cluster};
+use ringlog_http::rest::{Fate, Receipt};
 use ringlog_http::route::ProxyRoute;
 
 use super::brokers::{Brokers, Outcome};
@@ -13,7 +13,7 @@ use crate::Proxy;
 use crate::codes::{ILLEGAL_STATE, of_client};
 use crate::fault::{Fault, Result};
 use crate::formats::Format;
-use crate::limits::{HANDOVER_MAX, ITEMS_MAX, TOPICS_AGE_MAX};
+use crate::limits::{HANDOVER_MAX, ITEMS_MAX, RESETS_REPEATED_MAX, SENDING_WAIT, TOPICS_AGE_MAX};
 use crate::pattern::Pattern;
 use crate::protocol::ErrorCode;
 
@@ -54,11 +54,11 @@ pub(super) enum Interest {
     Partitions,
 }
 
-/// An answer with records that the server has yet to send.
+/// An answer with records that is not known to have arrived.
 pub(super) struct Sending {
     /// The positions after its records.
     pub positions: BTreeMap<Place, i64>,
-    pub receipt: mpsc::Receiver<()>,
+    pub receipt: Receipt,
 }
 
 pub(super) struct Instance<'a> {
@@ -78,6 +78,8 @@ pub(super) struct Instance<'a> {
     /// The partitions that a rebalance has taken since the last poll, before their positions were committed.
     pub overtaken: BTreeSet<Place>,
     pub sending: Option<Sending>,
+    /// The answers in a row that were followed by a reset of their connection.
+    resets: usize,
     /// The time of the last answer with records.
     pub delivered: Option<Instant>,
     pub member: Member,
@@ -107,6 +109,7 @@ impl<'a> Instance<'a> {
             lost: BTreeSet::new(),
             overtaken: BTreeSet::new(),
             sending: None,
+            resets: 0,
             delivered: None,
             member: Member::default(),
             polls: 0,
@@ -116,20 +119,22 @@ impl<'a> Instance<'a> {
         }
     }
 
-    /// Moves the positions if the last answer has been sent to its end, or is so within `wait`.
-    pub(super) fn settle(&mut self, wait: Duration) {
+    /// Moves the positions if the last answer has arrived. Call this only for the client's next request: until then, the client may
+    /// still close the connection without reading.
+    pub(super) fn settle(&mut self) {
         let Some(sending) = self.sending.take() else {
             return;
         };
-        match sending.receipt.recv_timeout(wait) {
-            Ok(()) => {
-                for (place, offset) in sending.positions {
-                    self.lost.remove(&place);
-                    self.set_position(place, offset);
-                }
-            }
-            Err(mpsc::RecvTimeoutError::Timeout) => self.sending = Some(sending),
-            Err(mpsc::RecvTimeoutError::Disconnected) => {}
+        match sending.receipt.wait(SENDING_WAIT) {
+            None => return self.sending = Some(sending),
+            Some(Fate::Lost) => return,
+            Some(Fate::Reset) if self.resets < RESETS_REPEATED_MAX => return self.resets += 1,
+            Some(Fate::Reset) => {}
+            Some(Fate::Arrived) => self.resets = 0,
+        }
+        for (place, offset) in sending.positions {
+            self.lost.remove(&place);
+            self.set_position(place, offset);
         }
     }
 
@@ -263,7 +268,13 @@ impl<'a> Instance<'a> {
         for (place, position) in &self.positions {
             if position.is_some() && !(keeps && partitions.contains(place)) {
                 self.lost.insert(place.clone());
-                self.overtaken.extend(self.uncommitted.take(place));
+                let is_sent = self
+                    .sending
+                    .as_ref()
+                    .is_some_and(|it| it.positions.contains_key(place));
+                if self.uncommitted.remove(place) || is_sent {
+                    self.overtaken.insert(place.clone());
+                }
             }
         }
         self.assign(partitions, keeps);

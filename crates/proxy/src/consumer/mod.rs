@@ -247,7 +247,9 @@ impl Proxy {
             if self.consumers.is_stopping() {
                 return instance.leave();
             }
-            instance.settle(Duration::ZERO);
+            if next.is_ok() {
+                instance.settle();
+            }
             match next {
                 // Even if its caller has given up: nobody else would free its partitions.
                 Ok(Command {

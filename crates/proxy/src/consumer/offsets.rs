@@ -1,7 +1,6 @@
 //! The positions of a consumer, and the committed offsets of its group.
 //!
-//! An automatic commit covers the answers that have been sent to their end. HTTP does not tell whether such an answer has arrived, so
-//! a client whose poll has failed must set its positions, or let the consumer expire.
+//! An automatic commit covers the answers that the client's host has acknowledged, and is made only for the client's next request.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! `GET …/records`. The positions move only once the answer has been sent.
+//! `GET …/records`. The positions move only once the answer has arrived.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ use crate::fault::{self, Fault, Result};
 use crate::formats::{Converter, Format};
 use crate::limits::{
     INFLATED_BYTES_MAX, ITEMS_MAX, POLL_BYTES_MAX, POLL_BYTES_MIN, POLL_JSON_WEIGHT,
-    POLL_SHARE_DIVISOR, POLL_WAIT_MAX, POLL_WEIGHT, SENDING_WAIT,
+    POLL_SHARE_DIVISOR, POLL_WAIT_MAX, POLL_WEIGHT,
 };
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::FetchResponse;
@@ -111,7 +111,6 @@ impl<'a> Instance<'a> {
             converter,
         };
         // The client may have given up on an answer that is stuck.
-        self.settle(SENDING_WAIT);
         self.sending = None;
         let mut wait = Duration::ZERO;
         self.polls += 1;
