@@ -47,6 +47,9 @@ pub const BROKER_ANSWER_MAX: Duration = Duration::from_secs(5);
 pub const WITNESS_INTERVAL: Duration = Duration::from_millis(500);
 pub const WITNESS_ANSWER_MAX: Duration = Duration::from_millis(200);
 
+/// How long a node waits for each follower before it answers "not found". It suffices for a new connection to another region.
+pub(crate) const CONFIRMATION_MAX: Duration = Duration::from_secs(2);
+
 /// How long a silent follower is not asked, because reads wait for each question. It is over after a freeze that costs a leadership.
 pub const WITNESS_REST: Duration = Duration::from_secs(2);
 

@@ -1,9 +1,9 @@
 //! Brokers that run no registry, or that have missed a change of its topic.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::common::broker::free_address;
-use crate::common::cluster::{Cluster, LIMIT};
+use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
 use crate::common::http::Http;
 use crate::common::topics::{self, assigned, configs, creation};
 use crate::common::wait_until;
@@ -85,4 +85,26 @@ fn a_broker_that_was_down_knows_the_rules_and_the_ids_of_a_deleted_topic() {
     cluster.await_leader(2, "_schemas");
     assert_eq!(second.register("other", r#""int""#), 2);
     wait_until("the end of the rule", LIMIT, || send(&cluster, "t") == 0);
+}
+
+#[test]
+fn a_leader_that_is_cut_off_does_not_say_not_found() {
+    let (cluster, [registry]) = start([1], [1, 2]);
+    cluster.await_isr(1, "_schemas", 2);
+    assert_eq!(registry.register("a", r#""int""#), 1);
+    let status = |id: i32| {
+        registry
+            .call(&format!("GET /schemas/ids/{id}"), Value::Null)
+            .0
+    };
+    wait_until("a confirmed leader", LIMIT, || status(2) == 404);
+    // For all that broker 1 can tell, the others have elected broker 2, and have registered a schema.
+    for id in [CONTROLLER, 2] {
+        cluster.signal(id, "STOP");
+    }
+    assert_eq!([status(2), status(1)], [500, 200]);
+    assert_eq!(registry.get("/subjects"), json!(["a"]));
+    // Without broker 2 in the ISR, no other leader is possible.
+    cluster.signal(CONTROLLER, "CONT");
+    wait_until("a confirmed leader", LIMIT, || status(2) == 404);
 }

@@ -21,7 +21,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::base::{ProducerEpoch, ProducerId, TopicId, lock};
 use crate::fault::{self, Fault, Result};
-use crate::limits::{CATCH_UP_MAX, RETRY_PAUSE};
+use crate::limits::{CATCH_UP_MAX, CONFIRMATION_MAX, RETRY_PAUSE, WITNESS_ANSWER_MAX};
 use crate::metadata::ClusterImage;
 use crate::node::services::Door;
 use crate::notes::Notes;
@@ -101,6 +101,8 @@ pub(crate) struct Log {
     /// The last answer about the end of the topic, with the time of its question. Requests that came before share it.
     end: tokio::sync::Mutex<Option<(Instant, End)>>,
     for_ends: Mutex<(Brokers, Witnesses)>,
+    /// With the time of the last question that all have confirmed. Requests that came before share it.
+    for_absences: Arc<tokio::sync::Mutex<(Witnesses, Option<Instant>)>>,
     for_writes: Mutex<Brokers>,
     for_settings: Arc<tokio::sync::Mutex<Brokers>>,
     /// One thread for each of those.
@@ -131,10 +133,11 @@ impl Log {
             mirror: RwLock::new(mirror),
             steady: RwLock::default(),
             end: tokio::sync::Mutex::default(),
-            for_ends: Mutex::new((brokers(), Witnesses::new(brokers()))),
+            for_ends: Mutex::new((brokers(), Witnesses::new(brokers(), WITNESS_ANSWER_MAX))),
+            for_absences: Arc::new((Witnesses::new(brokers(), CONFIRMATION_MAX), None).into()),
             for_writes: Mutex::new(brokers()),
             for_settings: Arc::new(brokers().into()),
-            threads: Pool::new("registry-log", 3)?,
+            threads: Pool::new("registry-log", 4)?,
             image,
         })
     }
@@ -201,6 +204,41 @@ impl Log {
                 self.name
             ),
         ))
+    }
+
+    /// Like [`Log::catch_up`], but a silent replica is an error, because it may lead and have further records. Only after this may
+    /// a client hear that something does not exist, which it takes for final.
+    pub(crate) async fn catch_up_for_certain(self: &Arc<Self>) -> Result<()> {
+        let (asked, mut why) = (Instant::now(), "a replica does not respond".to_owned());
+        let confirmed = async {
+            while let Err(fault) = self.confirm_leader_after(asked).await {
+                why = fault.message;
+                sleep(RETRY_PAUSE).await;
+            }
+        };
+        if timeout(CATCH_UP_MAX, confirmed).await.is_err() {
+            let why = format_args!(
+                "The registry cannot tell whether it has all of the topic {}: {why}",
+                self.name
+            );
+            return Err(Fault::new(fault::STORE, why));
+        }
+        self.catch_up(CATCH_UP_MAX).await
+    }
+
+    async fn confirm_leader_after(&self, time: Instant) -> Result<()> {
+        let mut shared = self.for_absences.clone().lock_owned().await;
+        let topic = self.image().topic(&self.name).cloned();
+        let Some(topic) = topic.filter(|_| shared.1 < Some(time)) else {
+            return Ok(());
+        };
+        let job = move || {
+            let (asked, confirmed) = (Instant::now(), shared.0.confirm_unanimously(&topic));
+            confirmed.map_err(|why| Fault::new(fault::STORE, why))?;
+            shared.1 = Some(asked);
+            Ok(())
+        };
+        self.threads.run(job).await
     }
 
     async fn end_after(self: &Arc<Self>, time: Instant) -> Result<Option<(TopicId, i64)>> {

@@ -2,14 +2,14 @@
 //! end, so the node would call a confirmed schema "not found".
 
 use std::collections::BTreeMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ringlog_client::ClientError;
 use ringlog_client::leaders;
 
 use super::brokers::{Brokers, not_yet};
 use crate::base::{NodeId, PartitionIndex, TopicId};
-use crate::limits::{WITNESS_ANSWER_MAX, WITNESS_INTERVAL, WITNESS_REST};
+use crate::limits::{WITNESS_INTERVAL, WITNESS_REST};
 use crate::metadata::{PartitionInfo, Topic};
 use crate::protocol::messages::MetadataResponse;
 
@@ -24,9 +24,9 @@ pub(super) struct Witnesses {
 }
 
 impl Witnesses {
-    pub(super) fn new(brokers: Brokers) -> Witnesses {
+    pub(super) fn new(brokers: Brokers, answer_max: Duration) -> Witnesses {
         Witnesses {
-            brokers: brokers.answering_within(WITNESS_ANSWER_MAX),
+            brokers: brokers.answering_within(answer_max),
             next: Instant::now(),
             silent: BTreeMap::new(),
             objection: None,
@@ -51,6 +51,26 @@ impl Witnesses {
             )),
             false => Ok(()),
         }
+    }
+
+    /// Asks all that may have become the leader, and fails unless each of them names the leader that this node knows.
+    pub(super) fn confirm_unanimously(&mut self, topic: &Topic) -> Result<(), ClientError> {
+        let (image, Some(partition)) = (self.brokers.image(), topic.partition(PartitionIndex(0)))
+        else {
+            return Ok(());
+        };
+        let broker_of = |leader| image.place_of(leader).map_or(leader, |it| it.broker);
+        for &node in &partition.replicas {
+            let may_lead = partition.isr.contains(&node) || image.broker(node).is_some();
+            if !may_lead || [image.settings().node_id, partition.leader].contains(&node) {
+                continue;
+            }
+            let view = self.view_of(node, topic)?;
+            if view.is_some_and(|it| broker_of(it.0) != partition.leader) {
+                return Err(not_yet(format!("broker {node} knows another leader")));
+            }
+        }
+        Ok(())
     }
 
     /// Asks all, because one may be as far behind as this node.

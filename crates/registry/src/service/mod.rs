@@ -210,7 +210,14 @@ impl Registry {
         }
         let mut subject_turn = None;
         let turn = (is_change && caught_up.is_ok()).then_some(&mut subject_turn);
-        match self.decide(caller, request, turn).await {
+        let mut decided = self.decide(caller, request, turn).await;
+        let is_absent = decided.as_ref().is_err_and(|it| it.status() == 404);
+        if is_absent && caught_up.is_ok() && !caller.image.is_alone() {
+            self.log.catch_up_for_certain().await?;
+            let turn = is_change.then_some(&mut subject_turn);
+            decided = self.decide(caller, request, turn).await;
+        }
+        match decided {
             // Without the end of the topic, a request that seems to change nothing may well do so. An id stays right, though.
             Ok((outcome, _))
                 if outcome.records.is_empty()

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use crate::access::Access;
 use crate::api::settings::can_be_validated;
 use crate::base::lock;
-use crate::limits::{CATCH_UP_MAX, LOAD_WAIT_MAX, VALIDATION_TURN};
+use crate::limits::{LOAD_WAIT_MAX, VALIDATION_TURN};
 use crate::log::Log;
 use crate::names;
 use crate::node::services::{Figure, Submission, Validated, Validator, Verdicts};
@@ -163,7 +163,7 @@ impl Validation {
             match case.is_current {
                 None if is_doubtful => {
                     return self.server.clone().spawn(Box::pin(async move {
-                        case.is_current = Some(self.log.catch_up(CATCH_UP_MAX).await.is_ok());
+                        case.is_current = Some(self.log.catch_up_for_certain().await.is_ok());
                         self.queue(case);
                     }));
                 }
