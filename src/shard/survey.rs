@@ -107,7 +107,7 @@ fn add_details(shard: &Shard, hosted: &Hosted, has_replicas: bool, details: &mut
             .meter
             .timeline
             .borrow()
-            .age_ms(shard.now().wall, log, stable);
+            .least_age_ms(shard.now().wall, log, stable);
         let allowed_ms = u64::from(shard.config().transaction_max_timeout_ms.unsigned_abs());
         details.oldest_transaction_ms = details.oldest_transaction_ms.max(age_ms);
         details.late_transactions += u64::from(age_ms > allowed_ms + LATE_TRANSACTION_MS);

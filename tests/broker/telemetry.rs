@@ -12,11 +12,14 @@ use std::time::Duration;
 
 use kafka_protocol::messages::LeaveGroupRequest;
 use kafka_protocol::messages::leave_group_request::MemberIdentity;
+use ringlog::base::TimestampMs;
+use ringlog::protocol::records::BatchBuilder;
 use serde_json::{Value, json};
 
 use crate::common::broker::Kind;
 use crate::common::client::Program;
 use crate::common::groups::{classic_join, consumer_join};
+use crate::common::history::now_ms;
 use crate::common::metrics::value;
 use crate::common::wire::{Connection, batch, text};
 use crate::common::{Broker, Options, alerts, client, deps, kafka, topics, wait_for, wait_until};
@@ -119,6 +122,41 @@ fn the_page_shows_traffic_errors_and_lag() {
     assert_eq!(topics::delete(&mut broker.connect(), "orders"), 0);
     let page = wait_for_value(&broker, RECORDS, |it| it.is_none());
     assert!(!page.contains("orders"), "{page}");
+}
+
+#[test]
+fn a_restart_keeps_the_lag_within_a_busy_segment() {
+    const SECONDS: &str = r#"ringlog_group_lag_seconds{group="shop",topic="orders"}"#;
+    let mut broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
+    let mut connection = broker.connect();
+    connection.create_topic("orders", 1, &[]);
+    for minutes in (0..=120).rev().step_by(10) {
+        let mut builder = BatchBuilder::new();
+        builder.push(
+            TimestampMs(now_ms() - minutes * 60_000),
+            None,
+            Some(b"a"),
+            &[],
+        );
+        assert_eq!(
+            connection
+                .produce("orders", 0, builder.build().unwrap().into())
+                .0,
+            0
+        );
+    }
+    ringlog(&broker, "group reset shop --topic orders --to 6 --yes");
+    for restart in [Broker::stop_and_restart, Broker::kill_and_restart] {
+        restart(&mut broker);
+        let seconds = value(
+            &wait_for_value(&broker, SECONDS, |it| it.is_some()),
+            SECONDS,
+        );
+        assert!(
+            (Some(3000.0)..Some(5000.0)).contains(&seconds),
+            "{seconds:?}"
+        );
+    }
 }
 
 #[test]

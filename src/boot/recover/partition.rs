@@ -228,7 +228,8 @@ impl<'a> Work<'a> {
         let in_order = self.scanned.is_empty() || self.job.clean_end.is_some();
         let is_safe = in_order && next_base <= self.trusted;
         let mut sealed = is_safe.then(|| opened.sealed(self.directory, base, next_base))??;
-        if self.job.config.cleanup_compact {
+        // No earlier segment tells the lag metrics when the oldest one began.
+        if self.job.config.cleanup_compact || self.closed.is_empty() {
             sealed.first_timestamp = opened.first_timestamp();
         }
         Some(sealed)

@@ -15,7 +15,7 @@ pub struct Segment {
     /// The size of the batches in the log file, without reserved space.
     pub size_bytes: u32,
     /// The first batch's largest timestamp, from which `segment.ms` and `max.compaction.lag.ms` count. `None` while the segment
-    /// is empty, and for older segments of topics that are not compacted.
+    /// is empty. A start reads it for the oldest and the newest segment, and for all segments of compacted topics.
     pub first_timestamp: Option<TimestampMs>,
     /// The largest timestamp, or -1.
     pub max_timestamp: TimestampMs,

@@ -1,6 +1,7 @@
 //! When the records of a partition became readable. It turns a lag in records into a lag in time without reading the log.
 //!
-//! The timestamps in records would not do: producers set them, and a copy of old records would look like a lag.
+//! The timestamps in records would not do: producers set them, and a copy of old records would look like a lag. Only for the
+//! records from before the start, the first timestamp of a segment helps with the estimate.
 
 use crate::base::{Offset, TimestampMs};
 use crate::limits::{TIMELINE_SPANS_MAX, UPKEEP_INTERVAL_MS};
@@ -9,8 +10,8 @@ use crate::log::Log;
 /// The high watermarks of a partition over time. Recent ones are exact to a second, and older ones are coarser.
 #[derive(Debug, Default)]
 pub struct Timeline {
-    /// The time of the last append before the first reading.
-    began: Option<TimestampMs>,
+    /// The time of the last append before the first reading, and the high watermark at that reading.
+    began: Option<(TimestampMs, i64)>,
     /// The high watermark at the last reading.
     end: i64,
     /// Oldest first. A partition without new records has none.
@@ -25,11 +26,19 @@ struct Span {
     to_ms: i64,
 }
 
+impl Span {
+    /// Assumes that the records before `end` arrived at a constant rate.
+    fn at(self, offset: i64, end: i64) -> i64 {
+        let share = (offset - self.first) as f64 / (end - self.first).max(1) as f64;
+        self.from_ms + ((self.to_ms - self.from_ms) as f64 * share.clamp(0.0, 1.0)) as i64
+    }
+}
+
 impl Timeline {
     /// Takes a reading of the high watermark.
     pub fn note(&mut self, now: TimestampMs, log: &Log, high_watermark: Offset) {
         if self.began.is_none() {
-            self.began = Some(log.active().segment.last_modified);
+            self.began = Some((log.active().segment.last_modified, high_watermark.get()));
             self.end = high_watermark.get();
         }
         self.advance(now, high_watermark.get());
@@ -63,32 +72,68 @@ impl Timeline {
         }
     }
 
-    /// The time for which the record at this offset has been readable. For a record from before the broker's start,
-    /// only the last write to its segment is known, so it may be older.
+    /// The estimated time for which the record at this offset has been readable.
     pub fn age_ms(&self, now: TimestampMs, log: &Log, offset: Offset) -> u64 {
+        self.age_by(now, log, offset, |span, end| span.at(offset.get(), end))
+    }
+
+    /// The same, but a record from before the broker's start is as young as the last write to its segment.
+    pub fn least_age_ms(&self, now: TimestampMs, log: &Log, offset: Offset) -> u64 {
+        self.age_by(now, log, offset, |span, _| span.to_ms)
+    }
+
+    /// `estimate` gets the span of the record's segment and its end, if the record is older than all readings.
+    fn age_by(
+        &self,
+        now: TimestampMs,
+        log: &Log,
+        offset: Offset,
+        estimate: impl Fn(Span, i64) -> i64,
+    ) -> u64 {
         if offset.get() >= self.end && self.began.is_some() {
             return 0;
         }
-        let arrived_ms = self.arrived_ms(offset.get()).unwrap_or_else(|| {
-            let earlier = log.segments().take_while(|it| it.base_offset <= offset);
-            // A record in remote storage is older than all local ones.
-            let oldest = || log.segments().next().filter(|_| log.is_remote(offset));
-            let written = earlier
-                .last()
-                .or_else(oldest)
-                .map_or(now, |it| it.last_modified);
-            written.min(self.began.unwrap_or(now)).0
+        let arrived_ms = self.arrived_ms(offset.get()).or_else(|| {
+            let (span, end) = self.span_of_segment(now, log, offset)?;
+            Some(estimate(span, end))
         });
-        u64::try_from(now.0.saturating_sub(arrived_ms)).unwrap_or(0)
+        arrived_ms.map_or(0, |it| u64::try_from(now.0.saturating_sub(it)).unwrap_or(0))
     }
 
-    /// Assumes that the records of a span arrived at a constant rate.
+    /// The part of a record's segment that was written before the first reading, and the offset after it.
+    fn span_of_segment(&self, now: TimestampMs, log: &Log, offset: Offset) -> Option<(Span, i64)> {
+        let (began, mut end) = self.began.unwrap_or((now, log.log_end_offset().get()));
+        // A record in remote storage is older than all local ones.
+        let mut all = log.segments();
+        let mut segment = all
+            .next()
+            .filter(|it| it.base_offset <= offset || log.is_remote(offset))?;
+        let mut previous = None;
+        for next in all {
+            if next.base_offset > offset {
+                end = end.min(next.base_offset.get());
+                break;
+            }
+            (previous, segment) = (Some(segment.last_modified), next);
+        }
+        let to = segment.last_modified.min(began);
+        // Whatever a producer claims, no record is older than the last write to the previous segment.
+        let claimed = segment
+            .first_timestamp
+            .filter(|it| (0..=to.0).contains(&it.0));
+        let span = Span {
+            first: segment.base_offset.get(),
+            from_ms: claimed.max(previous).map_or(to, |it| it.min(to)).0,
+            to_ms: to.0,
+        };
+        Some((span, end))
+    }
+
     fn arrived_ms(&self, offset: i64) -> Option<i64> {
         let next = self.spans.partition_point(|span| span.first <= offset);
         let span = self.spans[next.checked_sub(1)?];
         let end = self.spans.get(next).map_or(self.end, |next| next.first);
-        let share = (offset - span.first) as f64 / (end - span.first) as f64;
-        Some(span.from_ms + ((span.to_ms - span.from_ms) as f64 * share) as i64)
+        Some(span.at(offset, end))
     }
 }
 
