@@ -42,8 +42,7 @@ impl Allowlist {
     /// True if a pattern matches the whole name.
     pub fn allows(&self, name: &str) -> bool {
         // The size of the list and the length of a name already bound the work.
-        let mut steps = usize::MAX;
-        self.0.iter().any(|it| it.matches(name, &mut steps))
+        self.0.iter().any(|it| it.matches(name))
     }
 }
 

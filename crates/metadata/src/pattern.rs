@@ -87,15 +87,20 @@ impl Pattern {
         self.size
     }
 
-    /// True if the pattern matches the whole text. This takes the steps of the worst case, and is false if they do not suffice.
-    pub fn matches(&self, text: &str, steps: &mut usize) -> bool {
-        let Some(left) =
-            steps.checked_sub(self.steps_once + self.steps_per_position * (text.len() + 1))
-        else {
-            return false;
-        };
-        *steps = left;
+    /// True if the pattern matches the whole text.
+    pub fn matches(&self, text: &str) -> bool {
         self.regex.is_match(text.as_bytes())
+    }
+
+    /// The steps of that in the worst case.
+    pub fn steps_for(&self, text: &str) -> usize {
+        self.steps_once + self.steps_per_position * (text.len() + 1)
+    }
+
+    /// Takes those steps. `None` if they do not suffice, which says nothing about the text.
+    pub fn matches_within(&self, text: &str, steps: &mut usize) -> Option<bool> {
+        *steps = steps.checked_sub(self.steps_for(text))?;
+        Some(self.matches(text))
     }
 }
 
@@ -309,7 +314,7 @@ mod tests {
         ];
         for (text, fits, others) in cases {
             let pattern = Pattern::parse(text).unwrap_or_else(|_| panic!("{text}"));
-            let matches = |text: &str| pattern.matches(text, &mut 100_000);
+            let matches = |text: &str| pattern.matches(text);
             for fit in *fits {
                 assert!(matches(fit), "{text} matches {fit:?}");
             }
@@ -343,8 +348,8 @@ mod tests {
         assert!(Pattern::parse(&names.join("|")).is_ok());
         let largest = Pattern::parse("(a*){1000}").unwrap();
         let (name, mut steps) = ("a".repeat(249), PATTERN_STEPS_MAX);
-        assert!(largest.matches(&name, &mut steps));
-        assert!(!largest.matches(&name, &mut steps));
+        assert_eq!(largest.matches_within(&name, &mut steps), Some(true));
+        assert_eq!(largest.matches_within(&name, &mut steps), None);
     }
 
     /// A thousand names, each in this form, as alternatives.
@@ -364,8 +369,14 @@ mod tests {
         ] {
             let pattern = Pattern::parse(&text).unwrap_or_else(|_| panic!("{text:.40}"));
             let mut steps = 4 * PATTERN_STEPS_PER_TURN;
-            assert!(pattern.matches("999.orders-of-a-region", &mut steps));
-            assert!(!pattern.matches("1000.orders-of-a-region", &mut steps));
+            assert_eq!(
+                pattern.matches_within("999.orders-of-a-region", &mut steps),
+                Some(true)
+            );
+            assert_eq!(
+                pattern.matches_within("1000.orders-of-a-region", &mut steps),
+                Some(false)
+            );
             assert!(pattern.size() > PATTERN_SIZE_MAX, "its memory counts");
         }
         let pattern = Pattern::parse(&list("#.*")).unwrap();
@@ -373,7 +384,7 @@ mod tests {
             format!("{:x<255}", "7.orders-of-a-region"),
             PATTERN_STEPS_MAX,
         );
-        assert!(pattern.matches(&longest, &mut steps));
+        assert_eq!(pattern.matches_within(&longest, &mut steps), Some(true));
     }
 
     #[test]

@@ -130,7 +130,7 @@ async fn list_at(
             access.shows(Operation::Describe, resource, id)
         });
         if let Some(pattern) = pattern {
-            part = matching(part, pattern).await;
+            part = matching(part, pattern).await?;
         }
         answer.add(part)?;
         yield_to_io().await;
@@ -159,11 +159,13 @@ impl Answer<'_> {
     }
 }
 
-async fn matching(all: Vec<Listed>, pattern: &Pattern) -> Vec<Listed> {
+/// Fails if an id is too long for the pattern, because it may match.
+async fn matching(all: Vec<Listed>, pattern: &Pattern) -> Result<Vec<Listed>, ErrorCode> {
     let (mut found, mut spent) = (Vec::new(), 0);
     for listed in all {
         let mut steps = PATTERN_STEPS_MAX;
-        if pattern.matches(&listed.transactional_id, &mut steps) {
+        let matches = pattern.matches_within(&listed.transactional_id, &mut steps);
+        if matches.ok_or(ErrorCode::InvalidRegularExpression)? {
             found.push(listed);
         }
         spent += PATTERN_STEPS_MAX - steps;
@@ -172,7 +174,7 @@ async fn matching(all: Vec<Listed>, pattern: &Pattern) -> Vec<Listed> {
             yield_to_io().await;
         }
     }
-    found
+    Ok(found)
 }
 
 fn encode(listed: &Listed) -> TransactionState<'_> {

@@ -2,18 +2,18 @@
 
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{
-    ApiVersionsRequest, ConsumerGroupDescribeRequest, GroupId, ListTransactionsRequest,
-    ShareFetchRequest,
+    ApiVersionsRequest, ConsumerGroupDescribeRequest, GetTelemetrySubscriptionsRequest, GroupId,
+    ListTransactionsRequest, ShareFetchRequest,
 };
 
 use super::LIMIT;
 use crate::common::alerts::assert_fire;
 use crate::common::broker::Kind;
 use crate::common::codes::{BROKER_RESOURCE, SHARE_SESSION_LIMIT_REACHED};
-use crate::common::groups::{consumer_join, find_request, share_reset_request};
+use crate::common::groups::{await_coordinator, consumer_join, find_request, share_reset_request};
 use crate::common::metrics::get;
 use crate::common::sasl::log_in;
-use crate::common::transactions::init_request;
+use crate::common::transactions::{init_request, new_producer};
 use crate::common::wire::{Connection, Heard, batch, fetch_request, text};
 use crate::common::{Broker, Options, wait_for, wait_until};
 
@@ -126,6 +126,30 @@ fn the_size_of_responses_is_a_setting() {
     log_in(&broker, "admin").configure(BROKER_RESOURCE, "", RESPONSE, Some("1200"));
     wait_until("the new limit", LIMIT, || errors() == [0; 2]);
     broker.await_log(&["of a limit is in use", "User:ann", RESPONSE]);
+}
+
+#[test]
+fn a_pattern_that_needs_too_many_steps_fails_instead_of_not_matching() {
+    const CLIENT_METRICS: i8 = 16;
+    const INVALID_REQUEST: i16 = 42;
+    const INVALID_REGULAR_EXPRESSION: i16 = 128;
+    let broker = Broker::start_kind(Kind::Ringlog, Options::quick_groups());
+    let (mut connection, long) = (broker.connect(), "x".repeat(30_000));
+    let pattern = format!("{}.*", &long[..100]);
+    await_coordinator(&mut connection, &long, 1);
+    new_producer(&mut connection, Some(&long));
+    let list =
+        ListTransactionsRequest::default().with_transactional_id_pattern(Some(text(&pattern)));
+    assert_eq!(
+        connection.call(2, &list).error_code,
+        INVALID_REGULAR_EXPRESSION
+    );
+
+    let condition = format!("client_id={pattern}");
+    connection.configure(CLIENT_METRICS, "long", "match", Some(&condition));
+    let mut connection = broker.connect().with_client_id(long.leak());
+    let asked = connection.call(0, &GetTelemetrySubscriptionsRequest::default());
+    assert_eq!(asked.error_code, INVALID_REQUEST);
 }
 
 #[test]

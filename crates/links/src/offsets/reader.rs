@@ -181,11 +181,7 @@ impl Reader {
         survey: &mut Survey,
     ) -> Result<(), ReadError> {
         let pattern = Pattern::parse(&link.groups)?;
-        let is_selected = |name: &str| {
-            // This thread serves only its link, so a match may take any number of steps.
-            let mut steps = usize::MAX;
-            pattern.matches(name, &mut steps)
-        };
+        let is_selected = |name: &str| pattern.matches(name);
         let mut list = source.survey_coordinators(&[])?;
         if let Some(gap) = list.gap {
             survey.has_gap = true;

@@ -16,10 +16,9 @@ pub const PATTERNS: &[Parser] = &[Parser {
 
 /// A pattern means the same within a group, and a quoted text matches only itself.
 fn fuzz_pattern([text, line]: [&str; 2]) -> bool {
-    let matches = |pattern: &Pattern, line: &str| pattern.matches(line, &mut { usize::MAX });
     if !line.contains(r"\E") {
         match Pattern::parse(&format!(r"\Q{line}\E")) {
-            Ok(quoted) => assert!(matches(&quoted, line) && !matches(&quoted, &format!("{line}x"))),
+            Ok(quoted) => assert!(quoted.matches(line) && !quoted.matches(&format!("{line}x"))),
             Err(why) => assert_eq!(why, BadPattern::Size),
         }
     }
@@ -27,7 +26,7 @@ fn fuzz_pattern([text, line]: [&str; 2]) -> bool {
         return false;
     };
     if let Ok(grouped) = Pattern::parse(&format!("(?:{text})")) {
-        assert_eq!(matches(&grouped, line), matches(&pattern, line));
+        assert_eq!(grouped.matches(line), pattern.matches(line));
     }
     true
 }

@@ -59,9 +59,12 @@ impl Instances {
     /// A client asks what it should push.
     ///
     /// # Errors
-    /// THROTTLING_QUOTA_EXCEEDED if its interval is not over.
+    /// THROTTLING_QUOTA_EXCEEDED if its interval is not over, and INVALID_REQUEST if the patterns need too many steps for it.
     pub fn get(&mut self, client: &Client, now: MonoMs) -> Result<Wanted, ErrorCode> {
-        let wanted = self.subscriptions.of_client(client);
+        let wanted = self
+            .subscriptions
+            .of_client(client)
+            .ok_or(ErrorCode::InvalidRequest)?;
         let edition = self.subscriptions.edition();
         let is_current =
             |it: &Instance| it.edition == edition && it.subscription_id == wanted.subscription_id;
@@ -83,8 +86,13 @@ impl Instances {
         let edition = self.subscriptions.edition();
         let known = self.take(client.instance, now);
         let known = known.filter(|it| it.edition == edition);
-        let new = || Instance::new(&self.subscriptions.of_client(client), edition);
-        let mut instance = known.unwrap_or_else(new);
+        let new = || {
+            Some(Instance::new(
+                &self.subscriptions.of_client(client)?,
+                edition,
+            ))
+        };
+        let mut instance = known.or_else(new).ok_or(ErrorCode::InvalidRequest)?;
         let checked = instance.check_push(push, now);
         instance.is_terminating = push.is_terminating;
         instance.may_ask = matches!(

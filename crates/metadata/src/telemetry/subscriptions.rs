@@ -101,12 +101,15 @@ impl Subscription {
         })
     }
 
-    fn selects(&self, client: &Client, steps: &mut usize) -> bool {
-        let fits = |(attribute, pattern): (&Attribute, &Pattern)| {
+    /// `None` if the steps do not suffice.
+    fn selects(&self, client: &Client, steps: &mut usize) -> Option<bool> {
+        for (attribute, pattern) in &self.patterns {
             let value = client.attribute(*attribute);
-            value.is_some_and(|value| pattern.matches(&value, steps))
-        };
-        self.patterns.iter().all(fits)
+            if !value.map_or(Some(false), |it| pattern.matches_within(&it, steps))? {
+                return Some(false);
+            }
+        }
+        Some(true)
     }
 }
 
@@ -164,12 +167,13 @@ impl Subscriptions {
     }
 
     /// A client pushes the metrics of all subscriptions that select it, at their shortest interval.
-    pub fn of_client(&self, client: &Client) -> Wanted {
+    /// `None` if the patterns need too many steps for this client.
+    pub fn of_client(&self, client: &Client) -> Option<Wanted> {
         let mut metrics = BTreeSet::new();
         let mut interval_ms = INTERVAL_MS_DEFAULT;
         let mut steps = PATTERN_STEPS_MAX;
         for subscription in self.all.iter() {
-            if subscription.selects(client, &mut steps) {
+            if subscription.selects(client, &mut steps)? {
                 metrics.extend(subscription.metrics.iter().cloned());
                 interval_ms = interval_ms.min(subscription.interval_ms);
             }
@@ -178,11 +182,11 @@ impl Subscriptions {
             metrics = BTreeSet::from([ALL.to_owned()]);
         }
         let metrics: Vec<String> = metrics.into_iter().collect();
-        Wanted {
+        Some(Wanted {
             subscription_id: subscription_id(&metrics, interval_ms, client.instance),
             metrics,
             interval_ms,
-        }
+        })
     }
 }
 

@@ -41,9 +41,8 @@ impl ObjectCache {
         let object = object.ok_or_else(|| ConfigProviderError::InvalidObjectPath {
             path: path.to_owned(),
         })?;
-        let mut steps = usize::MAX;
         let entries = self.data(&server, &object)?.iter();
-        let matching = entries.filter(|(name, _)| keys.matches(name, &mut steps));
+        let matching = entries.filter(|(name, _)| keys.matches(name));
         let values = matching.map(|(_, value)| String::from_utf8_lossy(value).into_owned());
         let values = Vec::from_iter(values);
         if values.is_empty() {
@@ -114,8 +113,7 @@ mod tests {
     use crate::base::testing::Random;
 
     fn matches(text: &str, key: &str) -> Option<bool> {
-        let mut steps = usize::MAX;
-        Some(glob(text)?.matches(key, &mut steps))
+        Some(glob(text)?.matches(key))
     }
 
     #[test]

@@ -234,11 +234,7 @@ impl Provider {
                 })
             }
             Provider::Environment { allowed } => {
-                let mut steps = usize::MAX;
-                if allowed
-                    .as_ref()
-                    .is_some_and(|it| !it.matches(key, &mut steps))
-                {
+                if allowed.as_ref().is_some_and(|it| !it.matches(key)) {
                     return Err(ConfigProviderError::VariableNotAllowed {
                         key: key.to_owned(),
                     });

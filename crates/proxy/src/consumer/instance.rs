@@ -196,8 +196,14 @@ impl<'a> Instance<'a> {
         }
         let found = self.ask(|it, cluster| match &it.interest {
             Interest::Pattern(pattern) => {
-                let (mut all, mut steps) = (cluster.topics()?, PATTERN_STEPS_MAX);
-                all.retain(|topic| !topic.is_internal && pattern.matches(&topic.name, &mut steps));
+                let mut all = cluster.topics()?;
+                all.retain(|topic| !topic.is_internal);
+                let steps = all.iter().map(|topic| pattern.steps_for(&topic.name));
+                if steps.sum::<usize>() > PATTERN_STEPS_MAX {
+                    let why = "it is too complex for the number of topics: simplify it, or name the topics";
+                    return Err(ClientError::refused("matching topic_pattern", why));
+                }
+                all.retain(|topic| pattern.matches(&topic.name));
                 Ok(all)
             }
             Interest::Topics(names) => {

@@ -6,7 +6,7 @@ use crate::access::{Access, Operation, ResourceType};
 use crate::base::TimestampMs;
 use crate::group::memory::{CountedBytes, Memory};
 use crate::group::subscriptions::{Topics, name_bytes};
-use crate::limits::{PATTERN_STEPS_MAX, PATTERN_STEPS_PER_TURN};
+use crate::limits::PATTERN_STEPS_PER_TURN;
 use crate::metadata::ClusterImage;
 use crate::pattern::Pattern;
 
@@ -82,8 +82,7 @@ impl Search {
         let topics = topics.filter(|topic| topic.name > current.after);
         let (mut last, mut spent) = (None, 0);
         for topic in topics {
-            let mut steps = PATTERN_STEPS_MAX;
-            if pattern.matches(&topic.name, &mut steps) && self.may_see(&topic.name) {
+            if pattern.matches(&topic.name) && self.may_see(&topic.name) {
                 let bytes = name_bytes(&topic.name);
                 if !memory.has_spare(bytes) {
                     let found: usize = current.found.iter().map(|it| name_bytes(it)).sum();
@@ -95,7 +94,7 @@ impl Search {
                 current.found.push(Arc::clone(&topic.name));
             }
             last = Some(&topic.name);
-            spent += PATTERN_STEPS_MAX - steps;
+            spent += pattern.steps_for(&topic.name);
             if spent >= PATTERN_STEPS_PER_TURN {
                 break;
             }

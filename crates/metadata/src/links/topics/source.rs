@@ -135,11 +135,7 @@ impl Selection {
             return self.copies_schemas;
         }
         // The length of a name and the size of a pattern are limited, and this does not run on a shard.
-        let matches = |pattern: &Pattern| {
-            let mut steps = usize::MAX;
-            pattern.matches(topic, &mut steps)
-        };
         (self.patterns.as_ref())
-            .is_some_and(|(included, excluded)| matches(included) && !matches(excluded))
+            .is_some_and(|(included, excluded)| included.matches(topic) && !excluded.matches(topic))
     }
 }

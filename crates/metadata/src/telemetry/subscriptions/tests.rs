@@ -18,7 +18,7 @@ pub(crate) fn client(id: &str) -> Client {
 #[test]
 fn a_client_pushes_what_all_its_subscriptions_want() {
     let all = Subscriptions::default();
-    let nothing = all.of_client(&client("a"));
+    let nothing = all.of_client(&client("a")).unwrap();
     assert_eq!((nothing.metrics.len(), nothing.interval_ms), (0, 300_000));
     let configs = [
         overrides(&[("metrics", "org.b, org.a"), ("interval.ms", "5000")]),
@@ -35,10 +35,10 @@ fn a_client_pushes_what_all_its_subscriptions_want() {
     ];
     let all = all.replaced(configs.into_iter());
     assert_eq!(all.edition(), 1);
-    let wanted = all.of_client(&client("orders-1"));
+    let wanted = all.of_client(&client("orders-1")).unwrap();
     assert_eq!(wanted.metrics, ["org.a", "org.b"]);
     assert_eq!(wanted.interval_ms, 5000);
-    let wanted = all.of_client(&client("all"));
+    let wanted = all.of_client(&client("all")).unwrap();
     assert_eq!(
         (wanted.metrics, wanted.interval_ms),
         (vec!["*".to_owned()], 100)
@@ -47,7 +47,7 @@ fn a_client_pushes_what_all_its_subscriptions_want() {
         id: None,
         ..client("")
     };
-    assert_eq!(all.of_client(&nameless).metrics.len(), 2);
+    assert_eq!(all.of_client(&nameless).unwrap().metrics.len(), 2);
 }
 
 #[test]
