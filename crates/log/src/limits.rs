@@ -15,6 +15,10 @@ pub const TOPIC_NAME_CHARS_MAX: usize = 249;
 /// Batches of one partition whose exact positions are kept in memory (32 bytes each); reads before them scan.
 pub const RECENT_BATCHES_MAX: usize = 2048;
 
+/// Verified ranges that one partition remembers (32 bytes each). A segment that is read in order needs one. A forgotten range is
+/// verified again.
+pub const VERIFIED_RANGES_MAX: usize = 4096;
+
 /// Producers that are about to begin a transaction in one partition. Beyond that, the older half has to ask again.
 pub const PRODUCERS_MAX: usize = 65_536;
 

@@ -11,7 +11,7 @@ pub(super) mod remote;
 pub(super) mod subscribers;
 pub(crate) mod tails;
 
-use std::cell::{Cell, Ref, RefCell};
+use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::future::Future;
@@ -31,6 +31,7 @@ use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
 use crate::log::journal::{Lap, NameHash};
 use crate::log::scrub::Progress;
+use crate::log::verified::Verified;
 use crate::metadata::Topic;
 use crate::node::checkpoints::PartitionCheckpoint;
 use crate::node::log_dirs::LogDir;
@@ -102,6 +103,10 @@ pub struct Hosted {
     pub(crate) suspects: Suspects,
     /// The progress of the scrub, and the count of [replacements](Self::replacements) at which its place was valid.
     scrub: Cell<(Progress, u32)>,
+    /// The same for the ranges that consumers may get from files.
+    verified: RefCell<(Verified, u32)>,
+    /// Held while a range is verified, so that its other readers wait for the result.
+    pub(crate) verifying: tokio::sync::Mutex<()>,
     pub health: Health,
     pub meter: Meter,
     pub(crate) load: Load,
@@ -254,6 +259,8 @@ impl Hosted {
             compaction: Cell::default(),
             damages: Damages::default(),
             scrub: Cell::default(),
+            verified: RefCell::default(),
+            verifying: Default::default(),
             suspects: Suspects::default(),
             health: Health::default(),
             meter: Meter::default(),
@@ -476,6 +483,15 @@ impl Hosted {
 
     pub(crate) fn set_scrub_progress(&self, progress: Progress) {
         self.scrub.set((progress, self.replacements()));
+    }
+
+    /// The verified ranges of the present files. Do not keep this while you wait.
+    pub(crate) fn verified(&self) -> RefMut<'_, Verified> {
+        let mut verified = self.verified.borrow_mut();
+        if verified.1 != self.replacements() {
+            *verified = (Verified::default(), self.replacements());
+        }
+        RefMut::map(verified, |it| &mut it.0)
     }
 
     /// A number that changes when segments are replaced. A search that ran during a change may be wrong: repeat it.

@@ -45,6 +45,7 @@ impl Hosted {
     pub(crate) fn pack(&self, effects: &mut Effects) -> Parcel {
         let unwritten = self.unwritten();
         let scrub = self.scrub_progress();
+        let verified = std::mem::take(&mut *self.verified());
         self.residence.set(Residence::Left);
         self.tenure.set(Tenure::HandedOver);
         // Reads that wait for the disk begin again, and find it closed.
@@ -59,6 +60,7 @@ impl Hosted {
             may_have_removed: self.may_have_removed.get(),
             compacted: self.compacted.get(),
             scrub,
+            verified,
             timeline: self.meter.timeline.take(),
             load: self.load.get(),
             home: self.load.home.get(),
@@ -88,6 +90,7 @@ impl Hosted {
         hosted.may_have_removed.set(parcel.may_have_removed);
         hosted.compacted.set(parcel.compacted);
         hosted.set_scrub_progress(parcel.scrub);
+        *hosted.verified() = parcel.verified;
         hosted.meter.timeline.replace(parcel.timeline);
         hosted.load.set(parcel.load);
         hosted.load.home.set(parcel.home);

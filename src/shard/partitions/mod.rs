@@ -15,6 +15,7 @@ pub(crate) mod read;
 pub(crate) mod remote;
 pub(crate) mod settings;
 mod throttle;
+mod verify;
 pub(crate) mod watch;
 
 use std::cell::{Cell, OnceCell, Ref, RefCell};

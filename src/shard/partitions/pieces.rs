@@ -22,6 +22,7 @@ use crate::partition::{Isolation, Offsets, Partition};
 use crate::protocol::ErrorCode;
 use crate::shard::hosted::Hosted;
 use crate::shard::partitions::Partitions;
+use crate::shard::partitions::verify::{Stored, Unsent};
 use crate::shard::remote::Miss;
 use crate::shard::remote::read::{Found as RemoteFound, Read};
 use crate::shard::storage::journaled_tail::{JournaledTail, SegmentView};
@@ -99,7 +100,7 @@ pub(super) async fn read_pieces(
     hosted: &Rc<Hosted>,
     offset: Offset,
     epoch: Option<LeaderEpoch>,
-    bound: Bound,
+    mut bound: Bound,
 ) -> Result<Found, ErrorCode> {
     hosted.note_read();
     let mut at = offset;
@@ -139,13 +140,7 @@ pub(super) async fn read_pieces(
             partitions.storage.suspect(hosted, start.unwrap_or(at), 0);
             ErrorCode::CorruptMessage
         })?;
-        let failed = move |error: io::Error| {
-            partitions
-                .storage
-                .suspect(hosted, at, bound.max_bytes.into());
-            hosted.read_failed(&error)
-        };
-        match step {
+        let unsent = match step {
             ReadStep::Empty => return Ok(read(Vec::new(), at, rest_after(at))),
             ReadStep::Plan(plan) => {
                 let rest = rest_after(plan.next_offset);
@@ -157,10 +152,10 @@ pub(super) async fn read_pieces(
                         continue;
                     }
                 }
-                let pieces = planned(partitions, hosted, plan).await;
-                if hosted.changes() == changes {
-                    let found = pieces.map(|pieces| read(pieces, plan.next_offset, rest));
-                    return found.map_err(failed);
+                match planned(partitions, hosted, plan, bound.isolation).await {
+                    _ if hosted.changes() != changes => continue,
+                    Ok(pieces) => return Ok(read(pieces, plan.next_offset, rest)),
+                    Err(unsent) => unsent,
                 }
             }
             ReadStep::Cold(mut cold) => {
@@ -171,7 +166,8 @@ pub(super) async fn read_pieces(
                 if hosted.changes() != changes {
                     continue;
                 }
-                let (file, found, tail) = looked_up.map_err(failed)?;
+                let (file, found, end_position, tail) =
+                    looked_up.map_err(|error| failed(partitions, hosted, at, bound, &error))?;
                 let rest = Rest::after_cold(&cold, found);
                 match (found, cold.next_segment) {
                     (ColdFound::Range { position, len }, _) => {
@@ -179,29 +175,62 @@ pub(super) async fn read_pieces(
                             from: position,
                             end: position + len,
                         };
-                        let (end, pieces) = match tail {
-                            None => (
-                                end_of(hosted, &file, at, range, bound).await,
-                                from_disk(partitions, file, position, len).await,
-                            ),
-                            Some(tail) => (
-                                Offset(i64::MAX),
-                                with_tail(partitions, file, range, &tail).await,
-                            ),
+                        let end = match tail {
+                            None => end_of(hosted, &file, at, range, bound).await,
+                            Some(_) => Offset(i64::MAX),
                         };
-                        if hosted.changes() == changes {
-                            return pieces.map(|pieces| read(pieces, end, rest)).map_err(failed);
+                        let stored = Stored {
+                            file,
+                            segment: cold.segment,
+                            range,
+                            end_position,
+                            tail,
+                        };
+                        let pieces =
+                            from_file(partitions, hosted, stored, bound.isolation, changes);
+                        match pieces.await {
+                            _ if hosted.changes() != changes => continue,
+                            Ok(pieces) => return Ok(read(pieces, end, rest)),
+                            Err(unsent) => unsent,
                         }
                     }
                     // Compacted logs have gaps between offsets.
-                    (ColdFound::NextSegment, Some(next)) => at = next,
+                    (ColdFound::NextSegment, Some(next)) => {
+                        at = next;
+                        continue;
+                    }
                     (ColdFound::NextSegment, None) | (ColdFound::Nothing, _) => {
                         return Ok(read(Vec::new(), at, rest));
                     }
                 }
             }
+        };
+        match unsent {
+            Unsent::Io(error) => return Err(failed(partitions, hosted, at, bound, &error)),
+            Unsent::Damaged {
+                intact_bytes,
+                offset,
+            } => {
+                partitions.storage.suspect(hosted, at.max(offset), 0);
+                if intact_bytes == 0 {
+                    return Err(ErrorCode::CorruptMessage);
+                }
+                bound.max_bytes = intact_bytes;
+            }
         }
     }
+}
+
+#[cold]
+fn failed(
+    partitions: &Partitions,
+    hosted: &Rc<Hosted>,
+    from: Offset,
+    bound: Bound,
+    error: &io::Error,
+) -> ErrorCode {
+    (partitions.storage).suspect(hosted, from, bound.max_bytes.into());
+    hosted.read_failed(error)
 }
 
 /// Reads what the cache has, or returns the offset after a gap.
@@ -281,7 +310,8 @@ async fn planned(
     partitions: &Rc<Partitions>,
     hosted: &Rc<Hosted>,
     plan: ReadPlan,
-) -> io::Result<Vec<Piece>> {
+    isolation: Isolation,
+) -> Result<Vec<Piece>, Unsent> {
     let (from, to) = (
         u64::from(plan.position),
         u64::from(plan.position) + u64::from(plan.len),
@@ -290,7 +320,6 @@ async fn planned(
     let is_written = u64::from(hosted.written_end(plan.segment, u32::MAX)) >= to;
     let prefers_file = partitions.config().fetch_zero_copy == FetchZeroCopy::Always
         || partitions.storage.pool.is_over();
-    let from_file = is_written && prefers_file;
     let from_tail = || {
         let tail = hosted.tail_of(plan.segment)?;
         let slices = tail.iter_slices(from, to)?;
@@ -298,20 +327,29 @@ async fn planned(
         pieces.extend(slices.map(Piece::Chunk));
         Some(pieces)
     };
-    if !from_file && let Some(pieces) = from_tail() {
+    if !(is_written && prefers_file)
+        && let Some(pieces) = from_tail()
+    {
         return Ok(pieces);
     }
-    let file = partitions.storage.file(hosted, plan.segment).await?;
-    from_disk(partitions, file, from, to - from).await
+    let changes = hosted.changes();
+    let stored = Stored {
+        file: partitions.storage.file(hosted, plan.segment).await?,
+        segment: plan.segment,
+        range: Extent { from, end: to },
+        end_position: plan.position + plan.len,
+        tail: None,
+    };
+    from_file(partitions, hosted, stored, isolation, changes).await
 }
 
-/// Finds the range of a cold read in its file, on a blocking thread.
+/// Finds the range of a cold read in its file, on a blocking thread. Also returns the end of the part that it could search.
 async fn looked_up(
     partitions: &Rc<Partitions>,
     hosted: &Rc<Hosted>,
     cold: ColdRead,
     isolation: Isolation,
-) -> io::Result<(Arc<SegmentFile>, ColdFound, Option<JournaledTail>)> {
+) -> io::Result<(Arc<SegmentFile>, ColdFound, u32, Option<JournaledTail>)> {
     partitions.metrics.cold_reads.increment();
     let (cold, tail) = within_file(partitions, hosted, cold).await?;
     let file = partitions.storage.file(hosted, cold.segment).await?;
@@ -334,7 +372,7 @@ async fn looked_up(
     })
     .await?;
     hosted.check_directory()?;
-    Ok((file, found, tail))
+    Ok((file, found, cold.end_position, tail))
 }
 
 /// Keeps a search from the records that only the journal has. They are written first if the read may need them, or returned if
@@ -376,18 +414,25 @@ async fn within_file(
     Ok((cold, None))
 }
 
-/// Returns a range whose end may be only in memory.
-async fn with_tail(
+/// Returns a range of a file, whose end may be only in memory. A follower verifies the batches itself.
+async fn from_file(
     partitions: &Rc<Partitions>,
-    file: Arc<SegmentFile>,
-    range: Extent,
-    tail: &JournaledTail,
-) -> io::Result<Vec<Piece>> {
-    let mut pieces = match tail.bytes_before(range.from, range.end - range.from) {
+    hosted: &Hosted,
+    stored: Stored,
+    isolation: Isolation,
+    changes: u32,
+) -> Result<Vec<Piece>, Unsent> {
+    let (Extent { from, end }, tail) = (stored.range, stored.tail.as_ref());
+    let mut pieces = match tail.map_or(end - from, |it| it.bytes_before(from, end - from)) {
         0 => Vec::new(),
-        len => from_disk(partitions, file, range.from, len).await?,
+        len => from_disk(partitions, stored.file.clone(), from, len).await?,
     };
-    pieces.extend(tail.cut(range.from..range.end).map(Piece::Chunk));
+    if let Some(tail) = tail {
+        pieces.extend(tail.cut(from..end).map(Piece::Chunk));
+    }
+    if isolation != Isolation::Everything {
+        stored.verify(hosted, changes).await?;
+    }
     Ok(pieces)
 }
 

@@ -381,6 +381,13 @@ impl<'f, R: ReadAt + ?Sized> Scan<'f, R> {
         self.verified(&batch).map(Some)
     }
 
+    /// The header of the next batch, if that is complete and has its checksum. It needs little memory for any batch.
+    pub(super) fn next_checked(&mut self) -> Option<BatchHeader> {
+        let batch = self.next().ok()??;
+        let is_intact = self.window.has_checksum(&batch).ok()?;
+        is_intact.then_some(batch.header)
+    }
+
     /// The facts about a batch by its records. `None` if its header is plausible, if it has no records, or if it is damaged.
     #[doc(hidden)]
     pub fn open_implausible(&mut self, batch: &BatchAt) -> Option<BatchInfo> {
@@ -499,15 +506,24 @@ impl<'f, R: ReadAt + ?Sized> Window<'f, R> {
     /// True if the whole batch may be read into memory. A damaged length must not cause a large allocation. But Kafka stores
     /// larger batches than Ringlog accepts, so the checksum decides, which is computed in pieces.
     pub(super) fn trusts_length(&mut self, batch: &BatchAt) -> io::Result<bool> {
-        const PIECE_BYTES: u64 = 1 << 20;
-        if batch.header.size_bytes() <= LOG_BATCH_BYTES_MAX {
-            return Ok(true);
-        }
+        Ok(batch.header.size_bytes() <= LOG_BATCH_BYTES_MAX || self.has_checksum(batch)?)
+    }
+
+    /// Reads a batch in pieces that fit the processor's cache. It begins with the bytes that the window has already.
+    fn has_checksum(&mut self, batch: &BatchAt) -> io::Result<bool> {
         let mut checksum = batch.header.checksum(&[]);
-        let records = batch.position + HEADER_BYTES as u64..batch.end().min(self.end);
-        for at in records.step_by(PIECE_BYTES as usize) {
-            let piece = self.read(at, PIECE_BYTES.min(batch.end() - at) as usize)?;
+        let mut at = batch.position + HEADER_BYTES as u64;
+        while at < batch.end() {
+            let len = match (self.start + self.buf.len() as u64).saturating_sub(at) {
+                0 => WINDOW_MAX_BYTES as u64,
+                held => held.min(WINDOW_MAX_BYTES as u64),
+            };
+            let piece = self.read(at, len.min(batch.end() - at) as usize)?;
+            if piece.is_empty() {
+                return Ok(false);
+            }
             checksum = crc32c_append(checksum, piece);
+            at += piece.len() as u64;
         }
         Ok(checksum == batch.header.crc)
     }

@@ -47,6 +47,7 @@ mod tier;
 mod time_lookup;
 pub mod transactions;
 mod truncate;
+pub mod verified;
 #[doc(hidden)]
 pub mod waypoints;
 pub mod write_plan;

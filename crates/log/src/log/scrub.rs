@@ -186,7 +186,7 @@ impl<R: ReadAt> Closed<'_, R> {
     /// The next batch, if it has its checksum and its place after the offset `after`. The checksum does not cover the base offset.
     /// A higher one looks like a gap, and only the overlap with the following batch shows it.
     fn next_intact(&self, scan: &mut Scan<'_, R>, after: Offset) -> Option<BatchHeader> {
-        let header = *scan.next_whole().ok()??.header();
+        let header = scan.next_checked()?;
         let (base, end) = (header.base_offset, header.next_offset());
         let has_moved = base > after && scan.peek().is_some_and(|next| next.base_offset < end);
         (base >= after && end <= self.next_base && !has_moved).then_some(header)

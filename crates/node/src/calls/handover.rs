@@ -9,6 +9,7 @@ use crate::base::{NodeId, Offset, ShardId, TopicPartition};
 use crate::calls::Message;
 use crate::io::chunk::ChunkSlice;
 use crate::log::scrub;
+use crate::log::verified::Verified;
 use crate::log_dirs::LogDir;
 use crate::metadata::ImageUpdate;
 use crate::partition::Partition;
@@ -79,6 +80,7 @@ pub struct Parcel {
     pub may_have_removed: bool,
     pub compacted: Option<Offset>,
     pub scrub: scrub::Progress,
+    pub verified: Verified,
     pub timeline: Timeline,
     pub load: u64,
     /// The shard that the partition returns to when all shards are active. `None` if that is the new owner.
