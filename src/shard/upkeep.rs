@@ -16,14 +16,14 @@ use crate::log::compaction::Inflow;
 use crate::node::calls::control::ExpiredTokens;
 use crate::partition::Effects;
 use crate::shard::Shard;
-use crate::shard::hosted::{Hosted, Tenure};
+use crate::shard::hosted::{Hosted, Tenure, retention_time};
 use crate::shard::partitions::Partitions;
 use crate::shard::shares::expiry;
 use crate::shard::storage::write_backs::protect_durable_appends;
 
 /// Checks connections and partitions periodically.
 pub(super) async fn run_periodic(shard: Rc<Shard>) {
-    let start = shard.now().mono;
+    let start = clock::for_expiry(0).mono;
     let config = shard.image().settings().clone();
     let mut retention = Pace {
         due: start.plus_ms(config.log_initial_task_delay_ms),
@@ -61,7 +61,8 @@ pub(super) async fn run_periodic(shard: Rc<Shard>) {
     let mut freed_much = false;
     loop {
         sleep(Duration::from_millis(UPKEEP_INTERVAL_MS)).await;
-        let now = shard.now();
+        // A jump is noticed even while nothing expires.
+        let now = clock::for_expiry(0);
         if let Some(idle_max_ms) = config.connections_max_idle_ms {
             shard.clients.connections.close_idle(now.mono, idle_max_ms);
         }
@@ -94,7 +95,9 @@ pub(super) async fn run_periodic(shard: Rc<Shard>) {
             all.retain(|it| it.may_have_removed.get());
             shard.spawn(async move {
                 for hosted in all {
-                    hosted.expire_removed(clock::now().wall).await;
+                    let keep_ms = hosted.state.borrow().log().config().retention_ms;
+                    let now = clock::for_expiry(keep_ms.unwrap_or(0));
+                    hosted.expire_removed(now.wall).await;
                 }
             });
         }
@@ -267,13 +270,16 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     let now = clock::now();
     hosted.state.borrow_mut().tick(now, &mut effects);
     if tasks.expire_producers {
-        hosted.state.borrow_mut().expire_producers(now);
+        let mut state = hosted.state.borrow_mut();
+        let now = clock::for_expiry(state.log().config().producer_id_expiration_ms);
+        state.expire_producers(now);
     }
     if tasks.forget_sessions {
         hosted.forget_ended_sessions();
     }
     if tasks.retention && !hosted.is_compacting() {
-        hosted.state.borrow_mut().retention(now, &mut effects);
+        let state = &mut *hosted.state.borrow_mut();
+        state.retention(retention_time(state), &mut effects);
     }
     if tasks.retention && hosted.has_failed_deletions() {
         partitions.storage.delete_files(hosted);

@@ -1,4 +1,4 @@
-//! The wall clock of a broker's process jumps both ways. Timeouts keep their length, and retention follows the clock.
+//! The wall clock of a broker's process jumps both ways. Timeouts keep their length, and nothing expires early.
 
 use std::fs;
 
@@ -6,9 +6,11 @@ use kafka_protocol::messages::{DescribeGroupsRequest, FetchRequest, HeartbeatReq
 
 use crate::common::broker::{Kind, free_address};
 use crate::common::cluster::Cluster;
+use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::files::overwrite;
-use crate::common::groups::{await_coordinator, await_offset, classic_join};
+use crate::common::groups::{await_coordinator, await_offset, classic_join, commit};
 use crate::common::history::now_ms;
+use crate::common::tiered::TOPIC;
 use crate::common::transactions::{add_partition, begin_transaction, end_request, init_request};
 use crate::common::wire::{EARLIEST, LATEST, batch, fetch_request, produce_request, text};
 use crate::common::{Broker, Options, PATIENCE, deps, quotas, wait_until};
@@ -146,7 +148,7 @@ fn a_jump_neither_forgives_nor_increases_a_quota_violation() {
 }
 
 #[test]
-fn retention_and_append_times_follow_the_clock() {
+fn append_times_follow_the_clock_and_a_restart_accepts_it() {
     let options = Options::default()
         .set("log.message.timestamp.type", "LogAppendTime")
         .set("log.initial.task.delay.ms", 0)
@@ -167,11 +169,59 @@ fn retention_and_append_times_follow_the_clock() {
     assert_eq!(connection.fetch("t", 0, 0).1.len(), 3);
     assert_eq!(connection.list_offset("t", 0, now_ms() + DAY_MS), 2);
     clock.set_days(30);
+    broker.kill_and_restart();
+    let mut connection = broker.connect();
     wait_until("retention", PATIENCE, || {
         connection.list_offset("t", 0, EARLIEST) == 3
     });
     clock.set_days(0);
     assert_eq!(connection.produce("t", 0, batch(&[b"a"])), (0, 3));
+}
+
+/// Waits for passes of retention: a topic with a short retention must lose new records, whatever the clock has done before.
+fn await_retention(broker: &Broker) {
+    let mut connection = broker.connect();
+    connection.create_topic("short", 1, &[("retention.ms", "500")]);
+    for offset in 0..3 {
+        assert_eq!(connection.produce("short", 0, batch(&[b"a"])), (0, offset));
+        wait_until("retention", PATIENCE, || {
+            connection.list_offset("short", 0, EARLIEST) > offset
+        });
+    }
+}
+
+#[test]
+fn a_jump_forward_deletes_no_records() {
+    let (clock, broker) = start(Options::default().with_tier());
+    let mut connection = broker.connect();
+    connection.create_topic("local", 1, &[]);
+    assert_eq!(connection.produce("local", 0, batch(&[b"a"])), (0, 0));
+    for (name, value) in crate::common::tiered::SETTINGS {
+        connection.configure(TOPIC_RESOURCE, TOPIC, name, Some(value));
+    }
+    connection.write_numbers(0..15);
+    connection.await_remote(10);
+    clock.set_days(8);
+    await_retention(&broker);
+    let starts = ["local", TOPIC].map(|it| connection.list_offset(it, 0, EARLIEST));
+    assert_eq!(starts, [0, 0]);
+    broker.await_log(&["the system clock has jumped forward"]);
+}
+
+#[test]
+fn a_jump_forward_deletes_no_offsets() {
+    let options = Options::quick_groups()
+        .set("offsets.retention.check.interval.ms", 100)
+        .set("log.initial.task.delay.ms", 0)
+        .set("log.retention.check.interval.ms", 100);
+    let (clock, broker) = start(options);
+    let mut connection = broker.connect();
+    await_coordinator(&mut connection, "g", 0);
+    await_offset(&mut connection, "g", "t");
+    assert_eq!(commit(&mut connection, "g", "t", 5, ""), 0);
+    clock.set_days(8);
+    await_retention(&broker);
+    assert_eq!(await_offset(&mut connection, "g", "t"), 5);
 }
 
 /// Three nodes with both roles and one clock, and the topic `t` on all of them.

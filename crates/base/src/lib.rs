@@ -40,4 +40,4 @@ pub use log_limit::LogLimit;
 pub use mutex::lock;
 #[doc(hidden)]
 pub use read_at::ReadAt;
-pub use time::{MonoMs, Now, TimestampMs};
+pub use time::{Jumps, MonoMs, Now, TimestampMs};

@@ -85,3 +85,9 @@ pub const CONTROLLER_CHECK_MS: u64 = 200;
 /// A text that a person hands in as a whole. The largest real ones, bundles of certificates, have some hundred KiB.
 #[doc(hidden)]
 pub const TEXT_BYTES_MAX: usize = 16 << 20;
+
+/// A smaller step of the wall clock is no jump. The two clocks are read one after the other, so their difference varies a little.
+pub const CLOCK_JUMP_MS_MIN: i64 = 1_000;
+
+/// Forward jumps of the wall clock that are remembered. Each suspension of the machine is one. Older jumps count as right.
+pub const CLOCK_JUMPS_MAX: usize = 1024;

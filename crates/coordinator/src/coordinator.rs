@@ -100,6 +100,10 @@ pub trait Machine: 'static {
     /// The state of the cluster. The driver passes it in before every event.
     fn on_image(&mut self, _image: &Arc<ClusterImage>) {}
 
+    /// The driver calls this before every timer. For a retention time, `clock` returns the present time without the forward
+    /// [jumps](crate::base::Jumps) that do not count yet.
+    fn on_clock(&mut self, _clock: fn(i64) -> Now) {}
+
     /// The payer of the [`Paid`] request that follows. After that request, it is unknown again.
     #[doc(hidden)]
     fn on_payer(&mut self, _payer: Payer) {}

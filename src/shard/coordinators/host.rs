@@ -10,6 +10,7 @@ use tokio::sync::Mutex;
 use crate::base::{LogLimit, MonoMs, Offset, ProducerId};
 use crate::coordinator::{AppendId, CoordinatorRecord, Effect, Effects, Machine, ReplyToken};
 use crate::group::Memory;
+use crate::io::clock;
 use crate::io::timer::TaskBell;
 use crate::io::timer::in_time;
 use crate::limits::{COORDINATOR_BATCH_BYTES_MAX, COORDINATOR_WAITING_MAX, STORY_WINDOW_MS};
@@ -133,7 +134,10 @@ impl<M: Machine> AnyHost for Host<M> {
         if is_due {
             let image = hub.image();
             let topic_ids = |name: &str| image.topic(name).map(|topic| topic.id);
-            self.run(hub, |machine, out| machine.on_timer(now, &topic_ids, out));
+            self.run(hub, |machine, out| {
+                machine.on_clock(clock::for_expiry);
+                machine.on_timer(now, &topic_ids, out);
+            });
         }
         is_due
     }

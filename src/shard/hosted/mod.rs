@@ -21,11 +21,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::base::defects::{Defect, has};
-use crate::base::{MonoMs, Offset, PartitionIndex, TimestampMs, TopicPartition};
-use crate::io::blocking;
+use crate::base::{MonoMs, Now, Offset, PartitionIndex, TimestampMs, TopicPartition};
 use crate::io::chunk::ChunkPool;
 use crate::io::condition::Condition;
 use crate::io::segment_file::SegmentFile;
+use crate::io::{blocking, clock};
 use crate::limits::WRITE_BYTES_MAX;
 use crate::log::compaction::Compacted;
 use crate::log::files::{format_leader_epochs, partition_directory};
@@ -184,6 +184,11 @@ impl Place {
             log_dir: log_dir.clone(),
         }
     }
+}
+
+/// The time by which retention judges the local segments of a replica.
+pub(crate) fn retention_time(state: &Partition) -> Now {
+    clock::for_expiry(state.log().local_retention_ms().unwrap_or(0))
 }
 
 /// A job that changes files in a partition's directory by their names. The directory stays until it has ended.

@@ -15,7 +15,7 @@ use crate::partition::{Effects, Partition};
 use crate::replication::{Replica, Replicas};
 use crate::shard::calls::spawn;
 use crate::shard::hosted::EpochFile;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, retention_time};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::settings::log_config;
 use crate::shard::start::RecoveredPartition;
@@ -170,7 +170,7 @@ impl Partitions {
             state.set_config(config, effects);
             // The next regular check may be minutes away.
             if is_new {
-                state.retention(clock::now(), effects);
+                state.retention(retention_time(state), effects);
             }
         });
         self.tell_sessions(hosted);

@@ -17,7 +17,7 @@ use crate::node::calls::shard::{DeleteRecords, Reply};
 use crate::node::log_dirs::LogDir;
 use crate::partition::Partition;
 use crate::protocol::ErrorCode;
-use crate::shard::hosted::{FileJob, Hosted};
+use crate::shard::hosted::{FileJob, Hosted, retention_time};
 use crate::shard::partitions::Partitions;
 use crate::shard::partitions::watch::until_readable;
 
@@ -101,7 +101,7 @@ impl Partitions {
         let job = hosted.job().await.ok_or(io::ErrorKind::NotFound)?;
         let start = self.storage.change(hosted, |state, effects| {
             let start = state.advance_start(start.min(state.high_watermark()), effects);
-            state.retention(clock::now(), effects);
+            state.retention(retention_time(state), effects);
             start
         });
         let moved = Moved {

@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use crate::base::{Offset, TopicPartition};
+use crate::io::clock;
 use crate::io::timer::sleep;
 use crate::limits::{DELAY_SLEEP_MS_MAX, DELAY_SLEEP_MS_MIN, SHARE_RETRY_MS};
 use crate::metadata::config::ShareOffsetReset;
@@ -177,7 +178,7 @@ pub(super) async fn first_offset(
     let wanted = match reset {
         ShareOffsetReset::Latest => LATEST_TIMESTAMP,
         ShareOffsetReset::Earliest => EARLIEST_TIMESTAMP,
-        ShareOffsetReset::ByDurationMs(ms) => shares.hub.now().wall.0.saturating_sub(ms).max(0),
+        ShareOffsetReset::ByDurationMs(ms) => clock::for_expiry(ms).set_back(ms).wall.0.max(0),
     };
     let query = |timestamp| OffsetQuery {
         partition,

@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicId};
-use crate::io::clock::{self, mono_us};
+use crate::io::clock::mono_us;
 use crate::io::disk::{Completion, OpId};
 use crate::io::files::{is_shortage, is_write_without_space};
 use crate::io::segment_file::SegmentFile;
@@ -20,7 +20,7 @@ use crate::log::write_plan::{IoFailed, ReserveError, ReserveOp, WriteOp};
 use crate::partition::Partition;
 use crate::partition::{Effect, Effects, Seal};
 use crate::shard::calls::spawn;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, retention_time};
 use crate::shard::storage::Storage;
 use crate::shard::storage::files::{create_segment, cut, write_indexes, write_snapshot};
 use crate::shard::storage::journal::{self, EntriesKept};
@@ -507,7 +507,9 @@ impl Storage {
             storage.apply(&hosted, &mut effects);
             // The disk is full, and the next regular check may be minutes away.
             if is_expired && matches!(result, Ok(None)) && !hosted.is_compacting() {
-                storage.change(&hosted, |state, out| state.retention(clock::now(), out));
+                storage.change(&hosted, |state, out| {
+                    state.retention(retention_time(state), out)
+                });
             }
         });
     }

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use super::state::{Step, Tiering, Trouble, turn};
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
+use crate::io::blocking;
 use crate::io::direct_read::DirectFile;
-use crate::io::{blocking, clock};
 use crate::limits::REMOTE_SEGMENTS_KEPT_MIN;
 use crate::log::Segment;
 use crate::log::files::FileKind;
 use crate::node::ids::fresh_id;
 use crate::quota::limit::Limit;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, retention_time};
 use crate::shard::storage::Storage;
 use crate::shard::storage::open_files::segment_path;
 use crate::shard::storage::producers::snapshot_after;
@@ -77,7 +77,7 @@ impl Tiering {
                 .storage
                 .change(hosted, |state, effects| {
                     state.set_copied_end(end);
-                    state.retention(clock::now(), effects);
+                    state.retention(retention_time(state), effects);
                 });
         }
     }

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use super::state::{Step, Tiering, Trouble, turn};
 use crate::base::defects::{Defect, has};
 use crate::base::{Offset, TopicPartition};
+use crate::io::clock;
 use crate::shard::hosted::Hosted;
 use crate::tier::event::State;
 use crate::tier::remote_log::RemoteLog;
@@ -83,8 +84,8 @@ impl Tiering {
         let retained_start = || {
             let state = hosted.state.borrow();
             let catalog = self.remote.catalog();
-            let retained =
-                |_| rules::retained_start(catalog.of(hosted.id), state.log(), self.hub.now().wall);
+            let now = clock::for_expiry(state.log().config().retention_ms.unwrap_or(0));
+            let retained = |_| rules::retained_start(catalog.of(hosted.id), state.log(), now.wall);
             state.log().tier().map_or(Offset::ZERO, retained)
         };
         let unneeded = |remote: &RemoteLog| {

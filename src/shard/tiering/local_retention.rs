@@ -5,8 +5,7 @@ use std::rc::Rc;
 use super::state::{Step, Tiering, turn};
 use crate::base::Offset;
 use crate::base::defects::{Defect, has};
-use crate::io::clock;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, retention_time};
 use crate::store::Failure;
 use crate::tier::segment::Lineage;
 
@@ -20,7 +19,7 @@ impl Tiering {
             self.remote.correct_aborts(hosted).await?;
             let storage = &self.hub.partitions.storage;
             storage.change(hosted, |state, effects| {
-                state.retention_with_copies(clock::now(), present, effects);
+                state.retention_with_copies(retention_time(state), present, effects);
             });
             if next_due_end() == Some(end) {
                 break;

@@ -127,7 +127,7 @@ impl Coordinator {
         let Some(group) = self.groups.get(group_id) else {
             return 0;
         };
-        let found = self.find_doomed(group, now.wall, topic_ids);
+        let found = self.find_doomed(group, self.cleanup.clock.unwrap_or(now).wall, topic_ids);
         let is_over = self.cleanup.is_retention_check && found.is_all && group.is_empty();
         for (topic, partition) in found.doomed {
             tombstones.push_offset(group_id, &topic, partition);

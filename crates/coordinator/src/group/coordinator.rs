@@ -44,6 +44,8 @@ pub(super) struct Cleanup {
     pub(super) next_retention_check: MonoMs,
     /// Topics were deleted during this pass, so another one must follow soon.
     pub(super) is_wanted_again: bool,
+    /// The time by which offsets expire, if the driver has told it.
+    pub(super) clock: Option<Now>,
 }
 
 /// The groups and offsets of one partition of `__consumer_offsets`.
@@ -76,6 +78,10 @@ impl Machine for Coordinator {
         if !Arc::ptr_eq(&self.image, image) {
             self.image = Arc::clone(image);
         }
+    }
+
+    fn on_clock(&mut self, clock: fn(i64) -> Now) {
+        self.cleanup.clock = Some(clock(self.config().offsets_retention_ms));
     }
 
     fn on_payer(&mut self, payer: Payer) {

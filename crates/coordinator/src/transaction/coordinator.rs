@@ -44,6 +44,8 @@ pub(super) struct Expiry {
     pub(super) due: MonoMs,
     /// The last visited id. `None` between two passes.
     pub(super) after: Option<Arc<str>>,
+    /// The time by which ids expire, if the driver has told it.
+    pub(super) clock: Option<Now>,
 }
 
 /// A transactional id in memory.
@@ -108,6 +110,10 @@ impl Machine for Coordinator {
     type ReplayError = ReplayError;
 
     const SERVES: &'static str = "transactions";
+
+    fn on_clock(&mut self, clock: fn(i64) -> Now) {
+        self.expiry.clock = Some(clock(self.config.id_expiration_ms));
+    }
 
     fn on_payer(&mut self, payer: Payer) {
         self.payer = payer;

@@ -18,7 +18,8 @@ impl Coordinator {
     pub(super) fn expire(&mut self, now: Now, out: &mut Effects) {
         let after = self.expiry.after.take();
         let bounds = (after.as_deref().map_or(Unbounded, Excluded), Unbounded);
-        let unused_since = now.wall.0.saturating_sub(self.config.id_expiration_ms);
+        let clock = self.expiry.clock.unwrap_or(now);
+        let unused_since = clock.wall.0.saturating_sub(self.config.id_expiration_ms);
         let (mut visited, mut key_bytes) = (0, 0);
         let (mut ids, mut records) = (Vec::new(), Vec::new());
         for (id, entry) in self.ids.range_mut::<str, _>(bounds) {

@@ -69,6 +69,11 @@ impl Log {
         done
     }
 
+    /// The milliseconds that retention keeps on the local disk, if it deletes by time.
+    pub fn local_retention_ms(&self) -> Option<i64> {
+        self.local_limits().1
+    }
+
     /// The bytes and the milliseconds that retention keeps on the local disk.
     fn local_limits(&self) -> (Option<u64>, Option<i64>) {
         match self.tier.filter(|it| it.copies) {

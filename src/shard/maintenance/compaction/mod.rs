@@ -28,7 +28,7 @@ use crate::limits::{
 };
 use crate::log::compaction::{Compacted, CompactionRules, Dirt, SwapStep, swap_steps};
 use crate::shard::hosted::Compaction;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, retention_time};
 use crate::shard::maintenance::Maintenance;
 use crate::shard::storage::apply::SPACE_RETRY;
 use pass::{Pass, PassError, Step, Task, remove_drafts, swap};
@@ -94,8 +94,9 @@ impl Maintenance {
                 self.compactions.runs.set(false);
                 self.progress.notify();
                 if !self.ends.get() {
-                    self.storage
-                        .change(&hosted, |state, out| state.retention(clock::now(), out));
+                    self.storage.change(&hosted, |state, out| {
+                        state.retention(retention_time(state), out)
+                    });
                 }
                 turns.leave(shard);
                 if !is_done {
@@ -142,10 +143,8 @@ impl Maintenance {
                 continue;
             }
             let rules = rules(&hosted);
-            let dirt = hosted
-                .state
-                .borrow()
-                .dirt(clock::now(), hosted.compacted.get(), &rules);
+            let now = clock::for_expiry(rules.min_lag_ms);
+            let dirt = (hosted.state.borrow()).dirt(now, hosted.compacted.get(), &rules);
             ratio_max = ratio_max.max(dirt.ratio());
             let is_dirtier = |(_, other): &(_, Dirt)| dirt.ratio() > other.ratio();
             let is_due = dirt.is_due(&rules) && !except.contains(&hosted.id);
@@ -264,6 +263,10 @@ impl Maintenance {
         let state = hosted.state.borrow();
         let keys_bytes =
             usize::try_from(self.hub.config().log_cleaner_dedupe_buffer_size).unwrap_or(0);
+        let retention_ms = hosted.topic.borrow().config.delete_retention_ms;
+        let now = clock::for_expiry(retention_ms).wall;
+        // A new delete horizon must also hold once a jump of the clock counts.
+        let jumped_ms = clock::now().wall.0.saturating_sub(now.0).max(0);
         Ok(Pass::new(Task {
             directory: hosted.directory().to_owned(),
             config: state.log().config().clone(),
@@ -272,8 +275,8 @@ impl Maintenance {
             aborted: aborted.ok_or(Halt::Interrupted)?,
             producers: state.last_of_producers(),
             keys_bytes: keys_bytes.max(COMPACTION_KEYS_BYTES_MIN),
-            now: clock::now().wall,
-            delete_retention_ms: hosted.topic.borrow().config.delete_retention_ms,
+            now,
+            delete_retention_ms: retention_ms.saturating_add(jumped_ms),
         }))
     }
 

@@ -3,12 +3,11 @@
 use std::rc::Rc;
 
 use crate::io::blocking;
-use crate::io::clock;
 use crate::io::segment_file::SegmentFile;
 use crate::log::Dating;
 use crate::log::files::FileKind;
 use crate::shard::calls::spawn;
-use crate::shard::hosted::Hosted;
+use crate::shard::hosted::{Hosted, retention_time};
 use crate::shard::storage::Storage;
 use crate::shard::storage::open_files::segment_path;
 
@@ -26,7 +25,9 @@ impl Storage {
             let result = read(&hosted, dating, changes).await;
             hosted.state.borrow_mut().on_dated(result.unwrap_or(dating));
             if !hosted.is_compacting() {
-                storage.change(&hosted, |state, out| state.retention(clock::now(), out));
+                storage.change(&hosted, |state, out| {
+                    state.retention(retention_time(state), out)
+                });
             }
         });
     }

@@ -1,11 +1,12 @@
 //! The clocks of all code that the simulation runs. Other code, such as the console and the tools, may read the system's.
 
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Mutex};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use crate::base::{MonoMs, Now, TimestampMs};
+use crate::base::{Jumps, MonoMs, Now, TimestampMs, lock};
 
 static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+static JUMPS: LazyLock<Mutex<Jumps>> = LazyLock::new(Mutex::default);
 
 /// Reads both clocks. The monotonic one counts from the first reading of the process.
 pub fn now() -> Now {
@@ -13,6 +14,21 @@ pub fn now() -> Now {
         mono: mono(),
         wall: TimestampMs(wall_ms()),
     }
+}
+
+/// Reads both clocks to judge what is older than `keep_ms`. The wall clock lacks the forward [jumps](Jumps) within that time, but none
+/// from before the first call. This takes a lock that all threads share.
+pub fn for_expiry(keep_ms: i64) -> Now {
+    let mut jumps = lock(&JUMPS);
+    let now = now();
+    if let Some(jump_ms) = jumps.note(now) {
+        tracing::warn!(
+            target: "ringlog::io::clock", jump_ms,
+            "the system clock has jumped forward: each retention time ignores the jump until it has lasted that long. Correct the \
+             clock if it is wrong. If it is right, a restart applies it at once"
+        );
+    }
+    now.set_back(jumps.gain_ms(now.mono, keep_ms))
 }
 
 /// Reads only the monotonic clock.

@@ -20,6 +20,11 @@ pub fn now() -> Now {
     }
 }
 
+/// The same, because this clock never jumps.
+pub fn for_expiry(_keep_ms: i64) -> Now {
+    now()
+}
+
 /// Reads only the monotonic clock.
 #[doc(hidden)]
 pub fn mono() -> MonoMs {
