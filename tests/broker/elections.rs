@@ -15,7 +15,7 @@ use crate::common::files::copy_dir;
 use crate::common::metrics::Page;
 use crate::common::topics::ask_to_move;
 use crate::common::wait_until;
-use crate::common::wire::{Connection, batch};
+use crate::common::wire::{Connection, batch, list_offsets_request, produce_request};
 
 const REPLICA_NOT_AVAILABLE: i16 = 9;
 const ACCEPT_LOSS: &str = "ringlog cluster elect --unclean";
@@ -441,4 +441,31 @@ pub fn await_level_metadata(cluster: &Cluster, id: i32) {
     wait_until("a controller to have all metadata", LIMIT, || {
         (1..=3).all(|other| committed(other) <= committed(id))
     });
+}
+
+#[test]
+fn a_new_leader_does_not_deny_a_time_that_may_be_committed() {
+    const OFFSET_NOT_AVAILABLE: i16 = 78;
+    let mut cluster = Cluster::with_controller(2);
+    cluster.create("t", [1, 2], "2");
+    cluster.stop(2);
+    cluster.await_isr(1, "t", 1);
+    let written = (cluster.connect(1)).call(7, &produce_request("t", 0, 1, batch(&[b"a"])));
+    assert_eq!(written.responses[0].partition_responses[0].error_code, 0);
+    cluster.stop(1);
+    cluster.start(&[1]);
+    let found = |cluster: &Cluster, time| {
+        let mut leader = cluster.connect(cluster.await_leader(1, "t"));
+        let response = leader.call(7, &list_offsets_request("t", 0, time));
+        let found = &response.topics[0].partitions[0];
+        (found.error_code, found.offset)
+    };
+    wait_until("a leader that doubts its end", LIMIT, || {
+        found(&cluster, -1).0 == OFFSET_NOT_AVAILABLE
+    });
+    for time in [0, -3] {
+        assert_eq!(found(&cluster, time).0, OFFSET_NOT_AVAILABLE, "{time}");
+    }
+    cluster.start(&[2]);
+    wait_until("the record", LIMIT, || found(&cluster, 0) == (0, 0));
 }

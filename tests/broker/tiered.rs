@@ -67,6 +67,21 @@ fn let_rounds_pass() {
 }
 
 #[test]
+fn the_largest_timestamp_is_found_in_both_tiers() {
+    const MAX_TIMESTAMP: i64 = -3;
+    let broker = Broker::start_kind(Kind::Ringlog, Options::default().with_tier());
+    let mut connection = broker.connect();
+    connection.create_tiered(&[]);
+    for numbers in [0..13, 100..101, 13..25] {
+        connection.write_numbers(numbers);
+    }
+    connection.await_remote(20);
+    assert_eq!(connection.tiered_offset(MAX_TIMESTAMP), 13);
+    connection.write_numbers(101..102);
+    assert_eq!(connection.tiered_offset(MAX_TIMESTAMP), 26);
+}
+
+#[test]
 fn old_records_leave_the_disk_and_stay_readable() {
     let (mut broker, store) = filled(Options::default());
     assert_eq!(objects(&store).len(), 5 * 3);

@@ -77,7 +77,7 @@ fn may_wait_for_store(partitions: &Partitions, query: &OffsetQuery) -> bool {
     partitions.remote.get().is_some()
         && matches!(
             query.timestamp,
-            0..|LATEST_TIERED_TIMESTAMP| EARLIEST_PENDING_UPLOAD_TIMESTAMP
+            0..|MAX_TIMESTAMP| LATEST_TIERED_TIMESTAMP | EARLIEST_PENDING_UPLOAD_TIMESTAMP
         )
         && partitions.get(query.partition).is_some_and(is_tiered)
 }
@@ -206,16 +206,19 @@ async fn offset(
     }
     let (offsets, end) = {
         let state = hosted.state.borrow();
-        (state.offsets(), state.readable_end(query.isolation))
+        let is_sure = match query.isolation {
+            Isolation::Everything => Ok(()),
+            _ => state.check_offsets_available(),
+        };
+        let offset = state.readable_end(query.isolation);
+        (state.offsets(), End { offset, is_sure })
     };
     let at = |offset| place(offset, hosted.state.borrow().epoch_for(offset));
     match query.timestamp {
         LATEST_TIMESTAMP => {
-            if query.isolation != Isolation::Everything {
-                hosted.state.borrow().check_offsets_available()?;
-            }
+            end.is_sure?;
             let epoch = hosted.state.borrow().leader_epoch();
-            Ok(place(end, Some(epoch)))
+            Ok(place(end.offset, Some(epoch)))
         }
         EARLIEST_TIMESTAMP => Ok(at(offsets.log_start)),
         EARLIEST_LOCAL_TIMESTAMP => {
@@ -253,7 +256,6 @@ async fn offset(
             let fails = is_tiered && hosted.remote.is_troubled.get();
             Ok(place(Offset(-2 - i64::from(fails)), None))
         }
-        // As in Kafka, only local records count for this one.
         MAX_TIMESTAMP => by_time(partitions, &hosted, end, None).await,
         timestamp => by_time(partitions, &hosted, end, Some(TimestampMs(timestamp))).await,
     }
@@ -287,16 +289,30 @@ fn place(offset: Offset, epoch: Option<LeaderEpoch>) -> OffsetAnswer {
     }
 }
 
+/// The end of the records that a client may read.
+#[derive(Clone, Copy)]
+struct End {
+    offset: Offset,
+    /// An error if an earlier leader may have committed more.
+    is_sure: Result<(), ErrorCode>,
+}
+
 /// Finds the first record from a time on, or else the one with the largest time. Records that are not readable yet are not found.
 async fn by_time(
     partitions: &Rc<Partitions>,
     hosted: &Rc<Hosted>,
-    end: Offset,
+    end: End,
     time: Option<TimestampMs>,
 ) -> Result<OffsetAnswer, ErrorCode> {
+    // An application that hears of no record continues at the end of the log.
+    let unreadable = || end.is_sure.map(|()| OffsetAnswer::none(ErrorCode::None));
     let found = loop {
         let changes = hosted.changes();
-        if let Some(time) = time
+        let remote_time = match time {
+            None => partitions.latest_time_if_remote(hosted).await?,
+            time => time,
+        };
+        if let Some(time) = remote_time
             && let Some(found) = partitions.search_remote(hosted, time).await?
         {
             break Some(found);
@@ -310,8 +326,8 @@ async fn by_time(
         let Some(search) = search(&hosted.state.borrow()) else {
             return Ok(OffsetAnswer::none(ErrorCode::None));
         };
-        if hosted.state.borrow().high_watermark() < end || end == Offset::ZERO {
-            return Ok(OffsetAnswer::none(ErrorCode::None));
+        if hosted.state.borrow().high_watermark() < end.offset || end.offset == Offset::ZERO {
+            return unreadable();
         }
         let found = searched(partitions, hosted, search).await;
         if hosted.changes() == changes {
@@ -329,8 +345,8 @@ async fn by_time(
         offset: found.offset.get(),
         leader_epoch: found.leader_epoch.map_or(-1, LeaderEpoch::get),
     };
-    let readable = found.filter(|found| found.offset < end);
-    Ok(readable.map_or_else(|| OffsetAnswer::none(ErrorCode::None), answer))
+    let readable = found.filter(|found| found.offset < end.offset);
+    readable.map(answer).map_or_else(unreadable, Ok)
 }
 
 async fn searched(

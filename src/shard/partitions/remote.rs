@@ -76,6 +76,21 @@ impl Partitions {
         }
     }
 
+    /// The largest timestamp of the log, if only remote storage has the first record with it.
+    pub(super) async fn latest_time_if_remote(
+        &self,
+        hosted: &Rc<Hosted>,
+    ) -> Result<Option<TimestampMs>, ErrorCode> {
+        let Some(remote) = self.remote_at(hosted, Offset(hosted.log_start())) else {
+            return Ok(None);
+        };
+        let wait_ms = remote.limits.get().search_wait_ms;
+        let latest = || remote.latest_time_before(hosted, Offset(i64::MAX));
+        let latest = remote.patiently(hosted, wait_ms, latest).await?;
+        let local = hosted.state.borrow().lookup_max_timestamp();
+        Ok(latest.filter(|it| *it >= local.map_or(TimestampMs(0), |it| it.timestamp)))
+    }
+
     /// The end of the records in remote storage, if that has any.
     pub(super) async fn tiered_end(
         &self,

@@ -162,11 +162,11 @@ impl Remote {
     }
 
     /// `None` only if the catalog has all segments of the partition.
-    fn look_up(
+    fn look_up<T>(
         &self,
         hosted: &Hosted,
-        find: impl FnOnce(&RemoteLog, Lineage<'_>) -> Option<Place>,
-    ) -> Result<Option<Place>, Miss> {
+        find: impl FnOnce(&RemoteLog, Lineage<'_>) -> Option<T>,
+    ) -> Result<Option<T>, Miss> {
         self.check_known(hosted)?;
         let state = hosted.state.borrow();
         Ok(find(self.catalog().of(hosted.id), Lineage::of(state.log())))
@@ -214,6 +214,27 @@ impl Remote {
         Ok(state.look_up_aborts(at..offsets.end).after(found))
     }
 
+    /// The largest timestamp of the copies that stand for the log's remote records before `end`. Fails if one of these records has no
+    /// copy, because it may have any time.
+    pub(crate) fn latest_time_before(
+        &self,
+        hosted: &Hosted,
+        end: Offset,
+    ) -> Result<Option<TimestampMs>, Miss> {
+        let first = self.look_up(hosted, |remote, log| remote.first_offset(log))?;
+        // Without a doubt, the log start offset only lags behind the deletion of the first copies.
+        let first = first.filter(|_| !hosted.remote.doubts_start.get());
+        let (mut at, mut latest) = (first.unwrap_or(Offset(hosted.log_start())), None);
+        while at < end && hosted.state.borrow().log().is_remote(at) {
+            let place = match self.place(hosted, at) {
+                Err(Miss::Failed(ErrorCode::OffsetOutOfRange)) => break,
+                place => place?,
+            };
+            (at, latest) = (place.end, latest.max(Some(place.segment.max_timestamp)));
+        }
+        Ok(latest)
+    }
+
     /// The first remote record with this time or a later one.
     pub(crate) async fn search(
         self: &Rc<Self>,
@@ -228,12 +249,11 @@ impl Remote {
                 remote.find_time(log, from.max(log.start), time)
             };
             let look_up = || {
-                let start = Offset(hosted.log_start());
-                if hosted.remote.doubts_start.get() && hosted.state.borrow().log().is_remote(start)
-                {
-                    self.place(hosted, start)?;
-                }
-                self.look_up(hosted, find)
+                let place = self.look_up(hosted, find)?;
+                // A hole before it may have the answer.
+                let end = place.as_ref().map(|it| it.segment.first_kept());
+                self.latest_time_before(hosted, end.unwrap_or(Offset(i64::MAX)))?;
+                Ok(place)
             };
             let place = self.patiently(hosted, left_ms(), look_up).await?;
             from = from.max(Offset(hosted.log_start()));

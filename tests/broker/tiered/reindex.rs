@@ -10,7 +10,7 @@ use super::{INDEX, confirm, filled, let_rounds_pass};
 use crate::common::broker::Kind;
 use crate::common::codes::CORRUPT_MESSAGE;
 use crate::common::tiered::{TOPIC, objects, time_of};
-use crate::common::wire::{EARLIEST, LATEST};
+use crate::common::wire::{EARLIEST, LATEST, list_offsets_request};
 use crate::common::{Broker, Options, PATIENCE, topics, wait_until};
 use crate::released::ringlog;
 
@@ -109,6 +109,9 @@ fn gaps_overlaps_and_damaged_segments_are_reported() {
         CORRUPT_MESSAGE
     );
     assert_eq!(connection.read_numbers(30, false), Vec::from_iter(30..55));
+    assert_eq!(connection.tiered_offset(time_of(13)), 13);
+    let in_gap = connection.call(9, &list_offsets_request(TOPIC, 0, time_of(23)));
+    assert_eq!(in_gap.topics[0].partitions[0].error_code, CORRUPT_MESSAGE);
     fs::write(&all[7], log).expect("writable");
     let (exit, plan, said) = reindex(&broker, &store, &["--yes"]);
     assert_eq!((exit, &plan["to_add"]), (0, &json!(1)), "{said}");
