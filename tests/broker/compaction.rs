@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use crate::common::alerts::assert_fire;
 use crate::common::broker::Kind;
+use crate::common::cluster::Cluster;
 use crate::common::codes::{BROKER_RESOURCE, CORRUPT_MESSAGE, TOPIC_RESOURCE};
 use crate::common::files::{self, log_bytes, overwrite, segments};
 use crate::common::groups::{await_coordinator, await_offset, commit};
@@ -417,4 +418,56 @@ fn committed_offsets_are_compacted_and_stay() {
             assert_eq!(found, COMMITS - 1, "{group}");
         }
     }
+}
+
+#[test]
+fn a_copy_that_outlasts_the_tombstones_keeps_no_deleted_key() {
+    const RATE: &str = "follower.replication.throttled.rate";
+    const DELETED: u8 = 200;
+    let mut cluster = Cluster::with_controller_and(2, "log.cleaner.backoff.ms=100");
+    cluster.create("t", [1, 2], "1");
+    cluster.stop(2);
+    let mut leader = cluster.connect(1);
+    for (name, value) in [
+        ("cleanup.policy", "compact"),
+        ("segment.bytes", "1048576"),
+        ("min.cleanable.dirty.ratio", "0.01"),
+        ("delete.retention.ms", "0"),
+        ("follower.replication.throttled.replicas", "*"),
+    ] {
+        leader.configure(TOPIC_RESOURCE, "t", name, Some(value));
+    }
+    // The follower gets one response, and then waits for its quota.
+    leader.configure(BROKER_RESOURCE, "", RATE, Some("1"));
+    append(&mut leader, "t", [DELETED].into_iter().chain(0..7));
+    cluster.start(&[2]);
+    let copy = cluster.path(2, "data/t-0");
+    wait_until("the first records", LIMIT, || {
+        copy.exists() && log_bytes(&copy) > 0
+    });
+    let mut tombstone = BatchBuilder::new();
+    tombstone.push(TimestampMs(now_ms()), Some(&[DELETED]), None, &[]);
+    let tombstone = tombstone.build().expect("a batch");
+    assert_eq!(leader.produce("t", 0, tombstone.into()).0, 0);
+    for _ in 0..3 {
+        let end = leader.list_offset("t", 0, LATEST);
+        append(&mut leader, "t", 0..4);
+        wait_until("a compaction", LIMIT, || {
+            files::compacted(&cluster.path(1, "data"), "t") >= Some(end)
+        });
+    }
+    leader.configure(BROKER_RESOURCE, "", RATE, None);
+    cluster.await_isr(1, "t", 2);
+    let end = leader.list_offset("t", 0, LATEST);
+    let (mut follower, mut offset, mut is_there) = (cluster.connect(2), 0, false);
+    wait_until("the follower's records", LIMIT, || {
+        for record in follower.fetch("t", 0, offset).1 {
+            if record.key.as_deref() == Some(&[DELETED][..]) {
+                is_there = record.value.is_some();
+            }
+            offset = record.offset + 1;
+        }
+        offset == end
+    });
+    assert!(!is_there);
 }

@@ -550,6 +550,12 @@ impl Hosted {
         blocking::run(move || log_dir.checkpoints.note_compacted(&topic, partition, end)).await
     }
 
+    /// A copy of a whole compacted log continues after a pause of this length, so its leader keeps deletions for it that long.
+    pub(crate) fn copy_pause_ms_max(&self) -> i64 {
+        let retention_ms = self.topic.borrow().config.delete_retention_ms;
+        retention_ms.max(self.state.borrow().log().config().replica_lag_ms_max)
+    }
+
     pub fn is_compacting(&self) -> bool {
         self.compaction.get() == Compaction::Running
     }

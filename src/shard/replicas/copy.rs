@@ -142,15 +142,14 @@ impl Hosted {
     }
 
     /// Notes that a copy from the start is not interrupted: the leader answers, or the copy waits for a quota or for its turn. Such
-    /// a copy has old records and gaps, too. It goes on however long it takes, or it might never end. False if there is none.
+    /// a copy has old records and gaps, too. It goes on however long it takes, because its leader keeps the deletions. False if there
+    /// is none.
     pub(super) fn continue_whole_copy(&self) -> bool {
         let Some(last) = self.health.copying_whole.get() else {
             return false;
         };
-        let retention_ms = self.topic.borrow().config.delete_retention_ms;
-        let pause_ms = retention_ms.max(self.state.borrow().log().config().replica_lag_ms_max);
         let now = clock::mono();
-        let goes_on = now <= last.plus_ms(pause_ms);
+        let goes_on = now <= last.plus_ms(self.copy_pause_ms_max());
         self.health.copying_whole.set(goes_on.then_some(now));
         goes_on
     }

@@ -59,7 +59,7 @@ impl Table {
     ) -> Table {
         let draw_ms =
             |ingredient, from, to| (mix.has(ingredient)).then(|| 1000 * random::between(from, to));
-        // A copy of a whole log must not take longer than tombstones stay, as for any consumer.
+        // A consumer must not take longer for a whole log than tombstones stay.
         let tombstones_s = match mix.has(Ingredient::DiskTroubles) {
             true => 100,
             false => 15,

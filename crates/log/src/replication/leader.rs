@@ -88,6 +88,8 @@ struct Follower {
     last_fetch: Option<(MonoMs, Offset)>,
     /// It has fetched since the last change of the partition. Otherwise it may have left on purpose, and copies nothing.
     has_fetched: bool,
+    /// The last fetch from outside the ISR, or the time when this leader found it there.
+    last_copy: Option<MonoMs>,
 }
 
 impl Leader {
@@ -136,6 +138,7 @@ impl Leader {
                 caught_up: replica.in_sync.then_some(now),
                 last_fetch: None,
                 has_fetched: false,
+                last_copy: (!replica.in_sync).then_some(now),
             });
             let was_in_sync = std::mem::replace(&mut follower.replica, *replica).in_sync;
             if replica.in_sync {
@@ -209,6 +212,7 @@ impl Leader {
             follower.last_fetch = Some((now, log_end));
         }
         follower.has_fetched = true;
+        follower.last_copy = (!follower.replica.in_sync).then_some(now);
         follower.is_joining = follower.is_eligible() && follower.is_near(now, log_end, lag_ms_max);
         true
     }
@@ -269,6 +273,19 @@ impl Leader {
         let counted = self.followers.iter().filter(|f| f.counts());
         let starts = counted.map(|follower| follower.log_start);
         starts.fold(own_start, Offset::min)
+    }
+
+    /// The first offset that a follower outside the ISR lacks, if it may still be copying: its node is up, or it has fetched within
+    /// `pause_ms`.
+    pub fn first_uncopied(&self, now: MonoMs, pause_ms: i64) -> Option<Offset> {
+        let may_copy = |it: &&Follower| {
+            let is_recent = it
+                .last_copy
+                .is_some_and(|last| now <= last.plus_ms(pause_ms));
+            !it.replica.in_sync && (it.replica.broker_epoch.is_some() || is_recent)
+        };
+        let copying = self.followers.iter().filter(may_copy);
+        copying.map(|it| it.safe_end).min()
     }
 
     /// True if this node's replica is in the ISR.

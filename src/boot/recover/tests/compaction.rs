@@ -58,6 +58,7 @@ impl Bench {
             keys_bytes: 1 << 20,
             now: NOW.wall,
             delete_retention_ms: 0,
+            uncopied: None,
         })
     }
 

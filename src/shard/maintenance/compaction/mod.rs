@@ -277,6 +277,8 @@ impl Maintenance {
             keys_bytes: keys_bytes.max(COMPACTION_KEYS_BYTES_MIN),
             now,
             delete_retention_ms: retention_ms.saturating_add(jumped_ms),
+            uncopied: (state.as_leader())
+                .and_then(|it| it.first_uncopied(clock::mono(), hosted.copy_pause_ms_max())),
         }))
     }
 

@@ -46,6 +46,8 @@ pub(crate) struct Task {
     pub keys_bytes: usize,
     pub now: TimestampMs,
     pub delete_retention_ms: i64,
+    /// The first offset that a follower is still to copy.
+    pub uncopied: Option<Offset>,
 }
 
 /// A compaction between two steps.
@@ -244,6 +246,7 @@ impl Sifting {
                 producers: task.producers.clone(),
                 now: task.now,
                 delete_retention_ms: task.delete_retention_ms,
+                uncopied: task.uncopied,
             },
             draft: None,
         }
@@ -485,6 +488,7 @@ mod tests {
             keys_bytes: 1 << 16,
             now: TimestampMs(2),
             delete_retention_ms: 0,
+            uncopied: None,
         });
         let mut counts = Vec::new();
         loop {

@@ -50,6 +50,8 @@ pub struct Sieve {
     pub now: TimestampMs,
     /// `delete.retention.ms`: how long a tombstone stays after its first compaction, so that consumers see it.
     pub delete_retention_ms: i64,
+    /// A follower still needs the tombstones and markers from this offset on, however old they are.
+    pub uncopied: Option<Offset>,
 }
 
 impl Sieve {
@@ -67,7 +69,8 @@ impl Sieve {
         let horizon = header
             .delete_horizon()
             .filter(|_| header.last_offset() < self.keys.from);
-        let has_expired = horizon.is_some_and(|horizon| horizon <= self.now);
+        let is_copied = self.uncopied.is_none_or(|it| header.last_offset() < it);
+        let has_expired = is_copied && horizon.is_some_and(|horizon| horizon <= self.now);
         let stays_empty = is_last || self.is_last_of_producer(header);
         let without_records = || match stays_empty {
             true => Ok(Some(Cow::Owned(emptied(header)?))),

@@ -154,6 +154,7 @@ impl Memory {
             producers: BTreeMap::new(),
             now: TimestampMs(now),
             delete_retention_ms: RETENTION_MS,
+            uncopied: None,
         };
         for (_, bytes) in &mut self.segments[..count] {
             let mut left = Vec::new();
@@ -395,6 +396,7 @@ fn the_last_batch_of_a_segment_and_of_a_producer_stay_without_records() {
         producers: BTreeMap::from([(ProducerId(7), last)]),
         now: TimestampMs(0),
         delete_retention_ms: RETENTION_MS,
+        uncopied: None,
     };
     let mut left = Vec::new();
     for (index, batch) in log.batches().enumerate() {
