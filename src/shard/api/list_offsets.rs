@@ -5,6 +5,7 @@
 //!   -5 (version 9) is the last offset in remote storage, and -6 (version 11) the one after it.
 //! - Ringlog's commands ask with [`REMOTE_BYTES`], [`COPY_LAG_BYTES`] and [`COPIES_FAIL`] for figures that no request of Kafka has.
 //!   With [`LOG_END`], they ask any replica for the end of its log.
+//! - A broker with a new data directory asks the others with [`STANDING_QUERY`] whether they own the objects in remote storage.
 //! - A group coordinator asks with [`lag`] queries for its metrics. A request that has only such queries needs ClusterAction, and may
 //!   name a partition once for each group. The response has the order of the request.
 //! - Any other negative timestamp, or one newer than the version, is UNSUPPORTED_VERSION.
@@ -34,6 +35,7 @@ use crate::shard::api::request::Request;
 use crate::shard::api::response::{Handled, Response};
 use crate::shard::hub::scatter::Scatter;
 use crate::shard::partitions::lag;
+use crate::shard::tiered::ownership::{STANDING_QUERY, Standing};
 
 pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
     let list: ListOffsetsRequest<'_> = request.decode()?;
@@ -45,6 +47,13 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         && partitions.all(|it| lag::queried_offset(it.timestamp).is_some())
     {
         return Ok(lags(&shard, &request, &list).await);
+    }
+    if let [topic] = &list.topics[..]
+        && let [asked] = &topic.partitions[..]
+        && asked.timestamp == STANDING_QUERY
+        && request.access.cluster(Operation::ClusterAction).is_ok()
+    {
+        return Ok(standing(&shard, &request, topic.name, asked));
     }
     let duplicates = duplicates(&list);
     let isolation = match (list.replica_id, list.isolation_level) {
@@ -105,6 +114,30 @@ pub(crate) async fn handle(shard: Rc<Shard>, request: Request) -> Handled {
         ..Default::default()
     };
     Ok(Response::encode(&request.header, &response))
+}
+
+fn standing(
+    shard: &Shard,
+    request: &Request,
+    name: &str,
+    asked: &ListOffsetsPartition,
+) -> Response {
+    let remote = shard.partitions.remote.get();
+    let standing = remote.map(|it| it.node.ownership.standing(&shard.config()));
+    let answer = OffsetAnswer {
+        offset: standing.unwrap_or(Standing::Unknown) as i64,
+        ..OffsetAnswer::none(ErrorCode::None)
+    };
+    let partitions = vec![partition_response(
+        request.header.api_version,
+        asked,
+        answer,
+    )];
+    let response = ListOffsetsResponse {
+        topics: vec![ListOffsetsTopicResponse { name, partitions }],
+        ..Default::default()
+    };
+    Response::encode(&request.header, &response)
 }
 
 async fn lags(shard: &Rc<Shard>, request: &Request, list: &ListOffsetsRequest<'_>) -> Response {

@@ -22,6 +22,20 @@ const OWNER_FILE: &str = "remote-storage-owner.json";
 /// All simulated directories are on one real disk and host. So this file, next to a data directory, names its simulated host.
 pub(crate) const SIMULATED_HOST_FILE: &str = "host-name";
 
+/// The owner's address in the record of a directory that has joined a clone of a cluster.
+const ORIGINAL_CLUSTER: &str = "(the original cluster)";
+
+/// The time in ListOffsets with which a broker asks another for its [`Standing`].
+pub(crate) const STANDING_QUERY: i64 = -1010;
+
+/// Whether a data directory may delete objects. The numbers are offsets in ListOffsets, which Kafka never sends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Standing {
+    Unknown = -1,
+    Copied = -2,
+    Owner = -3,
+}
+
 /// The length of the random host name that Docker gives each new container.
 const CONTAINER_ID_CHARS: usize = 12;
 
@@ -41,21 +55,35 @@ struct Located {
     directory: DirectoryIdentity,
 }
 
-/// The record names another data directory as the owner of the objects.
+/// Why a data directory deletes no objects.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error(
-    "this data directory was copied or moved, so it deletes no objects in remote storage: {OWNER_FILE} names {path:?} on the host \
-     {host:?} as their owner. If the original will never run again, take over with {confirmation}. If it is still in use, leave this as it is"
-)]
-pub(crate) struct NotOwner {
-    path: PathBuf,
-    host: String,
-    confirmation: String,
+pub(crate) enum NotOwner {
+    #[error(
+        "this data directory was copied or moved, so it deletes no objects in remote storage: {OWNER_FILE} names {path:?} on the host \
+         {host:?} as their owner. If the original will never run again, take over with {confirmation}. If it is still in use, leave this as it is"
+    )]
+    Copied {
+        path: PathBuf,
+        host: String,
+        confirmation: String,
+    },
+    #[error(
+        "this data directory has joined a cluster that was copied or moved, so it deletes no objects in remote storage. If the original \
+         cluster will never run again, take over with {0}. If it is still in use, leave this as it is"
+    )]
+    Joined(String),
+    #[error(
+        "this data directory is new, and deletes no objects in remote storage until the other brokers show that this cluster is no \
+         clone: start them. If it is no clone, you can also take over with {0}"
+    )]
+    New(String),
 }
 
 struct State {
-    /// The contents of the file.
+    /// The contents of the file. It is empty if there is none.
     saved: Record,
+    /// True until the directory has its file.
+    is_new: bool,
     current: Record,
     /// True once this process has seen the recorded store.
     has_seen_store: bool,
@@ -73,7 +101,8 @@ struct Record {
 }
 
 impl Ownership {
-    /// A data directory without the file is new, or from an earlier release. It becomes the owner.
+    /// A data directory without the file is new, or from an earlier release. On a single node it becomes the owner. In a
+    /// cluster, it [inherits](Self::inherit) the standing of the other brokers.
     pub(crate) fn load(config: &BrokerConfig, settings: &RemoteSettings) -> io::Result<Ownership> {
         let data_dir = config.metadata_log_dir.as_ref();
         let data_dir = Path::new(data_dir.unwrap_or(&config.log_dirs[0]));
@@ -81,7 +110,8 @@ impl Ownership {
         let here = Located::of_data_dir(data_dir)?;
         let saved = Record::read(&file)?;
         let mut current = saved.clone().unwrap_or_default();
-        if saved.is_none() || here.is_same_data_dir(&current.owner) {
+        let is_new = saved.is_none();
+        if is_new && config.is_alone() || here.is_same_data_dir(&current.owner) {
             current.owner = here.clone();
         }
         let ownership = Ownership {
@@ -91,6 +121,7 @@ impl Ownership {
             has_default_store: settings.is_default,
             state: Mutex::new(State {
                 saved: saved.unwrap_or_default(),
+                is_new,
                 current,
                 has_seen_store: false,
                 remote_records: Vec::new(),
@@ -105,10 +136,11 @@ impl Ownership {
         lock(&self.state)
     }
 
-    /// True if the file is out of date. Only the owner writes it.
+    /// True if the file is out of date. Only the owner changes it.
     pub(crate) fn is_unsaved(&self) -> bool {
         let state = self.state();
-        state.current.owner == self.here && state.current != state.saved
+        let may_write = state.current.owner == self.here || state.is_new && !state.is_undecided();
+        may_write && state.current != state.saved
     }
 
     /// This blocks. One task at a time may call it.
@@ -125,7 +157,8 @@ impl Ownership {
             "former_store": record.former_store.as_ref().map(Located::to_json),
         });
         replace(&self.file, format!("{text:#}\n").as_bytes())?;
-        self.state().saved = record;
+        let mut state = self.state();
+        (state.saved, state.is_new) = (record, false);
         Ok(())
     }
 
@@ -146,12 +179,35 @@ impl Ownership {
         if self.has_default_store && is_copy {
             return Ok(());
         }
-        let owner = &state.current.owner;
-        Err(NotOwner {
-            path: owner.directory.path.clone(),
-            host: owner.address.clone(),
-            confirmation: confirmation(config, &code),
+        let (owner, confirmation) = (&state.current.owner, confirmation(config, &code));
+        Err(match &*owner.address {
+            _ if state.is_undecided() => NotOwner::New(confirmation),
+            ORIGINAL_CLUSTER => NotOwner::Joined(confirmation),
+            host => NotOwner::Copied {
+                path: owner.directory.path.clone(),
+                host: host.to_owned(),
+                confirmation,
+            },
         })
+    }
+
+    pub(crate) fn standing(&self, config: &BrokerConfig) -> Standing {
+        match self.check_owner(config) {
+            Ok(()) => Standing::Owner,
+            Err(NotOwner::New(_)) => Standing::Unknown,
+            Err(_) => Standing::Copied,
+        }
+    }
+
+    /// A new directory takes the standing of its cluster, for good.
+    pub(crate) fn inherit(&self, standing: Standing) {
+        let mut state = self.state();
+        match standing {
+            _ if !state.is_undecided() => {}
+            Standing::Unknown => {}
+            Standing::Copied => ORIGINAL_CLUSTER.clone_into(&mut state.current.owner.address),
+            Standing::Owner => state.current.owner = self.here.clone(),
+        }
     }
 
     fn store(&self, found: Option<&DirectoryIdentity>) -> Located {
@@ -221,6 +277,12 @@ impl Ownership {
     /// The code with which the operator confirms this store.
     pub(crate) fn store_code(&self, found: Option<&DirectoryIdentity>) -> String {
         self.store(found).code("store")
+    }
+}
+
+impl State {
+    fn is_undecided(&self) -> bool {
+        self.is_new && self.current.owner.address.is_empty()
     }
 }
 

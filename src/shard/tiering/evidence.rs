@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::state::{Step, Tiering, Trouble};
-use crate::base::LeaderEpoch;
 use crate::base::defects::{Defect, has};
+use crate::base::{LeaderEpoch, NodeId, PartitionIndex};
 use crate::io::blocking;
 use crate::io::timer::{in_time, sleep};
 use crate::limits::{REMOTE_PROBE_MS_MAX, REMOTE_ROUND_PAUSE_MS, REMOTE_STORE_SAMPLES_MAX};
 use crate::node::calls::control::IsrChange;
 use crate::shard::calls::oneshot::oneshot;
 use crate::shard::hosted::Hosted;
-use crate::shard::tiered::ownership::confirmation;
+use crate::shard::tiered::ownership::{STANDING_QUERY, Standing, confirmation};
 use crate::store::{DirectoryIdentity, Failure};
 use crate::tier::segment::RemoteSegment;
 
@@ -26,6 +26,33 @@ impl Tiering {
         }
         let checked = self.remote.node.ownership.check_owner(&self.hub.config());
         checked.map_err(Trouble::NotOwner)
+    }
+
+    /// What the other brokers say about this cluster. An empty directory cannot tell by itself that it has joined a clone. One owner
+    /// proves the original. Otherwise all must answer, because the one that is down may know.
+    pub(super) async fn standing_of_cluster(&self) -> Standing {
+        if !self.has_index() {
+            return Standing::Owner;
+        }
+        let (image, me) = (self.hub.image(), self.hub.config().node_id);
+        let others = Vec::from_iter(image.registrations().map(|it| NodeId(it.broker_id)));
+        let (mut standing, mut is_complete) = (Standing::Owner, true);
+        for node in others.into_iter().filter(|it| *it != me) {
+            match self
+                .ask_for_offset(node, PartitionIndex(0), STANDING_QUERY)
+                .await
+            {
+                Ok((_, it)) if it == Standing::Owner as i64 => return Standing::Owner,
+                Ok((_, it)) if it == Standing::Copied as i64 => standing = Standing::Copied,
+                Ok(_) => {}
+                Err(_) => is_complete = false,
+            }
+        }
+        if is_complete {
+            standing
+        } else {
+            Standing::Unknown
+        }
     }
 
     /// Reports whether the recovered logs of this shard depend on an earlier store. The log of an offline partition is unknown.

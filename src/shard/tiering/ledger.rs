@@ -192,29 +192,40 @@ impl Tiering {
                 (it.error, it.offset)
             })
         } else {
-            let partitions = vec![ListOffsetsPartition {
-                partition_index: partition.get(),
-                timestamp,
-                ..ListOffsetsPartition::default()
-            }];
-            let name = REMOTE_LOG_METADATA;
-            let request = ListOffsetsRequest {
-                replica_id: -1,
-                topics: vec![ListOffsetsTopic { name, partitions }],
-                ..ListOffsetsRequest::default()
-            };
-            let answer = self
-                .links
-                .call(&image, leader, LIST_OFFSETS_VERSION, &request);
-            let answer = answer.await.map_err(failed)?;
-            let response: ListOffsetsResponse<'_> = answer.read().map_err(failed)?;
-            let found = response.topics.iter().flat_map(|it| &it.partitions).next();
-            (
-                error_of(found.map(|it| it.error_code)),
-                found.map_or(-1, |it| it.offset),
-            )
+            self.ask_for_offset(leader, partition, timestamp).await?
         };
         check(error).map(|()| Offset(offset))
+    }
+
+    /// Sends ListOffsets for the topic to another broker.
+    pub(super) async fn ask_for_offset(
+        &self,
+        node: NodeId,
+        partition: PartitionIndex,
+        timestamp: i64,
+    ) -> Step<(ErrorCode, i64)> {
+        let image = self.hub.image();
+        let partitions = vec![ListOffsetsPartition {
+            partition_index: partition.get(),
+            timestamp,
+            ..ListOffsetsPartition::default()
+        }];
+        let name = REMOTE_LOG_METADATA;
+        let request = ListOffsetsRequest {
+            replica_id: -1,
+            topics: vec![ListOffsetsTopic { name, partitions }],
+            ..ListOffsetsRequest::default()
+        };
+        let answer = self
+            .links
+            .call(&image, node, LIST_OFFSETS_VERSION, &request);
+        let answer = answer.await.map_err(failed)?;
+        let response: ListOffsetsResponse<'_> = answer.read().map_err(failed)?;
+        let found = response.topics.iter().flat_map(|it| &it.partitions).next();
+        Ok((
+            error_of(found.map(|it| it.error_code)),
+            found.map_or(-1, |it| it.offset),
+        ))
     }
 
     /// `None` if the partition does not have the offset.

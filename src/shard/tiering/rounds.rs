@@ -18,6 +18,7 @@ use crate::shard::hosted::Hosted;
 use crate::shard::hosted::remote::Round;
 use crate::shard::hub::Hub;
 use crate::shard::storage::remote_reserve;
+use crate::shard::tiered::ownership::{NotOwner, Standing};
 use crate::store::Failure;
 
 /// The number of partitions to look at before other tasks of the core get their turn.
@@ -37,6 +38,7 @@ pub(in crate::shard) fn start(hub: &Rc<Hub>, shards: usize) {
     if hub.id.index() == 0 {
         spawn(tiering.clone().run_deletion_orders());
         spawn(tiering.clone().run_clearing());
+        spawn(tiering.clone().run_inheritance());
         spawn(tiering.clone().run_ownership_checks());
         if !cfg!(feature = "sim") {
             spawn(tiering.run_reserve_refills());
@@ -126,6 +128,19 @@ impl Tiering {
         }
     }
 
+    /// Lasts until a new data directory knows whether it owns the objects.
+    async fn run_inheritance(self: Rc<Self>) {
+        let ownership = &self.remote.node.ownership;
+        while ownership.standing(&self.hub.config()) == Standing::Unknown
+            && !self.hub.draining.get()
+        {
+            match self.standing_of_cluster().await {
+                Standing::Unknown => sleep(Duration::from_millis(UPKEEP_INTERVAL_MS)).await,
+                standing => ownership.inherit(standing),
+            }
+        }
+    }
+
     /// Records the store and a takeover, and reports a wrong store or a clone before any partition has work.
     async fn run_ownership_checks(self: Rc<Self>) {
         let mut has_reported_clone = false;
@@ -133,6 +148,7 @@ impl Tiering {
         while !self.hub.draining.get() {
             let store = self.check_store().await;
             if let Err(trouble) = self.check_owner()
+                && !matches!(trouble, Trouble::NotOwner(NotOwner::New(_)))
                 && !std::mem::replace(&mut has_reported_clone, true)
             {
                 tracing::warn!(target: "ringlog::remote", "{trouble}");

@@ -3,12 +3,18 @@
 use std::fs;
 use std::path::Path;
 
+use kafka_protocol::messages::alter_partition_reassignments_request::{
+    ReassignablePartition, ReassignableTopic,
+};
+use kafka_protocol::messages::{AlterPartitionReassignmentsRequest, BrokerId, TopicName};
+
 use super::{TROUBLE, confirm, filled, let_rounds_pass};
-use crate::common::broker::Kind;
+use crate::common::broker::{Kind, free_address};
+use crate::common::cluster::{CONTROLLER, Cluster};
 use crate::common::codes::TOPIC_RESOURCE;
 use crate::common::files::copy_dir;
-use crate::common::tiered::{TOPIC, objects};
-use crate::common::wire::EARLIEST;
+use crate::common::tiered::{EAGER, SETTINGS, TOPIC, objects};
+use crate::common::wire::{EARLIEST, text};
 use crate::common::{Broker, Options, PATIENCE, mount, topics, wait_until};
 
 const CLONED: &str = "this data directory was copied or moved";
@@ -102,6 +108,55 @@ fn a_copy_with_its_own_default_store_needs_no_confirmation() {
         objects(&own_store).is_empty()
     });
     assert_eq!(objects(&store).len(), 5 * 3);
+}
+
+#[test]
+fn an_empty_broker_deletes_objects_only_if_its_cluster_may() {
+    for is_clone in [true, false] {
+        let store = tempfile::tempdir().expect("a directory");
+        let index = "rlmm.config.remote.log.metadata.topic";
+        let settings = format!(
+            "{EAGER}ringlog.remote.url=file://{}\n{index}.replication.factor=1\n{index}.min.isr=1",
+            store.path().display()
+        );
+        let mut cluster = Cluster::with_controller_and(1, &settings);
+        let mut first = cluster.connect(1);
+        let topic = topics::assigned(TOPIC, [[1]]).with_configs(topics::configs(&SETTINGS));
+        let created = first.call(7, &topics::creation(vec![topic]));
+        assert_eq!(created.topics[0].error_code, 0);
+        first.write_numbers(0..15);
+        first.await_remote(10);
+        if is_clone {
+            cluster.stop(1);
+            copy_dir(&cluster.path(1, "data"), &cluster.path(1, "copy"));
+            cluster.swap(1, "data", "copy");
+            cluster.start(&[1]);
+        }
+        let (address, controller) = (free_address(), cluster.address(CONTROLLER));
+        let own = format!(
+            "{settings}\ncontroller.quorum.bootstrap.servers={controller}\nprocess.roles=broker\n\
+             listeners=PLAINTEXT://{address}\nlog.dirs=data\n"
+        );
+        cluster.add(2, address, &own);
+        cluster.start(&[2]);
+        let partition = ReassignablePartition::default().with_replicas(Some(vec![BrokerId(2)]));
+        let topic = ReassignableTopic::default().with_name(TopicName(text(TOPIC)));
+        let request = AlterPartitionReassignmentsRequest::default()
+            .with_topics(vec![topic.with_partitions(vec![partition])]);
+        assert_eq!(cluster.connect(1).call(0, &request).error_code, 0);
+        wait_until("the new leader", PATIENCE, || {
+            topics::delete_records(&mut cluster.connect(2), TOPIC, 10) == (0, 10)
+        });
+        if !is_clone {
+            wait_until("the deletion", PATIENCE, || {
+                objects(store.path()).is_empty()
+            });
+            continue;
+        }
+        let_rounds_pass();
+        assert_eq!(objects(store.path()).len(), 3);
+        cluster.await_log(2, "has joined a cluster that was copied or moved");
+    }
 }
 
 /// A snapshot of a volume has the same inodes, times and path.
