@@ -3,13 +3,14 @@
 //! A clone of a data directory has the same ids and records as the original, so nothing in its files tells them apart. But a file
 //! can record where the directory was: a copy has another creation time, and a snapshot has another host, or another device and path.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard};
 use std::{env, fs, io};
 
 use serde_json::{Value, json};
 
-use crate::base::lock;
+use crate::base::{ShardId, lock};
 use crate::io::files::replace;
 use crate::log::files::META_PROPERTIES;
 use crate::metadata::config::BrokerConfig;
@@ -89,6 +90,8 @@ struct State {
     has_seen_store: bool,
     /// For each shard that has started: true if it has recovered a log that may have records only in remote storage.
     remote_records: Vec<bool>,
+    /// The shards whose logs have all their remote records in the index.
+    covered: BTreeSet<ShardId>,
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -125,6 +128,7 @@ impl Ownership {
                 current,
                 has_seen_store: false,
                 remote_records: Vec::new(),
+                covered: BTreeSet::new(),
             }),
         };
         // A full disk must not stop the start. The rounds try again, and report the error.
@@ -251,9 +255,21 @@ impl Ownership {
         self.state().remote_records.len()
     }
 
-    /// `is_proven` is true if the store has a recorded copy, or the operator has confirmed it. A broker without remote records needs
-    /// no proof, because it cannot have left any in another store.
-    pub(crate) fn accept_store(&self, found: Option<&DirectoryIdentity>, is_proven: bool) {
+    /// Once the index has the remote records of all shards, an earlier store does not matter any more.
+    pub(crate) fn report_coverage(&self, shard: ShardId, is_covered: bool, shards: usize) {
+        let mut state = self.state();
+        match is_covered {
+            true => state.covered.insert(shard),
+            false => state.covered.remove(&shard),
+        };
+        if state.covered.len() == shards {
+            state.current.former_store = None;
+        }
+    }
+
+    /// A broker without remote records needs no proof, because it cannot have left any in another store. A listed copy counts only if
+    /// no store was recorded: after the loss of the index, another broker with the same wrong address may have uploaded it.
+    pub(crate) fn accept_store(&self, found: Option<&DirectoryIdentity>, has_listed_copy: bool) {
         let found = self.store(found);
         let mut state = self.state();
         state.has_seen_store = true;
@@ -261,7 +277,8 @@ impl Ownership {
         let record = &mut state.current;
         let left = std::mem::replace(&mut record.store, found.clone());
         let former = record.former_store.take().or(needs_proof.then_some(left));
-        record.former_store = former.filter(|it| !is_proven && !it.is_same_store(&found));
+        record.former_store = former
+            .filter(|it| !(has_listed_copy && it.address.is_empty() || it.is_same_store(&found)));
     }
 
     /// True if the store was accepted without proof, so that copies may be in an earlier store.

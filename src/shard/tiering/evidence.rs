@@ -65,6 +65,18 @@ impl Tiering {
         self.remote.node.ownership.report_shard(has_any);
     }
 
+    /// Reports whether the index has the first remote records of this shard's logs, while a store waits for that proof.
+    pub(super) fn report_coverage(&self) {
+        let ownership = &self.remote.node.ownership;
+        let is_covered = |hosted: &Rc<Hosted>| {
+            let is_listed = hosted.remote.is_known.get() && !hosted.remote.doubts_start.get();
+            is_listed || !hosted.topic.borrow().is_tiered()
+        };
+        let are_covered =
+            ownership.has_former_store() && self.hub.partitions.all().iter().all(is_covered);
+        ownership.report_coverage(self.hub.id, are_covered, self.shards);
+    }
+
     /// Writes down a new owner or store.
     pub(super) async fn save_ownership(&self) -> Step {
         let node = self.remote.node.clone();
@@ -151,8 +163,10 @@ impl Tiering {
                 return Err(trouble);
             }
         }
-        let is_proven = self.is_confirmed(found) || !self.samples().is_empty();
-        ownership.accept_store(found, is_proven);
+        ownership.accept_store(found, !self.samples().is_empty());
+        if self.is_confirmed(found) {
+            ownership.forget_former_store();
+        }
         Ok(())
     }
 

@@ -73,6 +73,7 @@ impl Tiering {
                 }
                 yield_to_io().await;
             }
+            self.report_coverage();
             let metrics = &self.hub.metrics.remote;
             metrics.bytes.set(bytes);
             metrics.lag_bytes.set(lag_bytes);

@@ -225,6 +225,40 @@ fn a_mistyped_store_does_not_end_the_segments_of_a_lost_index() {
     assert_eq!(numbers, Vec::from_iter(0..55));
 }
 
+/// The brokers of a cluster get the wrong address one by one. The old owner file stands for the second broker.
+#[test]
+fn an_upload_by_another_broker_does_not_prove_a_mistyped_store() {
+    let (mut broker, store) = filled(Options::default());
+    lose_index(&mut broker);
+    let owner_file = broker.data_dir().join(OWNER_FILE);
+    let of_second = fs::read(&owner_file).expect("readable");
+    let url = format!("file://{}-typo", store.display());
+    broker.configure("ringlog.remote.url", &url);
+    broker.restart();
+    broker.connect().write_numbers(55..65);
+    broker.connect().await_remote(60);
+    broker.terminate("TERM");
+    fs::write(owner_file, of_second).expect("writable");
+    broker.restart();
+    let_rounds_pass();
+    assert_eq!(broker.connect().tiered_offset(EARLIEST), 0);
+}
+
+#[test]
+fn a_store_that_has_moved_with_its_objects_needs_no_confirmation() {
+    let (mut broker, store) = filled(Options::default());
+    broker.terminate("TERM");
+    let moved = store.with_file_name("moved");
+    fs::rename(&store, &moved).expect("writable");
+    broker.configure("ringlog.remote.url", &format!("file://{}", moved.display()));
+    broker.restart();
+    let owner_file = broker.data_dir().join(OWNER_FILE);
+    wait_until("the new store", PATIENCE, || {
+        fs::read_to_string(&owner_file).is_ok_and(|it| it.contains("moved"))
+    });
+    await_proven_store(&broker);
+}
+
 #[test]
 fn an_empty_directory_does_not_end_the_segments_of_a_lost_index() {
     for has_owner_file in [true, false] {
