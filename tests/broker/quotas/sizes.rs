@@ -3,6 +3,7 @@
 use std::fs;
 
 use kafka_protocol::messages::create_delegation_token_request::CreatableRenewers;
+use kafka_protocol::messages::create_topics_request::CreatableTopicConfig;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::describe_share_group_offsets_request as shares;
 use kafka_protocol::messages::{
@@ -74,16 +75,16 @@ fn the_size_of_requests_is_a_setting() {
 fn a_large_change_is_decided_and_audited() {
     let file = NamedTempFile::new().expect("a temporary file");
     let options = logins().set("ringlog.audit.file", file.path().display());
-    let mut request = topics::delete_request("t");
-    // Their results must not use up the room for events.
-    let unknown = (0..700_000).map(|it| TopicName(text(&it.to_string())));
-    request.topic_names.splice(..0, unknown);
+    // Their failures must not use up the room for events.
+    let unknown = CreatableTopicConfig::default().with_name(text("x"));
+    let invalid = topics::creatable("invalid", 1, 1).with_configs(vec![unknown; 400_000]);
+    let request = topics::creation(vec![invalid, topics::creatable("new", 1, 1)]);
     let _broker = assert_raised(options, |broker| {
         is_answered(&mut log_in(broker, "admin"), 4, &request)
     });
     wait_for("the event", LIMIT, || {
         let events = fs::read_to_string(file.path()).ok()?;
-        let event = r#""request":"DeleteTopics","resource":"Topic","name":"t""#;
+        let event = r#""request":"CreateTopics","resource":"Topic","name":"new""#;
         let event = events.lines().find(|it| it.contains(event))?;
         assert!(event.contains(r#""result":"OK""#), "{event}");
         Some(())
