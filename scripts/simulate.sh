@@ -10,6 +10,8 @@ cd "$(dirname "$0")/.."
 
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
+    BatchesOvertake:1
+    TxnIndexesAreTrusted:2
     StaleAbortsCount:154
     OrphansCount:199
     RepairKeepsPrefix:959
@@ -91,6 +93,10 @@ mistake_proofs=(
     ElectionsIgnoreLogEnds:1
     AbsentReplicasTimeOut:68
     OnlyInSyncReplicasAreAwaited:68
+    LastInSyncIsNotCompared:132
+    EmptyLeadersTrustTheirEnd:90
+    FullFollowersKeepTheirLogs:42
+    StuckSegmentsNeverExpire:202
     GapsNeedALeader:4
     LocalGoesUnchecked:12
     UnknownTopicsAreDeleted:7
