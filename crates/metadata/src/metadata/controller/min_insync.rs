@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use super::cluster::cleared_eligible;
 use crate::kraft::Record;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::image::ClusterImage;
@@ -37,15 +36,13 @@ fn number(stored: &BTreeMap<String, String>, name: &str) -> Option<i64> {
     stored.get(name)?.trim().parse().ok()
 }
 
-/// The value to which the stored one must rise, and the records for that.
+/// The value to which the stored one must rise, and the records for that. The eligible leaders stay: a higher value lets no leader
+/// commit without them, and a partition whose brokers are restarting for the new value would have no candidate left.
 pub fn raise_min_insync(image: &ClusterImage) -> Option<(i64, Vec<Record>)> {
     let (stored, wanted) = (image.broker_configs(None)?, wanted(image));
     let settled = number(stored, NAME)?.max(number(stored, OVERRIDDEN).unwrap_or(0));
-    (wanted > settled).then(|| {
-        let mut records = vec![broker_config(None, NAME, Some(&wanted.to_string()))];
-        records.extend(cleared_eligible(image, &records));
-        (wanted, records)
-    })
+    let record = || broker_config(None, NAME, Some(&wanted.to_string()));
+    (wanted > settled).then(|| (wanted, vec![record()]))
 }
 
 /// Notes in the settings of all brokers that an operator has chosen their value.
