@@ -145,8 +145,6 @@ impl ShareGroup {
                            ringlog.group.members.max.bytes.";
             return Err(Refusal::new(ErrorCode::PolicyViolation, message));
         }
-        // The new state epoch fences the leaders that have loaded the state of an earlier reset.
-        self.begin_epoch(self.metadata_hash);
         let (mut work, until) = (ShareWork::new(), self.busy_until(cx));
         for (topic, starts) in topics.filter(|(_, starts)| !starts.is_empty()) {
             let starts: Vec<_> = starts
