@@ -133,9 +133,7 @@ fn a_segment_that_was_deleted_on_purpose_is_no_loss() {
     assert!(!bench.path(100, FileKind::Index).exists());
     // The operator has accepted the loss.
     let bench = without(100);
-    for kind in [FileKind::Index, FileKind::TimeIndex] {
-        fs::remove_file(bench.path(100, kind)).unwrap();
-    }
+    fs::write(bench.path(100, FileKind::Log).with_extension("gap"), "").unwrap();
     assert_eq!(found(&among_others(&bench)), (0, vec![]));
 }
 
