@@ -112,7 +112,6 @@ defects! {
     EmptyLeadersTrustTheirEnd: "The leader of a tiered partition without local records takes writes before it has read the index.";
     FullFollowersKeepTheirLogs: "A follower on a full disk keeps a log whose committed records the leader has deleted.";
     StuckSegmentsNeverExpire: "Retention waits until the end of a segment is committed, although full disks prevent that.";
-    FullLeadersLeaveFirst: "A leader on a full disk steps aside before its followers have its whole log.";
     GapsNeedALeader: "A segment that has vanished with all its files counts as lost only if another broker leads at the start.";
     LocalGoesUnchecked: "A local segment is deleted without a check that its copy is still in the store.";
     UnknownTopicsAreDeleted: "The remote segments of a topic that the metadata does not know are deleted.";

@@ -61,7 +61,6 @@ impl Partition {
     pub fn may_hand_over_leadership(&self) -> bool {
         let end = self.log.log_end_offset();
         (self.role.leader()).is_none_or(|it| it.have_all_fetched(end))
-            || has(Defect::FullLeadersLeaveFirst)
     }
 
     /// True for a leader that cannot write the end of its log, but knows that no earlier leader has committed more than it has. All

@@ -270,9 +270,9 @@ impl MistakePlan {
                         has_eligible_leaders: false,
                     }
             }
-            Defect::FullFollowersKeepTheirLogs
-            | Defect::StuckSegmentsNeverExpire
-            | Defect::FullLeadersLeaveFirst => self.mistake == Mistake::FullDisks,
+            Defect::FullFollowersKeepTheirLogs | Defect::StuckSegmentsNeverExpire => {
+                self.mistake == Mistake::FullDisks
+            }
             Defect::EmptyLeadersTrustTheirEnd => self.mistake == Mistake::LostTieredReplicas,
             Defect::GapsNeedALeader => self.mistake == Mistake::LostSegment,
             Defect::LocalGoesUnchecked => self.mistake == Mistake::WrongBucket,
