@@ -318,7 +318,7 @@ fn a_follower_that_clears_its_mark_leads_without_the_failed_leader() {
 
 #[test]
 fn a_crashed_follower_stays_in_a_leaderless_isr_only_if_it_has_cleared_its_mark() {
-    for (has_cleared, leader, isr) in [(true, 2, vec![2]), (false, -1, vec![1])] {
+    for (has_cleared, isr) in [(true, vec![1, 2]), (false, vec![1])] {
         let mut scene = with_marked_follower(0, &[]);
         scene.cluster.fence(&[1]);
         if has_cleared {
@@ -326,7 +326,7 @@ fn a_crashed_follower_stays_in_a_leaderless_isr_only_if_it_has_cleared_its_mark(
         }
         scene.cluster.fence(&[2]);
         scene.restart(2, 10);
-        assert_eq!(scene.cluster.state(), (leader, isr, vec![]));
+        assert_eq!(scene.cluster.state(), (-1, isr, vec![]));
     }
 }
 
