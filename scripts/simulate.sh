@@ -83,7 +83,7 @@ eviction_proofs=(
 )
 # The same for the mistakes of an operator.
 mistake_proofs=(
-    DivergedLogsFollow:30
+    DivergedLogsFollow:73
     FoundingIgnoresCalls:2
     RecoveryDoesNotFence:127
     TimeoutsIgnoreSyncs:46
@@ -91,8 +91,8 @@ mistake_proofs=(
     RolledBackReplicasLead:111
     CrashedReplicasWait:45
     ElectionsIgnoreLogEnds:1
-    AbsentReplicasTimeOut:68
-    OnlyInSyncReplicasAreAwaited:68
+    AbsentReplicasTimeOut:132
+    OnlyInSyncReplicasAreAwaited:132
     LastInSyncIsNotCompared:132
     EmptyLeadersTrustTheirEnd:90
     FullFollowersKeepTheirLogs:42
@@ -110,7 +110,7 @@ mistake_proofs=(
     LaterEpochsWin:184
     LastInSyncIsTrusted:376
     LostIndexRaisesStart:24
-    UnprovenStoresRaiseStart:8
+    UnprovenStoresRaiseStart:344
     OrphansAreDeletedAtOnce:7
     RecoveryReusesProducerIds:45
 )
