@@ -124,7 +124,6 @@ impl Checkpoints {
     }
 
     /// The topic that had this name in the last checkpoints before the start.
-    #[doc(hidden)]
     pub fn last_topic(&self, name: &str) -> Option<TopicId> {
         self.topics.get(name).copied()
     }

@@ -28,7 +28,6 @@ pub mod leaderless;
 #[doc(hidden)]
 pub mod links;
 pub mod log_dirs;
-#[doc(hidden)]
 pub mod log_start;
 pub mod mailbox;
 pub mod metrics;

@@ -180,7 +180,6 @@ impl MetadataLog {
     }
 
     /// Keeps the end of the log in these files of the data directories, which outlast a restore of the log.
-    #[doc(hidden)]
     pub fn record_end_in(&mut self, files: Vec<PathBuf>) {
         self.end_files = files;
         self.record_end();

@@ -54,7 +54,6 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
 const OTHERS: u32 = 0o007;
 
 /// Adds all rights of users other than the owner and the group to the umask of the process.
-#[doc(hidden)]
 pub fn close_new_files_to_others() {
     // SAFETY: umask(2) takes no pointers, and cannot fail.
     unsafe { libc::umask(libc::umask(OTHERS) | OTHERS) };

@@ -22,7 +22,6 @@ impl Loaded {
     }
 
     /// The offset after the last record.
-    #[doc(hidden)]
     pub fn end(&self) -> Offset {
         self.end
     }
