@@ -45,7 +45,7 @@ impl Recovery<'_> {
         let planned: HashSet<_> = planned.iter().map(|it| it.id).collect();
         let missing = replicas(self.image).filter(|(_, id, _)| !planned.contains(id));
         let jobs = missing.filter_map(|(topic, id, _)| self.job(&topic.name, id.partition));
-        // After a crash, an entry without the topic's id may be that of an earlier topic with the name.
+        // After a crash, an entry without the topic's id may belong to an earlier topic with the same name.
         let had_records = |job: &Job| {
             job.recovery_point > Offset::ZERO && (job.clean_end.is_some() || job.is_checkpointed)
         };

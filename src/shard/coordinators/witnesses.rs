@@ -78,7 +78,7 @@ impl<M: Machine> Host<M> {
         or(answer, departure).await
     }
 
-    /// The error code of a follower. Brokers of both makes compare the epoch before they refuse the request as a follower.
+    /// The error code of a follower. Kafka and Ringlog followers both check the epoch before they reject the request.
     async fn ask_witness(&self, hub: &Hub, node: NodeId, epoch: LeaderEpoch) -> Option<i16> {
         let (image, topic) = (hub.image(), self.partition.topic.borrow().name.clone());
         let request = OffsetForLeaderEpochRequest {

@@ -1,4 +1,4 @@
-//! Finds out whether a response has reached its client. HTTP has no acknowledgement, so the evidence is that of TCP.
+//! Finds out whether a response has reached its client. HTTP has no acknowledgement, so this module checks the TCP connection.
 
 use std::os::fd::RawFd;
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! Registries of other makes elect their writer in a group. While that group has one, Ringlog does not write. If the operator
+//! Other schema registries elect their writer in a group. While that group has a writer, Ringlog does not write. If the operator
 //! has named the group, changes are forwarded to its writer, so such registries can be replaced one by one. Ringlog's nodes do not
 //! join the group: the others could not fence them there.
 
