@@ -127,7 +127,7 @@ fn console() {
     let source = Broker::start_kind(Kind::Ringlog, Options::default().one_shard());
     command.env("SOURCE", source.bootstrap());
     command.env("RINGLOG", crate::common::broker::ringlog_binary());
-    client::run(&mut broker, command, LIMIT);
+    client::run(&mut broker, command, browser::LIMIT);
     broker.assert_alive();
 }
 

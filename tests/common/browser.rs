@@ -3,8 +3,12 @@
 use std::env;
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 use super::deps;
+
+/// Playwright ends a step that hangs. A whole walk takes minutes on a slow machine, so this limit only catches a stuck browser.
+pub const LIMIT: Duration = Duration::from_secs(900);
 
 /// `None` if `test` must be skipped.
 pub fn walk(test: &str, program: &str) -> Option<Command> {

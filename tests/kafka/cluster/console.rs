@@ -1,7 +1,6 @@
 //! The console of a node, while the others restart and die.
 
 use std::thread;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -97,7 +96,7 @@ fn every_page_outlasts_restarts_and_a_dead_node() {
     if let Some(mut command) = browser::walk(TEST, "three-nodes.js") {
         command.env("ADMIN", admin.to_string());
         let bootstrap = format!("127.0.0.1:{}", cluster.port);
-        client::run_with(&bootstrap, command, Duration::from_secs(240), || {});
+        client::run_with(&bootstrap, command, browser::LIMIT, || {});
     }
 
     wait_until("a sample of the lag", LIMIT, || {

@@ -1,7 +1,5 @@
 //! The console changes ACLs, replicas and leaders in a browser.
 
-use std::time::Duration;
-
 use serde_json::json;
 
 use super::{CALM, Cluster, LIMIT};
@@ -39,7 +37,7 @@ fn the_browser_changes_acls_replicas_and_leaders() {
 
     command.env("ADMIN", cluster.admin(1).to_string());
     let bootstrap = format!("127.0.0.1:{}", cluster.port);
-    client::run_with(&bootstrap, command, Duration::from_secs(240), || {});
+    client::run_with(&bootstrap, command, browser::LIMIT, || {});
     assert_eq!(
         cluster.column("acl", "name"),
         json!(["payments", "payments", "shop-"])
