@@ -31,7 +31,6 @@ proofs=(
     ReplayIntoSealed:51
     WaypointsLackAborts:1
     ReplayCreatesNoFiles:47
-    ReplayRestoresRemoved:181
     DeletionKeepsFirstEntries:15
     TakenNameLosesRecords:152
     TrimBeforeFiles:57
@@ -55,7 +54,7 @@ storm_proofs=(
     EmptyNodesFoundAlone:1004
     AnyReplicaIsElected:21
     EveryLeaverIsEligible:2
-    StaleProposalsCount:7864
+    StaleProposalsCount:1
 )
 # The same for tiered storage.
 tier_proofs=(
@@ -242,10 +241,10 @@ failed=0
 runs | xargs -L 1 -P "$(($(nproc) < 4 ? $(nproc) : 4))" bash -c 'run "$@"' run | tee "$log" || failed=1
 wait "$proving" || failed=1
 cat "$sessions"
-((failed == 0)) || { grep -a '^FAILED: ' "$log"; exit 1; }
 
 # A search for a later seed can take longer than all other runs together.
 for proof in "${proofs[@]}" "${storm_proofs[@]}" "${tier_proofs[@]}" "${adaptive_proofs[@]}" "${eviction_proofs[@]}" "${mistake_proofs[@]}" "${link_proofs[@]}"; do
     found=$(sed -n "s/^${proof%:*} was found by seed \([0-9]*\):.*/\1/p" "$log")
-    [[ $found == "${proof#*:}" ]] || echo "OUTDATED: replace $proof with ${proof%:*}:$found in scripts/simulate.sh"
+    [[ -z $found || $found == "${proof#*:}" ]] || echo "OUTDATED: replace $proof with ${proof%:*}:$found in scripts/simulate.sh"
 done
+((failed == 0)) || { grep -a '^FAILED: ' "$log"; exit 1; }

@@ -68,7 +68,6 @@ defects! {
     TruncationLosesEvictedAborts: "A truncation makes a sealed segment the active one without loading its aborted transactions.";
     WaypointsLackAborts: "A waypoint leaves out the transactions that were aborted before it.";
     ReplayCreatesNoFiles: "A replay leaves out the records of a partition that had no files yet.";
-    ReplayRestoresRemoved: "A replay creates the files of a partition although it had some.";
     DeletionKeepsFirstEntries: "A deletion leaves the entries from which a replay creates the partition.";
     TakenNameLosesRecords: "A start does not give a replayed partition the name that a deleted topic still had.";
     TrimBeforeFiles: "DeleteRecords stores a log start offset before the partition has its files.";

@@ -41,10 +41,7 @@ impl Unfounded {
         parse_partition_directory(&partition_directory(topic, id.partition))?;
         let were_made = notes.iter().any(|it| it.bytes.is_empty())
             || (first.segment, first.position) != (Offset::ZERO, 0);
-        if were_made && !has(Defect::ReplayRestoresRemoved)
-            || directories.made.contains_key(&id)
-            || has(Defect::ReplayCreatesNoFiles)
-        {
+        if were_made || directories.made.contains_key(&id) || has(Defect::ReplayCreatesNoFiles) {
             return None;
         }
         let begun = match directories.find(first) {

@@ -68,6 +68,9 @@ impl Cluster {
             if let Some(leader) = self.any_leader().filter(|_| random::one_in(2)) {
                 self.hold_proposal(leader).await;
                 self.move_leaders(|| next(next(leader))).await;
+                // If the late request has put the lagging follower into the ISR, it now leads without some committed records.
+                sleep(Duration::from_micros(HELD_US + SECOND_US / 2)).await;
+                self.move_leaders(|| next(leader)).await;
                 continue;
             }
             let span_us = random::between(SECOND_US, 8 * SECOND_US);
