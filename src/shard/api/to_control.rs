@@ -1,9 +1,11 @@
 //! Forwards administrative requests to the control thread. Requests and responses stay encoded.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::io::timer::sleep;
 use crate::node::admin_apis;
 pub use crate::node::calls::admin::FORWARDED;
 use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
@@ -11,6 +13,10 @@ use crate::protocol::{ApiKey, DecodeError, messages};
 use crate::shard::Shard;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::{Frame, Response};
+
+/// The controller answers before the brokers have its change. So a lockout counts only if the broker still sees it after this time:
+/// the client's previous request may have prevented it.
+const METADATA_DELAY: Duration = Duration::from_secs(1);
 
 macro_rules! define_check_decodes {
     ($($api:ident($Request:ident) => $handler:path,)*) => {
@@ -76,8 +82,13 @@ pub async fn forward(
         access: request.access.clone(),
         mutations: shard.mutations(&request.peer, &request.header),
     };
-    match shard.ask_control(forwarded).await {
-        Some(Ok(answer)) => Ok(answer),
+    let mut result = shard.ask_control(forwarded.clone()).await;
+    if let Some(Err(ForwardError::Lockout(_))) = result {
+        sleep(METADATA_DELAY).await;
+        result = shard.ask_control(forwarded).await;
+    }
+    match result {
+        Some(Ok(answer) | Err(ForwardError::Lockout(answer))) => Ok(answer),
         Some(Err(ForwardError::Malformed(error))) => Err(Response::malformed(error)),
         Some(Err(ForwardError::Failed(error))) => Err(Response::close(format!(
             "no controller has processed the request: {error}"

@@ -127,7 +127,7 @@ impl Creator {
                 tracing::debug!(%error, "no controller has decided the creation of topics");
                 None
             }
-            Err(ForwardError::Malformed(_)) => None,
+            Err(ForwardError::Malformed(_) | ForwardError::Lockout(_)) => None,
         }
     }
 

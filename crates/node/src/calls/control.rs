@@ -167,6 +167,8 @@ pub enum ForwardError {
     Malformed(DecodeError),
     /// The controller has not answered, or an internal error occurred.
     Failed(ErrorCode),
+    /// The broker has not forwarded the request, because its own metadata shows a lockout. This is the rejection.
+    Lockout(ForwardedResponse),
 }
 
 /// The changes of the ISR that were not made. All others come with the metadata.

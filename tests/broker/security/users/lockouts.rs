@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::{
-    CreateAclsRequest, EnvelopeRequest, IncrementalAlterConfigsRequest,
+    CreateAclsRequest, DeleteAclsRequest, EnvelopeRequest, IncrementalAlterConfigsRequest,
 };
 
 use super::revoked::{at_controller, cluster_with_own_users};
@@ -12,7 +13,7 @@ use crate::common::broker::free_address;
 use crate::common::cluster::{CONTROLLER, Cluster};
 use crate::common::sasl::log_in;
 use crate::common::wait_until;
-use crate::common::wire::{acl, config_change};
+use crate::common::wire::{acl, config_change, text};
 use crate::security::{LIMIT, protected, start, users};
 
 const POLICY_VIOLATION: i16 = 44;
@@ -155,6 +156,32 @@ fn the_nodes_keep_their_permission_to_replicate() {
         "acl add --user node --deny all --cluster",
     ] {
         assert_rejected(&cluster, line, "would lose ClusterAction");
+    }
+}
+
+#[test]
+fn an_acl_of_the_nodes_can_go_as_soon_as_another_replaces_it() {
+    const ALL: i8 = 2;
+    const CLUSTER_ACTION: i8 = 9;
+    let cluster = cluster_with_scram_user();
+    let mut client = cluster.connect(1);
+    client.add_cluster_rule("User:*", ALL, true);
+    client.add_cluster_rule("User:ANONYMOUS", ALL, true);
+    let mut old = ("User:*", ALL);
+    for operation in [CLUSTER_ACTION, ALL].repeat(3) {
+        client.add_cluster_rule("User:node", operation, true);
+        let filter = DeleteAclsFilter::default()
+            .with_resource_type_filter(4)
+            .with_resource_name_filter(None)
+            .with_principal_filter(Some(text(old.0)))
+            .with_host_filter(None)
+            .with_operation(old.1)
+            .with_permission_type(3);
+        let response = client.call(2, &DeleteAclsRequest::default().with_filters(vec![filter]));
+        let result = &response.filter_results[0];
+        let codes = Vec::from_iter(result.matching_acls.iter().map(|it| it.error_code));
+        assert_eq!((result.error_code, codes), (0, vec![0]), "{response:?}");
+        old = ("User:node", operation);
     }
 }
 

@@ -3,6 +3,7 @@
 //! Real brokers and the simulation both run it, so it reaches timers and signals only through [`LoopHost`]. Each `select!` is
 //! `biased`, because a random choice would not follow from the simulation's seed.
 
+use std::convert::identity;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,7 @@ use crate::mesh::{Address, Receiver, Sender};
 use crate::metadata::{Changes, ClusterImage};
 use crate::node::broker_state::{self, BrokerState};
 use crate::node::calls::Message;
-use crate::node::calls::control::{ControlCall, ControlReply};
+use crate::node::calls::control::{ControlCall, ControlReply, ForwardError};
 use crate::node::log_dirs::LogDirs;
 
 /// What the loop needs from the process that runs it. The loop may drop any of the futures before it completes.
@@ -311,8 +312,10 @@ impl ControlLoop {
                         }
                         _ => None,
                     };
-                    match rejection.map(ControlReply::Forward) {
-                        Some(reply) => {
+                    match rejection {
+                        Some(response) => {
+                            let error = response.map_or_else(identity, ForwardError::Lockout);
+                            let reply = ControlReply::Forward(Err(error));
                             let (to, token) = (request.from, request.token);
                             member.cluster().tell(News::Reply { to, token, reply });
                         }

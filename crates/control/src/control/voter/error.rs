@@ -103,6 +103,7 @@ impl From<ForwardError> for CloseReason {
     fn from(error: ForwardError) -> CloseReason {
         match error {
             ForwardError::Malformed(why) => CloseReason::MalformedRequest(why),
+            ForwardError::Lockout(_) => unreachable!("only a broker holds a request back"),
             ForwardError::Failed(code) => CloseReason::Failed(code),
         }
     }
