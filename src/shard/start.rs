@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringlog_security::audit::Audit;
 
-use crate::base::{ShardId, TopicId, TopicPartition};
+use crate::base::{Offset, ShardId, TopicId, TopicPartition};
 use crate::io::listener::BoundListener;
 use crate::limits::{OPEN_FILES_PER_SHARD_MAX, PROCESS_DESCRIPTORS, SHARD_DESCRIPTORS};
 use crate::log::scrub::Damage;
@@ -109,6 +109,8 @@ pub struct RecoveredPartition {
     pub moves_to: Option<TopicId>,
     /// The records of segments whose files are missing.
     pub(crate) damages: Vec<Damage>,
+    /// The segments among these in which earlier transactions may have ended.
+    pub(crate) lost_markers: Vec<Offset>,
 }
 
 #[cfg(test)]

@@ -2,17 +2,22 @@
 
 use std::fs;
 
+use bytes::Bytes;
 use kafka_protocol::messages::{DescribeGroupsRequest, FetchRequest, HeartbeatRequest};
+use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
+use ringlog::protocol::records::BatchBuilder;
 
 use crate::common::broker::{Kind, free_address};
 use crate::common::cluster::Cluster;
 use crate::common::codes::TOPIC_RESOURCE;
-use crate::common::files::overwrite;
+use crate::common::files::{compacted, overwrite};
 use crate::common::groups::{await_coordinator, await_offset, classic_join, commit};
 use crate::common::history::now_ms;
 use crate::common::tiered::TOPIC;
 use crate::common::transactions::{add_partition, begin_transaction, end_request, init_request};
-use crate::common::wire::{EARLIEST, LATEST, batch, fetch_request, produce_request, text};
+use crate::common::wire::{
+    Connection, EARLIEST, LATEST, batch, fetch_request, produce_request, text,
+};
 use crate::common::{Broker, Options, PATIENCE, deps, quotas, wait_until};
 
 const DAY_MS: i64 = 86_400_000;
@@ -222,6 +227,43 @@ fn a_jump_forward_deletes_no_offsets() {
     clock.set_days(8);
     await_retention(&broker);
     assert_eq!(await_offset(&mut connection, "g", "t"), 5);
+}
+
+#[test]
+fn a_jump_forward_removes_no_tombstone_and_no_producer() {
+    let options = Options::default()
+        .set("log.cleaner.backoff.ms", 100)
+        .set("log.cleaner.min.cleanable.ratio", 0.01)
+        .set("log.initial.task.delay.ms", 0)
+        .set("log.retention.check.interval.ms", 100)
+        .set("producer.id.expiration.check.interval.ms", 100);
+    let (clock, broker) = start(options);
+    let mut connection = broker.connect();
+    let settings = [("cleanup.policy", "compact"), ("segment.bytes", "1048576")];
+    connection.create_topic("table", 1, &settings);
+    let record = |mut batch: BatchBuilder, key: &[u8], value: Option<&[u8]>| {
+        batch.push(TimestampMs(now_ms()), Some(key), value, &[]);
+        Bytes::from(batch.build().unwrap())
+    };
+    let compact = |connection: &mut Connection| {
+        let filler = record(BatchBuilder::new(), b"filler", Some(&[7; 600_000]));
+        let [_, (_, end)] = [(); 2].map(|()| connection.produce("table", 0, filler.clone()));
+        wait_until("a compaction", PATIENCE, || {
+            compacted(&broker.data_dir(), "table") == Some(end)
+        });
+    };
+    let producer = BatchBuilder::new().producer(ProducerId(7), ProducerEpoch(0), 0);
+    let idempotent = record(producer, b"once", None);
+    assert_eq!(connection.produce("t", 0, idempotent.clone()), (0, 0));
+    connection.produce("table", 0, record(BatchBuilder::new(), b"gone", None));
+    // The first compaction only sets the time at which the tombstone may go.
+    compact(&mut connection);
+
+    clock.set_days(2);
+    await_retention(&broker);
+    compact(&mut connection);
+    assert_eq!(connection.fetch("table", 0, 0).1[0].offset, 0);
+    assert_eq!(connection.produce("t", 0, idempotent), (0, 0));
 }
 
 /// Three nodes with both roles and one clock, and the topic `t` on all of them.

@@ -1,7 +1,8 @@
 //! Ends the transactions whose markers were in a lost segment.
 //!
-//! Without its abort marker, the earlier records of a transaction would be read as committed. An entry in the list of aborts is not
-//! enough, because a consumer skips the producer's records until it sees the marker. So accepting a loss writes markers into the gap.
+//! Without its abort marker, the earlier records of a transaction would be read as committed. So `read_committed` consumers get an
+//! error for them until the segment is back, or its loss is accepted. The acceptance writes markers into the gap. An entry in the list
+//! of aborts would not be enough, because a consumer skips the producer's records until it sees the marker.
 
 use std::fs;
 use std::io;

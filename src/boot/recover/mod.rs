@@ -429,6 +429,7 @@ impl Recovery<'_> {
                     was_scanned: !tail.unsynced.is_empty(),
                     moves_to: job.moves_to,
                     damages: tail.damages,
+                    lost_markers: tail.lost_markers,
                 };
                 return Some(Done {
                     shard: job.shard,
@@ -523,6 +524,7 @@ impl Recovery<'_> {
             was_scanned: false,
             moves_to: None,
             damages: Vec::new(),
+            lost_markers: Vec::new(),
         };
         Done {
             shard: job.shard,

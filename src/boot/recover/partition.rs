@@ -57,6 +57,8 @@ pub(super) struct Tail {
     pub unsynced: Vec<PathBuf>,
     /// The records of lost segments.
     pub damages: Vec<Damage>,
+    /// The lost segments in which earlier transactions may have ended.
+    pub lost_markers: Vec<Offset>,
 }
 
 /// Recovers the partition.
@@ -192,11 +194,6 @@ impl<'a> Work<'a> {
             self.closed.push(segment);
             let sealed = (&opened, &segment);
             if let Some(lost) = lost::after(self.job, self.directory, sealed, next_base, now) {
-                let gap = lost.base_offset..next_base;
-                // Until a replica with others has copied the gap, it leaves the election to them.
-                if !self.job.has_others && !Unfinished::at(self.directory, &gap).ids.is_empty() {
-                    return Err(Refusal::LostMarkers(self.directory.acceptance(gap.start)));
-                }
                 self.lose(lost, next_base);
             }
             return Ok(());
@@ -398,7 +395,10 @@ impl<'a> Work<'a> {
         };
         let mut damages = self.damages;
         damages.retain(|it| it.to.offset > log.log_start_offset());
+        let gaps = damages.iter().map(|it| it.from.offset..it.to.offset);
+        let ended = gaps.filter(|gap| !Unfinished::at(self.directory, gap).ids.is_empty());
         let tail = Tail {
+            lost_markers: ended.map(|gap| gap.start).collect(),
             damages,
             page,
             reserved,

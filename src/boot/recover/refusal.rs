@@ -67,13 +67,6 @@ pub(super) enum Refusal {
         path.with_extension(ACCEPTED_GAP).display()
     )]
     Unreadable { path: PathBuf, why: LocateError },
-    /// Only a segment that has vanished knew whether some earlier records are committed.
-    #[error(
-        "transactions have ended in a segment that is missing: restore its files. To accept the loss and abort these transactions, \
-         create the empty file {}",
-        .0.display()
-    )]
-    LostMarkers(PathBuf),
     /// Consumer groups of this partition are in a damaged one.
     #[error(
         "offsets of its consumer groups are in another partition of this topic, which is damaged: repair that partition, or accept \

@@ -9,22 +9,31 @@ use crate::log::scrub::Damage;
 
 /// The damaged parts of one log. A file has their places for the next start, which checks them again.
 #[derive(Default)]
-pub struct Damages(RefCell<Vec<Damage>>);
+pub struct Damages {
+    parts: RefCell<Vec<Damage>>,
+    /// The lost segments in which earlier transactions may have ended.
+    pub(crate) lost_markers: RefCell<Vec<Offset>>,
+}
 
 impl Damages {
     pub fn get(&self) -> Vec<Damage> {
-        self.0.borrow().clone()
+        self.parts.borrow().clone()
     }
 
     /// The offset of the first damaged record.
     pub fn first(&self) -> Option<Offset> {
-        let all = self.0.borrow();
+        let all = self.parts.borrow();
         all.iter().map(|damage| damage.from.offset).min()
+    }
+
+    /// True if only a lost segment knew which of the records from this offset on are committed.
+    pub(crate) fn is_undecided(&self, from: Offset) -> bool {
+        self.lost_markers.borrow().iter().any(|base| from < *base)
     }
 
     /// Adds a part. False if it is known.
     pub fn add(&self, damage: Damage) -> bool {
-        let mut all = self.0.borrow_mut();
+        let mut all = self.parts.borrow_mut();
         let is_new = !all.contains(&damage);
         all.retain(|it| (it.segment, it.from) != (damage.segment, damage.from));
         all.push(damage);
@@ -38,8 +47,7 @@ impl Damages {
 
     /// Forgets the damage of segments that a compacted one has replaced: its records are in other places.
     pub fn forget_segments(&self, replaced: &[Offset]) {
-        let mut all = self.0.borrow_mut();
-        all.retain(|it| !replaced.contains(&it.segment));
+        self.forget(|it| replaced.contains(&it.segment));
     }
 
     /// Forgets damage below an offset. True if it forgot any.
@@ -53,9 +61,11 @@ impl Damages {
     }
 
     fn forget(&self, is_gone: impl Fn(&Damage) -> bool) -> bool {
-        let mut all = self.0.borrow_mut();
+        let mut all = self.parts.borrow_mut();
         let before = all.len();
         all.retain(|it| !is_gone(it));
+        let is_lost = |base: &Offset| all.iter().any(|it| it.segment == *base);
+        self.lost_markers.borrow_mut().retain(is_lost);
         all.len() < before
     }
 }

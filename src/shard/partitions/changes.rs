@@ -76,6 +76,7 @@ impl Partitions {
             // Its batches may have epochs that are missing in the file.
             hosted.epoch_file.set(EpochFile::Stale);
         }
+        hosted.damages.lost_markers.replace(recovered.lost_markers);
         for damage in recovered.damages {
             hosted.damages.add(damage);
             self.storage.note_unfit(&hosted);

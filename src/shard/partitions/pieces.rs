@@ -113,6 +113,12 @@ pub(super) async fn read_pieces(
             (step, state.offsets())
         };
         let step = match step {
+            Ok(_) | Err(ErrorCode::OffsetMovedToTieredStorage)
+                if bound.isolation == Isolation::ReadCommitted
+                    && hosted.damages.is_undecided(at) =>
+            {
+                return Err(ErrorCode::CorruptMessage);
+            }
             Err(ErrorCode::OffsetMovedToTieredStorage)
                 if bound.isolation != Isolation::Everything =>
             {

@@ -105,6 +105,12 @@ fn a_lost_directory_keeps_its_partition_offline_until_it_is_accepted() {
 
 #[test]
 fn a_lost_abort_marker_commits_nothing() {
+    for extensions in [ALL_FILES, &["log"]] {
+        lose_an_abort_marker(extensions);
+    }
+}
+
+fn lose_an_abort_marker(extensions: &[&str]) {
     let (mut broker, mut connection) = start();
     write_large(&mut connection);
     // The first transaction ends in the lost segment, and the second one after it.
@@ -117,7 +123,7 @@ fn a_lost_abort_marker_commits_nothing() {
     let commit = marker("t", 8).with_transaction_result(true);
     assert_eq!(write_marker(&mut connection, commit), 0);
     broker.terminate("TERM");
-    remove(&broker, lost, ALL_FILES);
+    remove(&broker, lost, extensions);
 
     let fetch = |broker: &Broker, offset| {
         let request = fetch_request("t", 0, offset, 1 << 20).with_isolation_level(1);
@@ -125,7 +131,9 @@ fn a_lost_abort_marker_commits_nothing() {
         response.responses.remove(0).partitions.remove(0)
     };
     broker.restart();
-    assert_eq!(fetch(&broker, 0).error_code, KAFKA_STORAGE_ERROR);
+    let errors = [0, lost + 2].map(|offset| fetch(&broker, offset).error_code);
+    assert_eq!(errors, [CORRUPT_MESSAGE, 0], "{extensions:?}");
+    assert_eq!(broker.connect().fetch("t", 0, 0).0, 0, "read_uncommitted");
     broker.terminate("TERM");
     fs::write(file(&broker, lost, "gap"), "").expect("writable");
     for signal in ["KILL", "TERM", "TERM"] {

@@ -169,6 +169,7 @@ impl Maintenance {
             && !hosted.is_closed()
             && !hosted.is_moving()
             && !hosted.health.is_repairing()
+            && !hosted.damages.is_undecided(Offset::ZERO)
             && !hosted.state.borrow().is_truncating()
     }
 
