@@ -25,6 +25,18 @@ fn min_insync(cluster: &Cluster, marker: &str) -> String {
 }
 
 #[test]
+fn one_broker_does_not_raise_min_insync_replicas() {
+    let mut cluster = Cluster::with_controller(2);
+    assert_eq!(cluster.run(1, "topic create t").0, 0);
+    for (id, value) in [(2, "1"), (1, "2")] {
+        cluster.stop(id);
+        cluster.configure(id, "min.insync.replicas=2");
+        cluster.start(&[id]);
+        assert_eq!(min_insync(&cluster, value), value);
+    }
+}
+
+#[test]
 fn min_insync_replicas_rises_with_the_files_unless_an_operator_has_lowered_it() {
     let mut cluster = Cluster::with_controller(1);
     assert_eq!(cluster.run(1, "topic create t").0, 0);

@@ -104,7 +104,7 @@ impl Office {
     pub(super) fn raise_min_insync(&mut self) -> Result<(), ProposalError> {
         if let Some((value, records)) = raise_min_insync(&self.head) {
             self.change(records)?;
-            tracing::info!(target: "ringlog::control::voter", value, "raised the cluster's min.insync.replicas to the value in a node's settings");
+            tracing::info!(target: "ringlog::control::voter", value, "raised the cluster's min.insync.replicas to the value in the nodes' settings");
         }
         Ok(())
     }

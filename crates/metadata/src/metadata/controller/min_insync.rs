@@ -24,12 +24,16 @@ pub fn min_insync_feature(given: &BrokerConfig) -> Option<(&'static str, i16)> {
     Some((FEATURE, i16::try_from(value).unwrap_or(i16::MAX)))
 }
 
-/// The highest value in the settings of this node and of the registered brokers.
+/// The value that all registered brokers ask for, or a higher one of this dedicated controller. One broker with a wrong file must not
+/// stop the writes of the whole cluster.
 fn wanted(image: &ClusterImage) -> i64 {
-    let features = image.registrations().flat_map(|it| &it.features);
-    let of_brokers = features.filter(|it| it.name == FEATURE);
-    let of_brokers = of_brokers.map(|it| i64::from(it.max_supported_version));
-    of_brokers.fold(image.static_settings().number(NAME).unwrap_or(1), i64::max)
+    let of_brokers = image.registrations().map(|broker| {
+        let feature = broker.features.iter().find(|it| it.name == FEATURE);
+        feature.map_or(1, |it| i64::from(it.max_supported_version))
+    });
+    let own = Some(image.static_settings()).filter(|it| it.listeners.is_empty());
+    let own = own.and_then(|it| it.number(NAME));
+    own.max(of_brokers.min()).unwrap_or(1)
 }
 
 fn number(stored: &BTreeMap<String, String>, name: &str) -> Option<i64> {
