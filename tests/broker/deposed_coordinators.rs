@@ -60,6 +60,25 @@ fn a_deposed_coordinator_serves_no_old_offset_and_fences_no_producer() {
 }
 
 #[test]
+fn a_coordinator_without_followers_notices_a_successor() {
+    let mut cluster = Cluster::with_controller(2);
+    for topic in ["t", OFFSETS] {
+        cluster.create(topic, [1, 2], "2");
+    }
+    commit(&cluster, 1, 50);
+    cluster.stop(2);
+    cluster.await_isr(1, OFFSETS, 1);
+    let offset = wait_for("the offset", LIMIT, || stable_offset(&cluster, 1).ok());
+    assert_eq!(offset, 50);
+    cluster.signal(1, "STOP");
+    cluster.start(&[2]);
+    wait_until("the election", LIMIT, || cluster.state(2, OFFSETS).0 == 2);
+    cluster.kill(&[CONTROLLER]);
+    cluster.signal(1, "CONT");
+    assert_eq!(stable_offset(&cluster, 1), Err(NOT_COORDINATOR));
+}
+
+#[test]
 fn stable_offsets_are_served_without_a_controller_or_without_a_follower() {
     let mut cluster = start();
     cluster.kill(&[CONTROLLER]);

@@ -1,7 +1,8 @@
 //! Confirms that a coordinator has no successor, for the answers that write nothing.
 //!
 //! A broker that was frozen or cut off does not know of an election, and would answer from its old state. So it asks the in-sync
-//! followers of the coordinator's partition, because a successor would be one of them. That needs no controller and no disk.
+//! followers of the coordinator's partition, because a successor would be one of them. That needs no controller and no disk. Only if a
+//! replica outside the ISR is eligible, it also asks the controller.
 
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use crate::base::{LeaderEpoch, NodeId};
 use crate::coordinator::Machine;
 use crate::io::timer::{in_time, sleep};
 use crate::limits::WITNESS_PAUSE_MS;
+use crate::node::calls::control::IsrChange;
 use crate::protocol::ErrorCode;
 use crate::protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
@@ -40,6 +42,7 @@ impl<M: Machine> Host<M> {
                 let answers = witnesses.into_iter().map(|it| self.hear(hub, it, epoch));
                 let answers = join_all(answers).await;
                 answers.into_iter().all(|it| it).then_some(())?;
+                self.rule_out_eligible(hub, epoch).await?;
                 *confirmed = rounds.begun.get();
             }
             Some(())
@@ -54,6 +57,18 @@ impl<M: Machine> Host<M> {
             state.leader_epoch(),
             state.as_leader()?.electable().collect(),
         ))
+    }
+
+    /// An eligible leader replica (KIP-966) is usually down, so the controller answers for it.
+    async fn rule_out_eligible(&self, hub: &Hub, epoch: LeaderEpoch) -> Option<()> {
+        let (image, id) = (hub.image(), self.partition.id);
+        let standing = image.partition(id.topic, id.partition)?.standing.as_deref();
+        if standing.is_none_or(|it| it.eligible.is_empty()) {
+            return Some(());
+        }
+        let probe = vec![IsrChange::leadership_probe(id, epoch)];
+        let answer = hub.ask_control(probe).await?;
+        (answer.unsent.is_empty() && answer.refused.is_empty()).then_some(())
     }
 
     /// True if a follower knows no later epoch, or leaves the ISR while this broker leads.

@@ -25,7 +25,7 @@ impl Links {
     /// The connection for a partition, and the leader epoch at its start.
     ///
     /// A new connection goes to the controller's leader, once that broker knows of its election. A former coordinator that
-    /// is cut off answers OffsetFetch with old offsets if its successor was not in its ISR.
+    /// is cut off answers OffsetFetch with old offsets after an unclean election.
     pub async fn get(&mut self, place: Place) -> &mut (Client, i32) {
         while !self.open.contains_key(&place) {
             let since = self.world.leader_epoch(place);
