@@ -1,4 +1,4 @@
-//! Compares the replicas of a cluster with its settings, for `ringlog status`.
+//! Compares the replicas of a cluster with its settings.
 
 use ringlog_client::Cluster;
 use ringlog_client::admin::health::Health;
@@ -25,13 +25,27 @@ const INTERNAL_FACTORS: [(&str, &str); 3] = [
 /// The source of a topic's own setting in DescribeConfigs.
 const OF_TOPIC: i8 = 1;
 
+/// The setting with the replication factor of an internal topic, and its value. `None` for other topics, or if the user may not see it.
+pub(super) fn configured_factor(
+    cluster: &mut Cluster,
+    topic: &str,
+) -> Option<(&'static str, usize)> {
+    let name = INTERNAL_FACTORS.iter().find(|it| it.0 == topic)?.1;
+    let settings = of_any_node(cluster, &[name])?;
+    Some((name, settings.first()?.value.as_ref()?.parse().ok()?))
+}
+
+fn of_any_node(cluster: &mut Cluster, names: &[&str]) -> Option<Vec<Setting>> {
+    let node = cluster.nodes().into_iter().find(|it| cluster.is_up(*it))?;
+    let described = describe_visible(cluster, &[Resource::Node(node)], Some(names));
+    described.ok()?.pop()?
+}
+
 /// A sentence if the cluster has fewer brokers than its settings need, or else if topics have one replica although the settings ask for more.
 pub(super) fn shortage(cluster: &mut Cluster, health: &Health) -> Option<String> {
-    let node = cluster.nodes().into_iter().find(|it| cluster.is_up(*it))?;
     let names = INTERNAL_FACTORS.iter().map(|it| it.1);
     let names = Vec::from_iter(names.chain([DEFAULT_FACTOR, ADVERTISE]));
-    let described = describe_visible(cluster, &[Resource::Node(node)], Some(&names));
-    let settings = described.ok()?.pop()??;
+    let settings = of_any_node(cluster, &names)?;
     let factor = |name: &str| -> Option<usize> {
         let setting = settings.iter().find(|it| it.name == name)?;
         setting.value.as_ref()?.parse().ok()

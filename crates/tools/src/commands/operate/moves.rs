@@ -16,6 +16,7 @@ use super::layout::{Goal, Layout, Targets};
 use super::leadership::{self, PARTITIONS_PER_REQUEST};
 use super::progress;
 use super::throttles;
+use crate::commands::replication::configured_factor;
 use crate::commands::table::{Cell, Table};
 use crate::commands::{CommandError, NOT_CONFIRMED, ServerArgs};
 use crate::io::terminal;
@@ -161,6 +162,9 @@ pub(super) fn carry_out(
         return Err(CommandError::Usage(why));
     }
     let targets = layout.targets(goal)?;
+    if let Goal::Replicas { topic, count } = goal {
+        check_stays_reduced(cluster, layout, topic, count)?;
+    }
     let cordoned = broker_to_cordon(layout, goal);
     server.show(&move_table(layout, &targets))?;
     if targets.is_empty() && cordoned.is_none() {
@@ -210,6 +214,26 @@ pub(super) fn carry_out(
     let undone = undo.map_or(Ok(()), |it| it.undo_or_warn(cluster));
     moved.and(undone)?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Fails if the controllers would give an internal topic its replicas back.
+fn check_stays_reduced(
+    cluster: &mut Cluster,
+    layout: &Layout,
+    topic: &str,
+    count: usize,
+) -> Result<(), CommandError> {
+    let mut partitions = layout.topic(topic)?.partitions.iter();
+    let open = layout.brokers.iter();
+    let open = open.filter(|it| it.is_running && !it.is_cordoned).count();
+    let is_reduction = count < open && partitions.any(|it| it.replicas.len() > count);
+    match configured_factor(cluster, topic).filter(|it| is_reduction && count < it.1) {
+        None => Ok(()),
+        Some((name, factor)) => Err(CommandError::Usage(format!(
+            "{name} is {factor}, so Ringlog's controllers would add the replicas again: lower that setting. To remove a broker, first \
+             cordon it with `ringlog config set --node ID cordoned.log.dirs='*'`"
+        ))),
+    }
 }
 
 /// A partition that is moving, and so prevents a plan for this goal. Its replicas are the old and the new ones together.
