@@ -5,17 +5,23 @@
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
-use crate::io::files::close_to_others;
-use crate::log::files::{JOURNAL_FOLDER, JOURNAL_SUFFIX, parse_partition_directory};
+use crate::io::files::{close_to_others, effective_user};
+use crate::log::files::{
+    JOURNAL_FOLDER, JOURNAL_SUFFIX, META_PROPERTIES, parse_partition_directory,
+};
 
-/// Closes a directory to others. Returns false if it is meant for everyone, like `/tmp`, or belongs to another user.
+/// Closes a directory to others. Returns false if it is meant for everyone, like `/tmp`, or if another user owns it or runs its broker.
 pub(super) fn close_if_own(directory: &Path) -> bool {
     const STICKY: u32 = 0o1000;
     let mode = directory.metadata().map(|it| it.permissions().mode());
-    mode.is_ok_and(|it| it & STICKY == 0) && close_to_others(directory).is_ok()
+    let is_foreign = |path: &Path| path.metadata().is_ok_and(|it| it.uid() != effective_user());
+    mode.is_ok_and(|it| it & STICKY == 0)
+        && !is_foreign(directory)
+        && !is_foreign(&directory.join(META_PROPERTIES))
+        && close_to_others(directory).is_ok()
 }
 
 /// Closes a data directory, or else its entries with records. A failure does not stop the broker: the file system may have no permissions.

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::BootError;
 use super::data_dirs::{DataDirs, DataPaths};
 use super::recover::METADATA_DIRECTORY;
+use super::{BootError, metadata_end};
 use crate::control::metadata_log::MetadataLog;
 use crate::control::voter;
 use crate::io::clock;
@@ -107,12 +107,17 @@ fn append(
     let empty = empty.on_node(&data_dirs.cluster_id, broker, data_dir.id, 1);
     let now = clock::now().wall;
     let loaded = MetadataLog::load(&data_dir.path.join(METADATA_DIRECTORY), empty, now)?;
+    metadata_end::check(&data_dirs, loaded.end())?;
     // The next start does not look for them any more.
     if data_dirs.is_new {
         // Other directories keep the mark of their clean shutdown, since no partition changes.
         data_dirs.begin()?;
     }
     let (mut log, image) = loaded.lead(now)?;
+    // Only a start creates these files, because this command may run as another user.
+    let mut end_files = metadata_end::files(&data_dirs);
+    end_files.retain(|it| it.exists());
+    log.record_end_in(end_files);
     let records = records(&image);
     check_version(Some(image.metadata_version()), &records)?;
     if !records.is_empty() {

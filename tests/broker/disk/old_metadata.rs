@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use crate::common::broker::Kind;
+use crate::common::broker::{Kind, ringlog_binary};
 use crate::common::cluster::Cluster;
 use crate::common::codes::{KAFKA_STORAGE_ERROR, TOPIC_RESOURCE};
 use crate::common::files::{copy_dir, with_extension};
@@ -97,10 +98,17 @@ fn older_settings_are_not_applied_without_consent() {
         let right = MetadataCopy::take(&broker);
 
         old.restore(&broker);
-        let said = refusal::start(broker.data_dir().parent().expect("a home"), &[]);
-        let notes = String::from_utf8_lossy(&said.stderr);
-        let is_refused = said.status.code() == Some(1) && notes.contains(METADATA_END);
-        assert!(is_refused, "{notes}");
+        // The records of a new user would hide that the log is too short.
+        let mut add_user = Command::new(ringlog_binary());
+        add_user.args(["user", "add", "bob", "--data-dir"]);
+        for said in [
+            refusal::finish(add_user.arg(broker.data_dir())),
+            refusal::start(broker.data_dir().parent().expect("a home"), &[]),
+        ] {
+            let notes = String::from_utf8_lossy(&said.stderr);
+            let is_refused = said.status.code() == Some(1) && notes.contains(METADATA_END);
+            assert!(is_refused, "{notes}");
+        }
         right.restore(&broker);
         broker.restart();
         assert_records(&broker, "t", 0..3, "real");

@@ -1,12 +1,14 @@
 //! What a broker and its commands leave on terminals, in logs and in files.
 
 use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
+use crate::common::broker::ringlog_binary;
 use crate::common::sasl::authenticate;
 use crate::common::wire::batch;
-use crate::common::{Options, topics, wait_until};
+use crate::common::{Options, deps, refusal, topics, wait_until};
 use crate::security::{LIMIT, protected, run, start};
 
 const NAME: &str = "a\u{1b}[2J\u{7f}\u{9b}\u{202e}\u{2028}\nforged";
@@ -162,4 +164,21 @@ fn other_users_cannot_read_records() {
         assert_eq!([mode(&data), mode(&partition)], after);
         assert_eq!(mode(&store), after[0]);
     }
+}
+
+#[test]
+fn a_command_of_root_leaves_the_data_directory_open_to_the_broker() {
+    let mut broker = start(Options::default());
+    broker.terminate("TERM");
+    let data = broker.data_dir();
+    fs::set_permissions(&data, Permissions::from_mode(0o777)).expect("the owner");
+    if chown(data.join("meta.properties"), Some(10_001), None).is_err() {
+        let test = "a_command_of_root_leaves_the_data_directory_open_to_the_broker";
+        return deps::skip(test, "root");
+    }
+    let mut add_user = Command::new(ringlog_binary());
+    add_user.args(["user", "add", "bob", "--data-dir"]);
+    assert!(refusal::finish(add_user.arg(&data)).status.success());
+    let mode = fs::metadata(&data).expect("it exists").permissions().mode();
+    assert_eq!(mode & 0o777, 0o777);
 }

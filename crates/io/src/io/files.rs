@@ -71,6 +71,12 @@ pub fn close_to_others(path: &Path) -> io::Result<()> {
     }
 }
 
+/// The user who owns the files that this process creates.
+pub fn effective_user() -> u32 {
+    // SAFETY: the call has no arguments, and cannot fail.
+    unsafe { libc::geteuid() }
+}
+
 /// Renames within one file system, durably.
 pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
