@@ -4,6 +4,7 @@
 //! error for them until the segment is back, or its loss is accepted. The acceptance writes markers into the gap. An entry in the list
 //! of aborts would not be enough, because a consumer skips the producer's records until it sees the marker.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::ops::Range;
@@ -81,6 +82,29 @@ impl Unfinished {
         }
         Ok(all)
     }
+}
+
+/// True if the segment before a gap has records of a transaction that has ended in the gap.
+pub(super) fn lacks_markers(
+    directory: &Directory<'_>,
+    before: &Opened,
+    gap: &Range<Offset>,
+) -> bool {
+    let Some(later) = stored_producers(directory.path, gap.end) else {
+        return false;
+    };
+    let (from, end, mut open) = (0, before.len, BTreeSet::new());
+    let mut scan = Scan::new(&before.file, Extent { from, end });
+    while let Ok(Some(batch)) = scan.next() {
+        let header = batch.header;
+        if header.attributes.is_control() {
+            open.remove(&header.producer_id);
+        } else if header.attributes.is_transactional() && header.record_count > 0 {
+            open.insert(header.producer_id);
+        }
+    }
+    let open_since = |id| later.get(id)?.txn_first_offset;
+    (open.into_iter()).any(|id| open_since(id).is_none_or(|it| it >= gap.start))
 }
 
 /// Gives each newly accepted gap a segment with the markers that it needs.

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 
 use super::Job;
 use super::directory::Directory;
+use super::gaps::lacks_markers;
 use super::segment::{Opened, modified};
 use crate::base::defects::{Defect, has};
 use crate::base::{Now, Offset};
@@ -117,7 +118,8 @@ pub(super) fn before_first(job: &Job, directory: &Directory<'_>, now: Now) -> Op
     (start < first).then(|| vanished(job, directory, start..first, now))?
 }
 
-/// The segments between a sealed one and the next, if they have vanished: a log that was never compacted has no gaps.
+/// The segments between a sealed one and the next, if they have vanished: a log that was never compacted has no gaps, and
+/// compaction removes no marker before its records.
 pub(super) fn after(
     job: &Job,
     directory: &Directory<'_>,
@@ -126,11 +128,13 @@ pub(super) fn after(
     now: Now,
 ) -> Option<Segment> {
     let may_have_gaps = job.config.cleanup_compact || job.compacted.is_some();
-    if may_have_gaps || sealed.max_timestamp_offset.next() == next_base {
+    let may_need_markers = directory.has_transactions && job.compacted < Some(next_base);
+    if may_have_gaps && !may_need_markers || sealed.max_timestamp_offset.next() == next_base {
         return None;
     }
-    let end = opened.indexed_end(directory, sealed.base_offset)?;
-    (end < next_base).then(|| vanished(job, directory, end..next_base, now))?
+    let gap = opened.indexed_end(directory, sealed.base_offset)?..next_base;
+    let is_lost = !gap.is_empty() && (!may_have_gaps || lacks_markers(directory, opened, &gap));
+    is_lost.then(|| vanished(job, directory, gap, now))?
 }
 
 /// The lost segment for these offsets, unless the loss is accepted. Their age is unknown, so retention counts from now.

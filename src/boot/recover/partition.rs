@@ -34,7 +34,7 @@ use crate::shard::storage::files::{shorten, tail_page};
 /// The result of recovering a directory.
 pub(super) enum Found {
     /// A log, and the end of its newest segment.
-    Partition(Box<Log>, Tail),
+    Partition(Box<Log>, Box<Tail>),
     /// No segment exists, so the partition begins empty.
     Nothing,
     /// The directory belongs to an earlier topic with the same name.
@@ -205,7 +205,8 @@ impl<'a> Work<'a> {
         }
         self.inherit_aborts(base..next_base)?;
         let sound = self.scan(opened, base, None)?;
-        if !may_have_gaps || u64::from(sound.active.segment.size_bytes) != sound.opened.len {
+        let may_end_early = may_have_gaps || self.directory.gaps.contains(&sound.end);
+        if !may_end_early || u64::from(sound.active.segment.size_bytes) != sound.opened.len {
             check_end(&sound, next_base)?;
         }
         self.close(&sound)?;
@@ -407,7 +408,7 @@ impl<'a> Work<'a> {
             is_closed,
             unsynced: self.scanned,
         };
-        Ok(Found::Partition(Box::new(log), tail))
+        Ok(Found::Partition(Box::new(log), Box::new(tail)))
     }
 
     fn open(&self, base: Offset) -> Result<Opened, Refusal> {

@@ -16,7 +16,14 @@ use crate::common::wire::{
 use crate::common::{Broker, Options, mount, refusal};
 
 fn start() -> (Broker, Connection) {
-    let options = Options::default().set("transaction.partition.verification.enable", false);
+    start_with("delete")
+}
+
+fn start_with(policy: &str) -> (Broker, Connection) {
+    let options = Options::default()
+        .set("transaction.partition.verification.enable", false)
+        .set("log.cleaner.enable", false)
+        .set("log.cleanup.policy", policy);
     let broker = Broker::start_kind(Kind::Ringlog, options);
     let mut connection = broker.connect();
     connection.create_topic("t", 1, &[("segment.bytes", "1048576")]);
@@ -25,7 +32,14 @@ fn start() -> (Broker, Connection) {
 
 /// No two of these records fit into one segment.
 fn write_large(connection: &mut Connection) -> i64 {
-    let (error, offset) = connection.produce("t", 0, batch(&[&[7; 600_000]]));
+    let mut large = BatchBuilder::new();
+    large.push(
+        TimestampMs(now_ms()),
+        Some(b"key"),
+        Some(&[7; 600_000]),
+        &[],
+    );
+    let (error, offset) = connection.produce("t", 0, large.build().expect("a batch").into());
     assert_eq!(error, 0);
     offset
 }
@@ -33,7 +47,7 @@ fn write_large(connection: &mut Connection) -> i64 {
 fn write_in_transaction(connection: &mut Connection, producer: i64, sequence: i32) {
     let batch = BatchBuilder::new().producer(ProducerId(producer), ProducerEpoch(0), sequence);
     let mut batch = batch.transactional();
-    batch.push(TimestampMs(now_ms()), None, None, &[]);
+    batch.push(TimestampMs(now_ms()), Some(b"key"), None, &[]);
     let request = produce_request("t", 0, -1, batch.build().expect("a batch").into());
     let response = connection.call(7, &request.with_transactional_id(Some(text("id").into())));
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
@@ -76,6 +90,20 @@ fn a_lost_segment_is_an_error_until_it_is_accepted() {
 }
 
 #[test]
+fn an_accepted_gap_outlasts_a_scan_of_the_segment_before_it() {
+    let (mut broker, mut connection) = start();
+    for _ in 0..3 {
+        write_large(&mut connection);
+    }
+    broker.terminate("TERM");
+    remove(&broker, 1, ALL_FILES);
+    fs::write(file(&broker, 1, "gap"), "").expect("writable");
+    remove(&broker, 0, &["index", "timeindex"]);
+    broker.restart();
+    assert_eq!(broker.connect().fetch("t", 0, 1).1[0].offset, 2);
+}
+
+#[test]
 fn a_lost_directory_keeps_its_partition_offline_until_it_is_accepted() {
     let (mut broker, mut connection) = start();
     write_large(&mut connection);
@@ -105,13 +133,17 @@ fn a_lost_directory_keeps_its_partition_offline_until_it_is_accepted() {
 
 #[test]
 fn a_lost_abort_marker_commits_nothing() {
-    for extensions in [ALL_FILES, &["log"]] {
-        lose_an_abort_marker(extensions);
-    }
+    lose_an_abort_marker("delete", &["log"]);
+    lose_an_abort_marker("delete", ALL_FILES);
 }
 
-fn lose_an_abort_marker(extensions: &[&str]) {
-    let (mut broker, mut connection) = start();
+#[test]
+fn a_lost_abort_marker_of_a_compacted_topic_commits_nothing() {
+    lose_an_abort_marker("compact", ALL_FILES);
+}
+
+fn lose_an_abort_marker(policy: &str, extensions: &[&str]) {
+    let (mut broker, mut connection) = start_with(policy);
     write_large(&mut connection);
     // The first transaction ends in the lost segment, and the second one after it.
     for producer in [7, 8] {
