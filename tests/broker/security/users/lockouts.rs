@@ -160,6 +160,21 @@ fn the_nodes_keep_their_permission_to_replicate() {
 }
 
 #[test]
+fn the_permission_of_the_nodes_can_be_limited_to_their_hosts() {
+    let cluster = cluster_with_scram_user();
+    for line in [
+        "acl add --user * --allow all --cluster",
+        "acl add --user ANONYMOUS --allow all --cluster",
+        "acl add --user node --allow cluster-action --cluster --host 127.0.0.2",
+        "acl remove --user * --allow all --cluster --yes",
+    ] {
+        assert_done(&cluster, line);
+    }
+    let last = "acl remove --user node --cluster --yes";
+    assert_rejected(&cluster, last, "would lose ClusterAction");
+}
+
+#[test]
 fn an_acl_of_the_nodes_can_go_as_soon_as_another_replaces_it() {
     const ALL: i8 = 2;
     const CLUSTER_ACTION: i8 = 9;

@@ -3,6 +3,8 @@
 //! A node knows only its own credentials and settings. So both the broker that receives a request and the active controller check it.
 //! The controller also sees the logins of the other nodes, and rejects what no broker has checked.
 
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
@@ -10,7 +12,7 @@ use ringlog_auth::sasl::Mechanism;
 use ringlog_security::tls::in_use;
 
 use super::{Topology, decide};
-use crate::access::{Access, Client, Principal, ResourceType};
+use crate::access::{Access, CLUSTER, Client, Operation, Principal, ResourceType};
 use crate::base::readings;
 use crate::control::draft::Draft;
 use crate::control::handlers::topology::{SingleNode, Surroundings};
@@ -24,7 +26,8 @@ use crate::net::users::accepts;
 use crate::node::calls::control::{ForwardError, ForwardedRequest, ForwardedResponse};
 use crate::protocol::{ApiKey, ErrorCode};
 
-const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+/// It stands for all hosts that no ACL names.
+const OTHER_HOST: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
 /// The response to a request that would cause a lockout. `None` for any other request.
 pub(in crate::control) fn rejection(
@@ -34,13 +37,15 @@ pub(in crate::control) fn rejection(
 ) -> Option<Result<ForwardedResponse, ForwardError>> {
     let api = request.api;
     let is_direct = surroundings.is_some_and(|it| it.forwarder.is_none());
-    let is_relevant = match api {
-        ApiKey::AlterUserScramCredentials => true,
-        ApiKey::CreateAcls | ApiKey::DeleteAcls => !image.settings().is_alone(),
-        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs => is_direct,
-        _ => false,
+    let needed = match api {
+        ApiKey::AlterUserScramCredentials => Operation::Alter,
+        ApiKey::CreateAcls | ApiKey::DeleteAcls if !image.settings().is_alone() => Operation::Alter,
+        ApiKey::AlterConfigs | ApiKey::IncrementalAlterConfigs if is_direct => {
+            Operation::AlterConfigs
+        }
+        _ => return None,
     };
-    if !is_relevant {
+    if !request.access.shows(needed, ResourceType::Cluster, CLUSTER) {
         return None;
     }
     // The trial has no permission checks, because the audit log would show each of them twice.
@@ -61,11 +66,12 @@ pub(in crate::control) fn rejection(
         before: image,
         after: &after,
         records: draft.into_changes().concat(),
+        named: OnceCell::new(),
     };
     let why = (change.of_own_node())
         .or_else(|| change.of_clients())
         .or_else(|| change.of_other_nodes(surroundings?))
-        .or_else(|| change.unchecked().filter(|_| is_direct))?;
+        .or_else(|| is_direct.then(|| change.unchecked())?)?;
     let error = ApiError::new(ErrorCode::PolicyViolation, why);
     Some(decide(
         &mut Draft::refusing(image.clone(), error),
@@ -79,6 +85,13 @@ struct Change<'a> {
     before: &'a ClusterImage,
     after: &'a ClusterImage,
     records: Vec<Record>,
+    named: OnceCell<Named>,
+}
+
+/// The users and hosts that the ACLs of the cluster tell apart. Each set has an entry that stands for all others.
+struct Named {
+    logins: BTreeSet<(String, IpAddr)>,
+    hosts: BTreeSet<IpAddr>,
 }
 
 impl Change<'_> {
@@ -94,7 +107,11 @@ impl Change<'_> {
         links.into_iter().find_map(|(listener, security)| {
             let principal = Arc::new(principal(&listener?, security)?);
             let loses_password = loses_password(self.before, self.after, security);
-            self.of_node(&node, &principal, LOCALHOST, loses_password)
+            // A node does not know the address at which the others see it.
+            let loses_right = !self.before.acls().is_same(self.after.acls())
+                && !self.is_node_anywhere(self.after, &principal)
+                && self.is_node_anywhere(self.before, &principal);
+            reason(&node, &principal, loses_password, loses_right)
         })
     }
 
@@ -107,28 +124,8 @@ impl Change<'_> {
             let loses_password =
                 !is_checked && it.hash.is_some_and(|hash| self.replaces(hash.code(), user));
             let node = format!("The node at {}", it.host);
-            self.of_node(&node, &it.principal, it.host, loses_password)
-        })
-    }
-
-    fn of_node(
-        &self,
-        node: &str,
-        principal: &Arc<Principal>,
-        host: IpAddr,
-        loses_password: bool,
-    ) -> Option<String> {
-        if loses_password {
-            return Some(format!(
-                "{node} authenticates to the other nodes as {principal}, and could no longer connect. Create another user, \
-                 restart the nodes with it, and then change this user."
-            ));
-        }
-        self.takes_right(principal, host).then(|| {
-            format!(
-                "{node} connects to the other nodes as {principal}, which would lose ClusterAction on the cluster. Keep an ACL \
-                 that allows it, or first give the nodes another principal."
-            )
+            let loses_right = self.takes_right(&it.principal, it.host);
+            reason(&node, &it.principal, loses_password, loses_right)
         })
     }
 
@@ -174,9 +171,7 @@ impl Change<'_> {
             has_sasl
                 && !self.is_own(user)
                 && self.replaces(mechanism, user)
-                && self
-                    .candidates()
-                    .any(|(_, host)| is_node(image, &principal, host))
+                && self.is_node_anywhere(image, &principal)
         };
         let is_risky = |record: &Record| match record {
             Record::Config(it) => {
@@ -192,28 +187,31 @@ impl Change<'_> {
         };
         let takes_right = running().next().is_some()
             && !image.acls().is_same(self.after.acls())
-            && self
-                .candidates()
-                .any(|(principal, host)| self.takes_right(&principal, host));
+            && (self.named().logins.iter())
+                .any(|(user, host)| self.takes_right(&Arc::new(Principal::user(user)), *host));
         (takes_right || self.records.iter().any(is_risky)).then(|| {
             "This change could lock out brokers or clients, and a controller cannot check that. Send it to a broker.".to_owned()
         })
     }
 
-    /// The principals and hosts that the ACLs of the cluster tell apart. The first one stands for all that they do not name.
-    fn candidates(&self) -> impl Iterator<Item = (Arc<Principal>, IpAddr)> {
-        let acls = self
-            .before
-            .acls()
-            .records()
-            .chain(self.after.acls().records());
-        let named = acls
-            .filter(|it| it.resource_type == ResourceType::Cluster as i8)
-            .map(|it| {
-                let principal = Principal::user(split_principal(&it.principal).1);
-                (Arc::new(principal), it.host.parse().unwrap_or(LOCALHOST))
+    fn named(&self) -> &Named {
+        self.named.get_or_init(|| {
+            let acls = [self.before, self.after].into_iter();
+            let acls = acls.flat_map(|it| it.acls().records());
+            let of_cluster = acls.filter(|it| it.resource_type == ResourceType::Cluster as i8);
+            let logins = of_cluster.map(|it| {
+                let user = split_principal(&it.principal).1.to_owned();
+                (user, it.host.parse().unwrap_or(OTHER_HOST))
             });
-        std::iter::once((Arc::new(Principal::user("")), LOCALHOST)).chain(named)
+            let logins = BTreeSet::from_iter(logins.chain([(String::new(), OTHER_HOST)]));
+            let hosts = logins.iter().map(|it| it.1).collect();
+            Named { logins, hosts }
+        })
+    }
+
+    fn is_node_anywhere(&self, image: &ClusterImage, principal: &Arc<Principal>) -> bool {
+        let is_node_at = |host: &IpAddr| is_node(image, principal, *host);
+        is_node_at(&OTHER_HOST) || self.named().hosts.iter().any(is_node_at)
     }
 
     fn takes_right(&self, principal: &Arc<Principal>, host: IpAddr) -> bool {
@@ -233,6 +231,26 @@ impl Change<'_> {
             .as_ref()
             .is_some_and(|it| matches!(it.mechanism, Mechanism::Scram(_)) && it.user == user)
     }
+}
+
+fn reason(
+    node: &str,
+    principal: &Principal,
+    loses_password: bool,
+    loses_right: bool,
+) -> Option<String> {
+    if loses_password {
+        return Some(format!(
+            "{node} authenticates to the other nodes as {principal}, and could no longer connect. Create another user, restart the nodes \
+             with it, and then change this user."
+        ));
+    }
+    loses_right.then(|| {
+        format!(
+            "{node} connects to the other nodes as {principal}, which would lose ClusterAction on the cluster. Keep an ACL that allows \
+             it, or first give the nodes another principal."
+        )
+    })
 }
 
 fn is_node(image: &ClusterImage, principal: &Arc<Principal>, host: IpAddr) -> bool {
