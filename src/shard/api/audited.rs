@@ -4,6 +4,7 @@ use std::future::ready;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use futures_lite::future::poll_once;
 use ringlog_security::audit::Reservation;
 
 use crate::access::{CLUSTER, Operation, ResourceType};
@@ -21,6 +22,7 @@ use crate::shard::Shard;
 use crate::shard::api;
 use crate::shard::api::request::Request;
 use crate::shard::api::response::Response;
+use crate::shard::calls::oneshot::oneshot;
 
 /// Calls the handler of a request.
 pub(super) fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response> {
@@ -46,8 +48,8 @@ pub(super) fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response
         budget_bytes,
         body: Some(body),
     };
-    let answer = api::answer(shard, request);
-    BoxedFuture::new(async move {
+    let answer = api::answer(shard.clone(), request);
+    let mut recorded = Box::pin(async move {
         let response = answer.await;
         if let Response::Send(frame) = &response
             && let [Piece::Vec(frame)] = &frame.pieces[..]
@@ -55,6 +57,16 @@ pub(super) fn answer(shard: Rc<Shard>, request: Request) -> BoxedFuture<Response
             asked.record(Some(frame));
         }
         response
+    });
+    BoxedFuture::new(async move {
+        // The first step keeps its place among the requests of the connection. The rest goes on even if the client disconnects.
+        if let Some(response) = poll_once(&mut recorded).await {
+            return response;
+        }
+        let (sender, response) = oneshot();
+        shard.spawn(async move { sender.send(recorded.await) });
+        let ended = || Response::close("the broker is shutting down".to_owned());
+        response.await.unwrap_or_else(ended)
     })
 }
 
@@ -109,7 +121,7 @@ fn deleted_topic(shard: &Shard, request: &Request) -> Option<String> {
     Some(image.topic_by_id(id)?.name.to_string())
 }
 
-/// A request in progress. It is recorded even if its client does not wait for the response.
+/// A request in progress. It is recorded even if it gets no response.
 struct Asked {
     room: Reservation,
     api: ApiKey,

@@ -1,16 +1,17 @@
 //! The audit log, in its file and in its topic.
 
 use std::fs;
+use std::path::Path;
 
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
 use kafka_protocol::messages::incremental_alter_configs_request::AlterableConfig;
-use kafka_protocol::messages::{DeleteRecordsRequest, TopicName};
+use kafka_protocol::messages::{CreateAclsRequest, DeleteRecordsRequest, TopicName};
 use serde_json::Value;
 
 use crate::common::sasl::{choose, log_in, plain};
-use crate::common::wire::{Connection, Heard, batch, config_change, text};
+use crate::common::wire::{Connection, Heard, acl, batch, config_change, metadata_request, text};
 use crate::common::{topics, wait_until};
 use crate::security::{LIMIT, protected, start};
 
@@ -159,11 +160,7 @@ fn failed_logins_do_not_rotate_a_change_away() {
         .set("ringlog.audit.file", home.path().join("audit").display())
         .set("ringlog.audit.file.max.bytes", 2000);
     let broker = start(options);
-    let has = |part: &str| {
-        let files = fs::read_dir(home.path()).expect("readable").flatten();
-        let mut texts = files.filter_map(|it| fs::read_to_string(it.path()).ok());
-        texts.any(|it| it.contains(part))
-    };
+    let has = |part: &str| is_in_a_file(home.path(), part);
     assert_eq!(
         topics::create(&mut log_in(&broker, "admin"), "orders", 1),
         0
@@ -178,4 +175,55 @@ fn failed_logins_do_not_rotate_a_change_away() {
         wait_until("the failed login", LIMIT, || has(&name));
     }
     assert!(has("CreateTopics"));
+}
+
+#[test]
+fn requests_without_a_response_do_not_rotate_a_change_away() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let options = protected("SASL_PLAINTEXT")
+        .set("ringlog.audit.file", home.path().join("audit").display())
+        .set("ringlog.audit.file.max.bytes", 2000);
+    let broker = start(options);
+    assert_eq!(
+        topics::create(&mut log_in(&broker, "admin"), "orders", 1),
+        0
+    );
+    for round in 0..4 {
+        let name = format!("round-{round}");
+        let unknown_resource = acl(0, &name, "User:ann");
+        let request = CreateAclsRequest::default().with_creations(vec![unknown_resource; 10]);
+        let mut ann = log_in(&broker, "ann");
+        ann.send(2, &request);
+        assert_eq!(ann.hear(LIMIT), Heard::Closed);
+        wait_until("the event", LIMIT, || is_in_a_file(home.path(), &name));
+    }
+    assert!(is_in_a_file(home.path(), "CreateTopics"));
+}
+
+#[test]
+fn a_change_has_its_result_although_the_client_has_left() {
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let file = home.path().join("audit");
+    let broker = start(protected("SASL_PLAINTEXT").set("ringlog.audit.file", file.display()));
+    let mut admin = log_in(&broker, "admin");
+    // An unread response makes the close a reset.
+    admin.send(
+        8,
+        &metadata_request("unread").with_allow_auto_topic_creation(false),
+    );
+    admin.send(7, &topics::create_request("orders", 1000));
+    admin.stream().peek(&mut [0]).expect("a response");
+    drop(admin);
+    // The broker may not have read the request before the reset.
+    assert_eq!(topics::create(&mut log_in(&broker, "admin"), "last", 1), 0);
+    wait_until("the event", LIMIT, || {
+        is_in_a_file(home.path(), r#""last""#)
+    });
+    assert!(!is_in_a_file(home.path(), "UNKNOWN"));
+}
+
+fn is_in_a_file(directory: &Path, part: &str) -> bool {
+    let files = fs::read_dir(directory).expect("readable").flatten();
+    let mut texts = files.filter_map(|it| fs::read_to_string(it.path()).ok());
+    texts.any(|it| it.contains(part))
 }

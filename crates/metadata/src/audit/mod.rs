@@ -29,9 +29,9 @@ pub const OK: &str = "OK";
 /// The result of a request without a response.
 const UNKNOWN: &str = "UNKNOWN";
 
-/// False for a result after which a change may have taken effect.
+/// False for a result that only a client with the permission for a change can get. Anybody can send a request without a response.
 fn has_failed(result: &str) -> bool {
-    ![OK, UNKNOWN, ErrorCode::RequestTimedOut.name()].contains(&result)
+    ![OK, ErrorCode::RequestTimedOut.name()].contains(&result)
 }
 
 /// The client that an event is about.
