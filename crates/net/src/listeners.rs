@@ -95,12 +95,17 @@ impl Certificates {
     }
 
     /// Checks that the node could change to these settings without locking anyone out. This reads files, and connects to other nodes.
-    pub fn validate(&self, image: &ClusterImage, config: BrokerConfig) -> Result<(), RenewalError> {
+    pub fn validate(
+        &self,
+        image: &ClusterImage,
+        config: BrokerConfig,
+        values: &[String],
+    ) -> Result<(), RenewalError> {
         if let Some((renewer, _)) = &self.0 {
             // The previous step of a rotation may have been stored only a moment ago.
             renewer.renew_if(in_use::has_new_settings);
         }
-        in_use::validate(image, config)
+        in_use::validate(image, config, values)
     }
 }
 

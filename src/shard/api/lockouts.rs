@@ -43,10 +43,11 @@ pub(super) async fn check(
     let certificates = shard.clients.certificates.clone();
     // The other brokers apply a limit of the whole cluster to this one.
     let is_for_others = resource.name.is_empty() && !image.is_alone();
+    let values = Vec::from_iter(resource.configs.iter().filter_map(|it| it.value.clone()));
     let check = move || {
         check_addresses(&image, &after, caller, is_for_others)?;
         certificates
-            .validate(&image, after)
+            .validate(&image, after, &values)
             .map_err(io::Error::other)
     };
     blocking::read(check).await.map_err(|why| {

@@ -71,12 +71,12 @@ fn connect(broker: &Broker) -> TlsStream {
 }
 
 /// Sets the keystore of the listener. Returns the error message.
-fn set_keystore(broker: &Broker, file: &str, password: &str) -> String {
+fn set_keystore(broker: &Broker, path: &str, password: &str) -> String {
     let set = |name: &str, value: &str| {
         let name = format!("listener.name.plaintext.ssl.keystore.{name}");
         config_change(BROKER_RESOURCE, "1", &name, Some(value))
     };
-    let mut resource = set("location", &certificate(file));
+    let mut resource = set("location", path);
     resource.configs.extend(set("password", password).configs);
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
     let frame = broker.connect().frame(1, &request);
@@ -101,14 +101,36 @@ fn a_listener_gets_another_keystore_while_it_runs() {
         ("broker.p12", "guess", "broker.p12"),
         ("client.pem", "", "ssl.allow.dn.changes"),
     ] {
-        let error = set_keystore(&broker, file, password);
+        let error = set_keystore(&broker, &certificate(file), password);
         assert!(error.contains(part), "{file}: {error}");
     }
     assert_eq!(chain(&broker), Some(1));
-    assert_eq!(set_keystore(&broker, "broker.p12", "secret"), "");
+    assert_eq!(
+        set_keystore(&broker, &certificate("broker.p12"), "secret"),
+        ""
+    );
     wait_for("the new chain", LIMIT, || {
         chain(&broker).filter(|len| *len == 2)
     });
     broker.kill_and_restart();
     assert_eq!(chain(&broker), Some(2));
+}
+
+#[test]
+fn reloading_a_rejected_keystore_fails() {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    let path = file.path().to_str().expect("UTF-8");
+    std::fs::copy(certificate("broker.p12"), path).expect("writable");
+    let options = Options::default()
+        .with_protocol("SSL")
+        .set("ssl.keystore.location", certificate("broker.pem"));
+    let broker = start(options);
+    assert_eq!(set_keystore(&broker, path, "secret"), "");
+    wait_for("the new chain", LIMIT, || {
+        let chain = connect(&broker).conn.peer_certificates().map(<[_]>::len);
+        chain.filter(|len| *len == 2)
+    });
+    std::fs::write(path, "garbage").expect("writable");
+    let error = set_keystore(&broker, path, "secret");
+    assert!(error.contains(path), "{error}");
 }

@@ -79,9 +79,13 @@ pub fn rejection() -> Option<String> {
 }
 
 /// Checks that the node could change to these settings without locking anyone out. This reads files, and connects to other nodes.
-pub fn validate(image: &ClusterImage, config: BrokerConfig) -> Result<(), RenewalError> {
+pub fn validate(
+    image: &ClusterImage,
+    config: BrokerConfig,
+    values: &[String],
+) -> Result<(), RenewalError> {
     current().map_or(Ok(()), |it| {
-        renewal::validate(&it.node, Arc::new(config), image)
+        renewal::validate(&it.node, Arc::new(config), image, values)
     })
 }
 

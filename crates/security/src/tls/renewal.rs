@@ -13,7 +13,7 @@ use super::peers;
 use super::stores::{Content, Stores};
 use crate::certificates::{alternative_names, subject};
 use crate::metadata::ClusterImage;
-use crate::metadata::config::{BrokerConfig, Keystore};
+use crate::metadata::config::{BrokerConfig, Keystore, Place};
 
 /// A store whose new content the node does not use.
 #[derive(Debug, thiserror::Error)]
@@ -73,18 +73,21 @@ pub(super) fn renew(
     }
 }
 
-/// Fails if [`renew`] would reject a store that these settings name for the first time.
+/// Fails if [`renew`] would reject a store that these settings name for the first time, or that is among the `values` of the request.
+/// In Kafka, setting the same path again reloads a store.
 pub(super) fn validate(
     current: &NodeTls,
     config: Arc<BrokerConfig>,
     image: &ClusterImage,
+    values: &[String],
 ) -> Result<(), RenewalError> {
     let switched = current.with_settings(config.clone());
     check_names(current, &switched)?;
     // A listener may switch to a store that is already in use, or to the default truststore.
     check(current, &switched, image)?;
     let mut rejections = renew(current, config, image, true).1.into_iter();
-    let new = rejections.find(|it| !current.stores.holds(&it.store));
+    let is_named = |it: &Keystore| matches!(&it.place, Place::File(path) if values.contains(path));
+    let new = rejections.find(|it| !current.stores.holds(&it.store) || is_named(&it.store));
     new.map_or(Ok(()), |it| Err(it.why))
 }
 
