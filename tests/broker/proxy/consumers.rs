@@ -268,6 +268,33 @@ fn an_answer_that_the_client_has_not_read_comes_again() {
 }
 
 #[test]
+fn an_unread_answer_comes_again_although_the_proxy_has_closed_first() {
+    const CLOSE_WAIT: &str = " 08 ";
+    let (_broker, http) = start(options(), 1);
+    write(&http, 0, &[7]);
+    let consumer = Consumer::new(&http, "g", json!({})).subscribed();
+    let mut socket = TcpStream::connect(http.address).unwrap();
+    let line = consumer.line("GET /records?timeout=50000");
+    write!(
+        socket,
+        "{line} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"
+    )
+    .unwrap();
+    let ports =
+        [socket.local_addr().unwrap(), http.address].map(|it| format!(":{:04X} ", it.port()));
+    wait_until("the end of the proxy's side", PATIENCE, || {
+        let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
+        let mut own = sockets
+            .lines()
+            .filter(|it| ports.iter().all(|port| it.contains(port)));
+        own.any(|it| it.contains(CLOSE_WAIT))
+    });
+    drop(socket);
+    let again = consumer.ok("GET /records?timeout=5000", NOTHING);
+    assert_eq!(column(&again, "value"), [7]);
+}
+
+#[test]
 fn a_consumer_advances_however_its_connections_end() {
     let (_broker, http) = start(options(), 1);
     write(&http, 0, &[0, 1, 2, 3]);

@@ -25,6 +25,8 @@ enum Stage {
     Written,
     /// The socket has it. [`Outbox`] ends this stage before the socket is closed.
     Sent(RawFd),
+    /// The same after the shutdown of the socket.
+    ShutDown(RawFd),
     Ended(Fate),
 }
 
@@ -67,15 +69,20 @@ impl Receipt {
         let mut stage = lock(&self.0);
         let fate = match *stage {
             Stage::Writing | Stage::Written => return None,
-            Stage::Sent(socket) => match delivery_on(socket) {
-                Delivery::InTransit => return None,
-                Delivery::Acknowledged => Fate::Arrived,
-                Delivery::Reset => Fate::Reset,
-            },
+            Stage::Sent(socket) => fate_of(delivery_on(socket, false))?,
+            Stage::ShutDown(socket) => fate_of(delivery_on(socket, true))?,
             Stage::Ended(fate) => fate,
         };
         *stage = Stage::Ended(fate);
         Some(fate)
+    }
+}
+
+fn fate_of(delivery: Delivery) -> Option<Fate> {
+    match delivery {
+        Delivery::InTransit => None,
+        Delivery::Acknowledged | Delivery::Closed => Some(Fate::Arrived),
+        Delivery::Reset => Some(Fate::Reset),
     }
 }
 
@@ -108,10 +115,32 @@ impl Outbox {
         }
     }
 
-    /// True if a handler waits for the fate of a response that the socket has.
+    /// Call this before the shutdown of the socket.
+    pub(super) fn note_shutdown(&self) {
+        if let Some(receipt) = &*lock(&self.last) {
+            let mut stage = lock(&receipt.0);
+            if let Stage::Sent(socket) = *stage {
+                *stage = match delivery_on(socket, false) {
+                    Delivery::Reset => Stage::Ended(Fate::Reset),
+                    _ => Stage::ShutDown(socket),
+                };
+            }
+        }
+    }
+
+    /// True if a handler waits for the fate of a response that the socket has, and the client can still reset the connection.
     pub(super) fn is_waiting(&self) -> bool {
-        let is_sent = |it: &Receipt| !it.is_only_clone() && matches!(*lock(&it.0), Stage::Sent(_));
-        lock(&self.last).as_ref().is_some_and(is_sent)
+        let is_open = |it: &Receipt| match *lock(&it.0) {
+            Stage::Sent(_) => true,
+            Stage::ShutDown(socket) => !matches!(
+                delivery_on(socket, true),
+                Delivery::Closed | Delivery::Reset
+            ),
+            _ => false,
+        };
+        let last = lock(&self.last);
+        last.as_ref()
+            .is_some_and(|it| !it.is_only_clone() && is_open(it))
     }
 
     /// Fixes the fate if it is known. Call this when the client sends its next request or closes its side.

@@ -26,6 +26,7 @@ pub(super) struct Watched {
     outbox: Outbox,
     /// Runs while the shutdown waits for the client.
     linger: Option<Pin<Box<Sleep>>>,
+    shut_down_at: Option<Instant>,
 }
 
 impl Watched {
@@ -43,7 +44,15 @@ impl Watched {
             budget,
             outbox,
             linger: None,
+            shut_down_at: None,
         }
+    }
+
+    fn poll_linger(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let linger = (self.linger).get_or_insert_with(|| Box::pin(sleep(RECEIPT_LINGER)));
+        ready!(linger.as_mut().poll(cx));
+        self.linger = None;
+        Poll::Ready(())
     }
 
     fn watch<T>(
@@ -128,23 +137,26 @@ impl AsyncWrite for Watched {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        // A client that sends anything now has ended its side, or has no answer to expect.
-        while self.outbox.is_waiting()
-            && self
-                .as_mut()
-                .poll_read(cx, &mut ReadBuf::new(&mut [0]))
-                .is_pending()
-        {
-            let linger = self
-                .linger
-                .get_or_insert_with(|| Box::pin(sleep(RECEIPT_LINGER)));
-            ready!(linger.as_mut().poll(cx));
-            self.linger = None;
-            self.outbox.review();
+        if self.shut_down_at.is_none() {
+            // A client that sends anything now has ended its side, or has no answer to expect.
+            let mut byte = [0];
+            let mut byte = ReadBuf::new(&mut byte);
+            if self.outbox.is_waiting() && self.as_mut().poll_read(cx, &mut byte).is_pending() {
+                ready!(self.poll_linger(cx));
+            }
+            self.outbox.note_shutdown();
+            let ended = Pin::new(&mut self.stream).poll_shutdown(cx);
+            ready!(self.watch(cx, ended))?;
+            self.shut_down_at = Some(Instant::now());
+        }
+        let is_patient = self
+            .shut_down_at
+            .is_some_and(|it| it.elapsed() < self.limit);
+        while is_patient && self.outbox.is_waiting() {
+            ready!(self.poll_linger(cx));
         }
         self.outbox.close();
-        let ended = Pin::new(&mut self.stream).poll_shutdown(cx);
-        self.watch(cx, ended)
+        Poll::Ready(Ok(()))
     }
 }
 
