@@ -1,8 +1,8 @@
-//! What a broker must know about the registry's topic while it cannot read it, or after it was deleted. Each data directory has a copy.
+//! What a broker must know about the registry's topic after it was deleted. Each data directory has a copy.
 //!
 //! The file has the CRC-32C of its second line, and then that line, which is JSON.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -14,13 +14,12 @@ const FILE_NAME: &str = ".ringlog-registry";
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct Notes {
-    /// The name and the ID of the registry's topic.
+    /// `rm -r *` leaves the file to the next cluster.
+    pub cluster_id: String,
+    /// The name of the registry's topic.
     pub topic: String,
-    pub topic_id: String,
     /// By context. Stored records may refer to every ID up to these.
     pub highest_ids: BTreeMap<String, i32>,
-    /// The topics that have a validation rule.
-    pub validated: BTreeSet<String>,
 }
 
 impl Notes {
@@ -37,14 +36,10 @@ impl Notes {
 
     /// Nothing tells which copy is newer, so the result is the stricter of both.
     fn merged(mut self, other: Notes) -> Notes {
-        if self.topic_id != other.topic_id {
-            self.topic_id.clear();
-        }
         for (context, id) in other.highest_ids {
             let highest = self.highest_ids.entry(context).or_default();
             *highest = id.max(*highest);
         }
-        self.validated.extend(other.validated);
         self
     }
 }
@@ -66,10 +61,11 @@ impl NoteFiles {
     }
 
     /// `None` if no intact file is about this topic.
-    pub(crate) fn read(&self, topic: &str) -> Option<Notes> {
+    pub(crate) fn read(&self, cluster_id: &str, topic: &str) -> Option<Notes> {
         let read = |it: &PathBuf| Notes::decode(&std::fs::read_to_string(it.join(FILE_NAME)).ok()?);
         let all = self.directories.iter().filter_map(read);
-        all.filter(|it| it.topic == topic).reduce(Notes::merged)
+        all.filter(|it| it.cluster_id == cluster_id && it.topic == topic)
+            .reduce(Notes::merged)
     }
 
     /// After a failure, the next call tries again.
@@ -87,7 +83,7 @@ impl NoteFiles {
             if !std::mem::replace(&mut self.has_warned, true) {
                 tracing::warn!(
                     target: "ringlog::registry", file = %path.display(), %error,
-                    "cannot store the highest schema IDs and the names of the validated topics: check the disk"
+                    "cannot store the highest schema IDs: check the disk"
                 );
             }
         }
@@ -105,26 +101,24 @@ fn is_formatted(directory: &Path) -> bool {
 mod tests {
     use super::*;
 
-    fn notes(topic_id: &str, highest_id: i32, validated: &[&str]) -> Notes {
+    fn notes(highest_id: i32) -> Notes {
         Notes {
             topic: "_schemas".to_owned(),
-            topic_id: topic_id.to_owned(),
+            cluster_id: "cluster".to_owned(),
             highest_ids: [(".".to_owned(), highest_id)].into(),
-            validated: validated.iter().map(|it| (*it).to_owned()).collect(),
         }
     }
 
     #[test]
     fn a_damaged_file_says_nothing() {
-        let notes = notes("a", 7, &["orders"]);
+        let notes = notes(7);
         let text = notes.encode();
         assert_eq!(Notes::decode(&text), Some(notes));
-        assert_eq!(Notes::decode(&text.replace("orders", "nrders")), None);
+        assert_eq!(Notes::decode(&text.replace(":7", ":6")), None);
     }
 
     #[test]
     fn copies_that_differ_give_the_stricter_result() {
-        let merged = notes("a", 7, &["x"]).merged(notes("b", 3, &["y"]));
-        assert_eq!(merged, notes("", 7, &["x", "y"]));
+        assert_eq!(notes(7).merged(notes(3)), notes(7));
     }
 }

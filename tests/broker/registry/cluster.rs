@@ -84,7 +84,23 @@ fn a_broker_that_was_down_knows_the_rules_and_the_ids_of_a_deleted_topic() {
     assert_eq!(code, 0, "{said}");
     cluster.await_leader(2, "_schemas");
     assert_eq!(second.register("other", r#""int""#), 2);
-    wait_until("the end of the rule", LIMIT, || send(&cluster, "t") == 0);
+    // The new topic may be waiting for a restore.
+    assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
+    validate(&second, "NONE");
+    assert_eq!(send(&cluster, "t"), 0);
+}
+
+#[test]
+fn a_broker_that_has_never_read_the_rules_closes_only_validated_topics() {
+    let (mut cluster, [registry]) = start([1], [1]);
+    validate(&registry, "ID");
+    cluster.stop(1);
+    cluster.stop(2);
+    let listeners = format!("ringlog.registry.listeners=http://{}", free_address());
+    cluster.configure(2, &listeners);
+    cluster.start(&[2]);
+    assert_eq!(send(&cluster, "free"), 0);
+    assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
 }
 
 #[test]

@@ -281,6 +281,27 @@ fn a_forwarded_change_succeeds_only_if_the_topic_has_it() {
 }
 
 #[test]
+fn a_forwarded_config_of_a_validated_subject_succeeds() {
+    const KEY: &str = r#"{"keytype":"CONFIG","subject":"t-value","magic":0}"#;
+    let broker = forwarding();
+    let registry = broker.registry();
+    registry.ok("PUT /config/t-value", json!({"validation": "ID"}));
+    let (mut connection, writer, _) = elect_writer(&broker);
+    let work = || {
+        write(
+            &mut connection,
+            KEY,
+            Some(json!({"compatibilityLevel": "FULL"})),
+        )
+    };
+    thread::scope(|scope| {
+        scope.spawn(|| answer_once(&writer, "{}", work));
+        registry.ok("PUT /config/t-value", json!({"compatibility": "FULL"}));
+    });
+    assert_eq!(registry.get("/config/t-value")["validation"], "ID");
+}
+
+#[test]
 fn changes_go_to_the_writer_of_other_registries_until_the_last_has_left() {
     let broker = forwarding();
     let (mut connection, writer, leave) = elect_writer(&broker);

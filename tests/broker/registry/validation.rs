@@ -414,6 +414,22 @@ fn deleting_the_rules_with_their_topic_closes_only_validated_topics() {
 }
 
 #[test]
+fn a_new_cluster_in_the_same_directory_inherits_nothing() {
+    let (mut broker, _) = start("STRICT");
+    broker.terminate("TERM");
+    let mut remove = std::process::Command::new("sh");
+    remove
+        .args(["-c", "rm -r ./*"])
+        .current_dir(broker.data_dir());
+    assert!(remove.status().unwrap().success());
+    broker.restart();
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[]);
+    assert_eq!(connection.produce("t", 0, batch(&[CUT])), (0, 0));
+    assert_eq!(broker.registry().register("a", r#""int""#), 1);
+}
+
+#[test]
 fn a_verdict_does_not_depend_on_the_size_of_the_batch() {
     let (broker, mut connection) = start("STRICT");
     connection.create_topic("wide", 1, &[]);

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::image::ClusterImage;
+use crate::base::TopicId;
 
-/// Followed by the name of a topic that has a validation rule.
+/// Followed by the name of a topic that has a validation rule. The value is the ID of the registry's topic with that rule.
 pub const VALIDATED: &str = "ringlog.registry.validated.";
 
 /// Followed by a context, whose name begins with a dot. The value is its highest schema id, which the registry's topic has lost.
@@ -20,6 +21,13 @@ impl ClusterImage {
 
     pub fn validated_topics(&self) -> impl Iterator<Item = &str> {
         self.validated.iter().map(|it| &**it)
+    }
+
+    /// True if the rule of a validated topic was in another topic than this one. Its absence here does not end it.
+    pub fn has_rule_outside(&self, topic: &str, registry: TopicId) -> bool {
+        let stored = self.broker_configs(None);
+        let holder = stored.and_then(|it| it.get(&format!("{VALIDATED}{topic}")));
+        holder.is_some_and(|it| *it != registry.to_string())
     }
 
     /// By context. Stored records may refer to every schema id up to these.

@@ -269,7 +269,8 @@ impl Call<'_> {
     /// Changes the fields that the request has. A null removes one.
     pub(super) fn set_config(&self) -> Result<Outcome> {
         let scope = self.changed_scope()?;
-        let mut fields = self.state.whole_config(&scope);
+        let before = self.state.whole_config(&scope);
+        let mut fields = before.clone();
         let (mut answer, mut unknown) = (Fields::new(), None);
         let had_strategy = fields.contains_key(STRATEGY);
         for (name, value) in self.request.body::<Fields>()? {
@@ -327,7 +328,11 @@ impl Call<'_> {
             versions
                 .try_for_each(|it| self.demand_unreferenced(&scope, it.number, &|_, _| true))?;
         }
-        let mut records = self.state.config_records(&scope, &fields);
+        // Another registry drops the rule from each config that it writes, and that alone needs no repair.
+        let mut records = match fields == before {
+            true => Vec::new(),
+            false => self.state.config_records(&scope, &fields),
+        };
         let mut kept = rule_in(&fields);
         if !kept.is_empty() {
             // Some registries expect a level in each config.

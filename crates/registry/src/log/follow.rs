@@ -267,8 +267,8 @@ impl Follower {
             let versions = former.state.counts().1;
             tracing::error!(
                 target: "ringlog::registry", topic = self.log.name, versions,
-                "the registry's topic was deleted, together with its schemas and validation rules: restore it from a backup. Until it \
-                 exists again, validated topics reject all records"
+                "the registry's topic was deleted, together with its schemas and validation rules: restore it from a backup. Until \
+                 then, validated topics reject all records"
             );
         }
         self.is_current = true;

@@ -119,7 +119,7 @@ impl Log {
         let (mut mirror, mut progress) = (Mirror::default(), Progress::default());
         if let Some(notes) = notes {
             mirror.state.keep_ids(&notes.highest_ids);
-            progress.has_lost_topic = !notes.highest_ids.is_empty() || !notes.validated.is_empty();
+            progress.has_lost_topic = !notes.highest_ids.is_empty();
         }
         let audit = image.borrow().settings().audit_settings().ok().flatten();
         let brokers = || Brokers::new(door.clone(), image.clone());

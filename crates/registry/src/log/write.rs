@@ -68,7 +68,7 @@ impl Log {
             let refusal = submitted.map_or_else(Some, |mut all| all.pop().map(|it| it.1));
             refusal.map_or(Ok(()), |why| {
                 let advice = match why.is(ErrorCode::ClusterAuthorizationFailed) {
-                    true => ": allow the brokers' user alter-configs on the cluster",
+                    true => ": allow alter-configs on the cluster to the user as which the brokers connect to the controllers",
                     false => "",
                 };
                 Err(Fault::new(fault::STORE, format_args!("{why}{advice}")))

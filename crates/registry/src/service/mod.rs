@@ -5,7 +5,6 @@ mod change;
 mod decide;
 mod turns;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Instant;
@@ -75,7 +74,8 @@ impl Registry {
     ) -> io::Result<Arc<Registry>> {
         let settings = image.borrow().settings().registry();
         let mut note_files = NoteFiles::new(&image.borrow().settings().log_dirs);
-        let notes = note_files.read(&settings.topic);
+        let cluster_id = image.borrow().cluster_id().to_owned();
+        let notes = note_files.read(&cluster_id, &settings.topic);
         let (log, server) = (
             Arc::new(Log::new(settings.topic, image, &door, notes.as_ref())?),
             Server::start("registry")?,
@@ -86,23 +86,20 @@ impl Registry {
             server.clone(),
             parsed.clone(),
             shards,
-            notes,
         )?);
         let (watching, name, mut seen) = (validation.clone(), log.name.clone(), None);
-        let mut validated = BTreeSet::new();
         let watcher = move |mirror: &Mirror| {
-            let Some(topic_id) = mirror.topic() else {
-                return watching.adopt_missing_topic();
-            };
+            if mirror.topic().is_none() {
+                return watching.rely_on_settings();
+            }
             let state = &mirror.state;
             if seen.replace(state.config_changes) != Some(state.config_changes) {
-                validated = watching.adopt(state);
+                watching.adopt(state);
             }
             note_files.store(Notes {
+                cluster_id: cluster_id.clone(),
                 topic: name.clone(),
-                topic_id: topic_id.to_string(),
                 highest_ids: state.highest_ids(),
-                validated: validated.clone(),
             });
         };
         log.follow(door, Box::new(watcher))?;
@@ -140,7 +137,10 @@ impl Registry {
         if request.method == "PUT"
             && let Some((topic, _)) = names::topic_of(&request.scope())
         {
-            self.validation.announce_topic(topic).await?;
+            let sets_validation = request.sets_validation();
+            self.validation
+                .announce_topic(topic, sets_validation)
+                .await?;
         }
         Ok(answer)
     }

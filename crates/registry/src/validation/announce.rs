@@ -26,7 +26,7 @@ impl Validation {
                 return;
             }
             sleep(ANNOUNCE_DELAY).await;
-            while let Err(fault) = self.announce().await {
+            while let Err(fault) = self.announce(None).await {
                 tracing::warn!(
                     target: "ringlog::registry", why = fault.message,
                     "the registry cannot tell all brokers which topics are validated, or which schema IDs are lost"
@@ -36,12 +36,13 @@ impl Validation {
         }
     }
 
-    /// Succeeds once the cluster's settings tell whether this topic is validated.
-    pub(crate) async fn announce_topic(&self, topic: &str) -> Result<()> {
+    /// Succeeds once the cluster's settings tell whether this topic is validated. A request that `sets_validation` also ends a lost rule.
+    pub(crate) async fn announce_topic(&self, topic: &str, sets_validation: bool) -> Result<()> {
         if self.log.image().is_validated(topic) == self.topics().has(topic) {
             return Ok(());
         }
-        self.announce().await.map_err(|it| {
+        let decided = sets_validation.then_some(topic);
+        self.announce(decided).await.map_err(|it| {
             let why = format_args!(
                 "The config is stored, but not all brokers know of it yet: {}",
                 it.message
@@ -50,20 +51,20 @@ impl Validation {
         })
     }
 
-    async fn announce(&self) -> Result<()> {
+    async fn announce(&self, decided: Option<&str>) -> Result<()> {
         // A rule is in the topic before it is in the settings. In this order, a rule that only the settings have is one that has ended.
         let image = self.log.image();
-        if self.differences(&image).is_empty() {
+        if self.differences(&image, decided).is_empty() {
             return Ok(());
         }
         self.log.catch_up(WRITE_MAX / 4).await?;
-        match self.differences(&image) {
+        match self.differences(&image, decided) {
             changes if changes.is_empty() => Ok(()),
             changes => self.log.configure(changes).await,
         }
     }
 
-    fn differences(&self, image: &ClusterImage) -> Vec<NewValue> {
+    fn differences(&self, image: &ClusterImage, decided: Option<&str>) -> Vec<NewValue> {
         let (progress, stored) = (self.log.progress.borrow().clone(), image.lost_schema_ids());
         let ids = progress
             .lost_ids
@@ -72,12 +73,18 @@ impl Validation {
         let mut changes = Vec::from_iter(
             ids.map(|(context, id)| (format!("{LOST_ID}{context}"), Some(id.to_string()))),
         );
-        // Without the topic, no rule ends.
-        let has_topic = progress.position.is_some() && self.log.glance().topic().is_some();
-        if has_topic && let Validated::Only(topics) = self.topics() {
-            let added = topics.iter().filter(|it| !image.is_validated(it));
-            changes.extend(added.map(|it| (format!("{VALIDATED}{it}"), Some("true".to_owned()))));
+        // A rule ends only in the topic that has had it. A new topic may still be waiting for its restore.
+        if let Some(registry) = progress.position.and(self.log.glance().topic())
+            && let Validated::Only(topics) = self.topics()
+        {
+            let is_outside = |topic: &str| image.has_rule_outside(topic, registry);
+            let added = topics
+                .iter()
+                .filter(|it| !image.is_validated(it) || is_outside(it));
+            changes
+                .extend(added.map(|it| (format!("{VALIDATED}{it}"), Some(registry.to_string()))));
             let ended = image.validated_topics().filter(|it| !topics.contains(*it));
+            let ended = ended.filter(|it| !is_outside(it) || decided == Some(*it));
             changes.extend(ended.map(|it| (format!("{VALIDATED}{it}"), None)));
         }
         changes

@@ -70,7 +70,17 @@ impl Check<'_> {
             return Ok(Some(refusal(ErrorCode::RequestTimedOut, why)));
         }
         let rules = Rule::all_of(&mirror.state, topic);
+        let registry = mirror.topic();
         drop(mirror);
+        let is_lost = |id| self.log.image.borrow().has_rule_outside(topic, id);
+        if self.may_have_rule && rules.is_empty() && registry.is_some_and(is_lost) {
+            let why = format!(
+                "The topic is validated, but its rule was lost with the registry's topic. Restore {}, or run \
+                 `ringlog schema set {topic}-value validation=none`.",
+                self.log.name
+            );
+            return Ok(Some(refusal(ErrorCode::RequestTimedOut, why)));
+        }
         self.findings.is_doubtful |= self.may_have_rule && rules.is_empty();
         let mut rules = Vec::from_iter(rules.into_iter().map(|rule| (rule, None)));
         // The log refuses a damaged batch with Kafka's error.

@@ -4,7 +4,7 @@ mod announce;
 mod check;
 mod rule;
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -21,7 +21,6 @@ use crate::limits::{LOAD_WAIT_MAX, VALIDATION_TURN};
 use crate::log::Log;
 use crate::names;
 use crate::node::services::{Figure, Submission, Validated, Validator, Verdicts};
-use crate::notes::Notes;
 use crate::protocol::{ApiKey, ErrorCode};
 use crate::sources::Parsed;
 use crate::state::State;
@@ -33,8 +32,6 @@ pub(crate) struct Validation {
     parsed: Arc<Parsed>,
     threads: Pool,
     topics: Mutex<Validated>,
-    /// What this broker knew when it last ran.
-    notes: Option<Notes>,
     changes: AtomicU64,
     refused: AtomicU64,
 }
@@ -45,7 +42,6 @@ impl Validation {
         server: Arc<Server>,
         parsed: Arc<Parsed>,
         shards: usize,
-        notes: Option<Notes>,
     ) -> io::Result<Validation> {
         let (threads, topics) = (
             Pool::new("registry-check", shards)?,
@@ -57,14 +53,13 @@ impl Validation {
             parsed,
             threads,
             topics,
-            notes,
             changes: AtomicU64::new(1),
             refused: AtomicU64::new(0),
         })
     }
 
-    /// Tells the shards which topics have a rule, and returns them.
-    pub(crate) fn adopt(&self, state: &State) -> BTreeSet<String> {
+    /// Tells the shards which topics have a rule.
+    pub(crate) fn adopt(&self, state: &State) {
         let with_rule = state
             .configs()
             .map(|it| it.0.strip_prefix(names::RULE_KEEPER).unwrap_or(it.0))
@@ -84,28 +79,23 @@ impl Validation {
             let others = before.difference(&topics).count() - 1;
             tracing::info!(target: "ringlog::registry", %topic, others, "the records of a topic are no longer validated");
         }
-        topics.iter().map(|it| it.to_string()).collect()
     }
 
-    /// The registry's topic does not exist. The topics that had a rule in it stay validated, and so reject all records.
-    pub(crate) fn adopt_missing_topic(&self) {
-        self.fall_back_to(self.notes.iter().flat_map(|it| &it.validated));
-    }
-
-    /// Has no effect if the validated topics are known.
-    fn fall_back_to<'t>(&self, validated: impl Iterator<Item = &'t String>) {
+    /// The registry's topic is missing or cannot be read, so only the cluster's settings name the validated topics. Has no effect if
+    /// this node has read the topic before.
+    pub(crate) fn rely_on_settings(&self) {
         let mut topics = lock(&self.topics);
         if matches!(*topics, Validated::Only(_)) {
             return;
         }
-        let validated: HashSet<Box<str>> = validated.map(|it| it.as_str().into()).collect();
-        if !validated.is_empty() {
+        let validated_topics = self.log.image().validated_topics().count();
+        if validated_topics > 0 {
             tracing::error!(
-                target: "ringlog::registry", topic = self.log.name, validated_topics = validated.len(),
+                target: "ringlog::registry", topic = self.log.name, validated_topics,
                 "the registry's topic is missing or cannot be read: validated topics reject all records until it is back"
             );
         }
-        *topics = Validated::Only(Arc::new(validated));
+        *topics = Validated::Only(Arc::default());
         self.changes.fetch_add(1, Ordering::Release);
     }
 
@@ -117,21 +107,13 @@ impl Validation {
         )]
     }
 
-    /// Until the topic is read, any topic may have a rule. If it cannot be read, the notes about it tell which topics have none.
+    /// Until the topic is read, any topic may have a rule that the cluster's settings do not name yet.
     async fn await_rules(&self, since: Instant) {
-        let (mut progress, limit) = (
-            self.log.progress.subscribe(),
-            LOAD_WAIT_MAX.saturating_sub(since.elapsed()),
-        );
-        let is_read = timeout(limit, progress.wait_for(|it| it.position.is_some()))
-            .await
-            .is_ok();
-        let topic_id = (self.log.image().topic(&self.log.name)).map(|it| it.id.to_string());
-        let is_about_topic = |it: &&Notes| Some(&it.topic_id) == topic_id.as_ref();
-        if let Some(notes) = self.notes.as_ref().filter(is_about_topic)
-            && !is_read
-        {
-            self.fall_back_to(notes.validated.iter());
+        let mut progress = self.log.progress.subscribe();
+        let limit = LOAD_WAIT_MAX.saturating_sub(since.elapsed());
+        let is_read = timeout(limit, progress.wait_for(|it| it.position.is_some()));
+        if is_read.await.is_err() {
+            self.rely_on_settings();
         }
     }
 
