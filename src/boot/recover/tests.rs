@@ -104,7 +104,7 @@ impl Bench {
         match partition::recover(&self.job(clean_end), NOW)? {
             Found::Partition(log, tail) => {
                 log.invariants();
-                Ok((*log, tail))
+                Ok((*log, *tail))
             }
             _ => panic!("no log"),
         }
