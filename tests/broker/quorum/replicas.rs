@@ -134,6 +134,22 @@ fn internal_topics_of_a_single_node_get_their_replicas_and_status_names_the_othe
 }
 
 #[test]
+fn the_advice_for_fewer_replicas_of_an_internal_topic_works() {
+    let mut cluster = one_controller("default.replication.factor=3");
+    cluster.start(&[1, 2, 3]);
+    await_used_topics(&cluster, 3);
+    let reduction = "cluster replicas __consumer_offsets 2 --yes";
+    let (code, said) = cluster.run(1, reduction);
+    assert!(code != 0 && said.contains("cordoned.log.dirs"), "{said}");
+    let (code, said) = cluster.run(3, "config set --node 3 cordoned.log.dirs=*");
+    assert_eq!(code, 0, "{said}");
+    wait_until("the reduction", LIMIT, || cluster.run(1, reduction).0 == 0);
+    wait_until("two replicas", LIMIT, || {
+        replicas(&cluster, "__consumer_offsets") == 2
+    });
+}
+
+#[test]
 fn the_default_of_the_brokers_counts_although_their_controller_has_none() {
     let mut cluster = Cluster::with_controller(2);
     cluster.stop(1);

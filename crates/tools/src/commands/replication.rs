@@ -25,14 +25,17 @@ const INTERNAL_FACTORS: [(&str, &str); 3] = [
 /// The source of a topic's own setting in DescribeConfigs.
 const OF_TOPIC: i8 = 1;
 
-/// The setting with the replication factor of an internal topic, and its value. `None` for other topics, or if the user may not see it.
+/// The setting with the replication factor of an internal topic, and its value. `None` for other topics, for Kafka, or if the user
+/// may not see it.
 pub(super) fn configured_factor(
     cluster: &mut Cluster,
     topic: &str,
 ) -> Option<(&'static str, usize)> {
     let name = INTERNAL_FACTORS.iter().find(|it| it.0 == topic)?.1;
-    let settings = of_any_node(cluster, &[name])?;
-    Some((name, settings.first()?.value.as_ref()?.parse().ok()?))
+    let settings = of_any_node(cluster, &[name, ADVERTISE])?;
+    let value = |name| settings.iter().find(|it| it.name == name)?.value.as_ref();
+    value(ADVERTISE)?;
+    Some((name, value(name)?.parse().ok()?))
 }
 
 fn of_any_node(cluster: &mut Cluster, names: &[&str]) -> Option<Vec<Setting>> {
