@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kafka_protocol::messages::read_share_group_state_summary_request as summary;
 use kafka_protocol::messages::share_fetch_request::{
     AcknowledgementBatch, FetchPartition, FetchTopic,
 };
@@ -385,4 +386,22 @@ fn the_skip_of_overdue_records_overwrites_no_other_commit() {
     wait_until("the skip", LIMIT, || {
         groups::offset(admin, "c", "t") == Ok(3)
     });
+}
+
+#[test]
+fn each_reset_has_a_higher_state_epoch() {
+    let Some(mut queue) = Queue::start() else {
+        return;
+    };
+    let topic = summary::ReadStateSummaryData::default()
+        .with_topic_id(queue.topic.topic_id)
+        .with_partitions(vec![summary::PartitionData::default()]);
+    let request = summary::ReadShareGroupStateSummaryRequest::default()
+        .with_group_id(text("idle"))
+        .with_topics(vec![topic]);
+    let [first, second] = [(); 2].map(|()| {
+        groups::reset_share_group(&mut queue.admin, "idle", "t", 0);
+        queue.admin.call(0, &request).results[0].partitions[0].state_epoch
+    });
+    assert!(first < second, "{first} {second}");
 }

@@ -1,7 +1,7 @@
 //! Tells whether the share coordinator still has the state that this leader has left there.
 //!
 //! An administrator resets or deletes the state without telling the leader. The state epoch alone does not show that: it is
-//! the group's epoch, which is the same for two resets in a row, and begins anew in a group that was deleted.
+//! the group's epoch, which begins anew in a group that was deleted.
 
 use crate::base::Offset;
 use crate::share_state::ShareState;

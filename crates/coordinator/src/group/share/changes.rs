@@ -145,6 +145,11 @@ impl ShareGroup {
                            ringlog.group.members.max.bytes.";
             return Err(Refusal::new(ErrorCode::PolicyViolation, message));
         }
+        // Each reset needs its own state epoch, which fences the leaders that have loaded an earlier state. Kafka 4.4 reuses the epoch.
+        if self.own.reset_epoch == Some(self.epoch) {
+            self.begin_epoch(self.metadata_hash);
+        }
+        self.own.reset_epoch = Some(self.epoch);
         let (mut work, until) = (ShareWork::new(), self.busy_until(cx));
         for (topic, starts) in topics.filter(|(_, starts)| !starts.is_empty()) {
             let starts: Vec<_> = starts

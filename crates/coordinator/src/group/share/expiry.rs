@@ -26,6 +26,7 @@ impl ShareGroup {
     /// The sessions of all members begin, because the coordinator has loaded. The last coordinator may still be changing
     /// share-partitions.
     pub(crate) fn on_loaded(&mut self, cx: &mut Context<'_>) {
+        self.own.reset_epoch = Some(self.epoch);
         self.resume(cx);
         let (until, it) = (self.busy_until(cx), &mut self.own.partitions);
         let unfinished = it.initializing.keys().chain(&it.deleting);

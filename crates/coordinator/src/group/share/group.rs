@@ -24,6 +24,8 @@ pub(crate) struct Share {
     pub(super) settings: Option<(i64, ShareGroupSettings)>,
     /// The next heartbeat must compare the subscriptions with the topics and the share-partitions. Others skip that.
     pub(super) is_stale: bool,
+    /// The group epoch in which offsets may have been reset.
+    pub(super) reset_epoch: Option<i32>,
     pub(super) held: CountedBytes,
 }
 

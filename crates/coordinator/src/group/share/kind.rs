@@ -24,6 +24,7 @@ impl Kind for Share {
             partitions: Partitions::default(),
             settings: None,
             is_stale: true,
+            reset_epoch: None,
             held: memory.hold(GROUP_BYTES + id.len()),
         }
     }
