@@ -13,6 +13,7 @@ use crate::limits::{
     QUOTA_CLEANUP_INTERVAL_MS, TRAFFIC_CLEANUP_INTERVAL_MS, UPKEEP_INTERVAL_MS,
 };
 use crate::log::compaction::Inflow;
+use crate::log::verified::Verified;
 use crate::node::calls::control::ExpiredTokens;
 use crate::partition::Effects;
 use crate::shard::Shard;
@@ -276,6 +277,10 @@ fn look_after(partitions: &Rc<Partitions>, hosted: &Rc<Hosted>, tasks: Tasks) {
     }
     if tasks.forget_sessions {
         hosted.forget_ended_sessions();
+    }
+    if tasks.retention {
+        // The page cache may have dropped these ranges, and the disk may return other bytes next time.
+        *hosted.verified() = Verified::default();
     }
     if tasks.retention && !hosted.is_compacting() {
         let state = &mut *hosted.state.borrow_mut();

@@ -1,4 +1,4 @@
-//! Remembers the ranges of segment files whose batches were verified, so that only their first reader pays for that.
+//! Remembers the ranges of segment files whose batches were verified, so that readers which follow each other share that cost.
 
 use super::scrub::Place;
 use crate::base::Offset;
