@@ -37,9 +37,8 @@ pub const FREE_BODY_BYTES: usize = 32 << 10;
 /// How often a handler checks whether its response has arrived. Hosts delay an acknowledgement for up to 200 ms.
 pub(crate) const RECEIPT_PAUSE: Duration = Duration::from_millis(1);
 
-/// How long a connection that ends with such a response waits for the client to close first, and then the pause between two looks
-/// at it. A client that leaves the end of TLS unread resets the connection. Few clients wait for the server, although the response has a length.
-pub(crate) const RECEIPT_LINGER: Duration = Duration::from_millis(250);
+/// How often a connection that has ended with such a response checks whether the client has closed it too.
+pub(crate) const RECEIPT_LINGER: Duration = Duration::from_millis(20);
 
 /// The pause between attempts to accept a connection while the process has no free file descriptor.
 pub const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);

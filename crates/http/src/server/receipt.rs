@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use crate::base::lock;
-use crate::io::delivery::{Delivery, delivery_on};
+use crate::io::delivery::{Delivery, delivery_on, shut_down};
 use crate::limits::RECEIPT_PAUSE;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -115,8 +115,8 @@ impl Outbox {
         }
     }
 
-    /// Call this before the shutdown of the socket.
-    pub(super) fn note_shutdown(&self) {
+    /// Shuts the socket down if it has a response whose fate is open.
+    pub(super) fn shut_down(&self) {
         if let Some(receipt) = &*lock(&self.last) {
             let mut stage = lock(&receipt.0);
             if let Stage::Sent(socket) = *stage {
@@ -124,6 +124,7 @@ impl Outbox {
                     Delivery::Reset => Stage::Ended(Fate::Reset),
                     _ => Stage::ShutDown(socket),
                 };
+                shut_down(socket);
             }
         }
     }

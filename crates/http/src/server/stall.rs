@@ -8,7 +8,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::{Instant, Sleep, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Stream;
 use super::budget::Budget;
@@ -25,8 +25,7 @@ pub(super) struct Watched {
     budget: Arc<Budget>,
     outbox: Outbox,
     /// Runs while the shutdown waits for the client.
-    linger: Option<Pin<Box<Sleep>>>,
-    shut_down_at: Option<Instant>,
+    linger: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
 }
 
 impl Watched {
@@ -44,15 +43,7 @@ impl Watched {
             budget,
             outbox,
             linger: None,
-            shut_down_at: None,
         }
-    }
-
-    fn poll_linger(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let linger = (self.linger).get_or_insert_with(|| Box::pin(sleep(RECEIPT_LINGER)));
-        ready!(linger.as_mut().poll(cx));
-        self.linger = None;
-        Poll::Ready(())
     }
 
     fn watch<T>(
@@ -137,26 +128,25 @@ impl AsyncWrite for Watched {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.shut_down_at.is_none() {
-            // A client that sends anything now has ended its side, or has no answer to expect.
-            let mut byte = [0];
-            let mut byte = ReadBuf::new(&mut byte);
-            if self.outbox.is_waiting() && self.as_mut().poll_read(cx, &mut byte).is_pending() {
-                ready!(self.poll_linger(cx));
-            }
-            self.outbox.note_shutdown();
+        if self.linger.is_none() && !self.outbox.is_waiting() {
+            self.outbox.close();
             let ended = Pin::new(&mut self.stream).poll_shutdown(cx);
-            ready!(self.watch(cx, ended))?;
-            self.shut_down_at = Some(Instant::now());
+            return self.watch(cx, ended);
         }
-        let is_patient = self
-            .shut_down_at
-            .is_some_and(|it| it.elapsed() < self.limit);
-        while is_patient && self.outbox.is_waiting() {
-            ready!(self.poll_linger(cx));
-        }
-        self.outbox.close();
-        Poll::Ready(Ok(()))
+        // Only the way in which the client closes shows whether it has read the response. TLS must not send its closure alert, because
+        // most clients would leave it unread, and so reset the connection. They know the length of the response.
+        let (outbox, limit) = (self.outbox.clone(), self.limit);
+        let linger = self.linger.get_or_insert_with(|| {
+            Box::pin(async move {
+                outbox.shut_down();
+                let end = Instant::now() + limit;
+                while outbox.is_waiting() && Instant::now() < end {
+                    sleep(RECEIPT_LINGER).await;
+                }
+                outbox.close();
+            })
+        });
+        linger.as_mut().poll(cx).map(Ok)
     }
 }
 

@@ -38,3 +38,9 @@ pub fn delivery_on(socket: RawFd, is_shut_down: bool) -> Delivery {
         Delivery::Acknowledged
     }
 }
+
+/// Ends the socket's sending side, whatever protocol runs on it.
+pub fn shut_down(socket: RawFd) {
+    // SAFETY: the call takes no pointer. It fails only if the connection is already broken, which `delivery_on` shows.
+    unsafe { libc::shutdown(socket, libc::SHUT_WR) };
+}
