@@ -123,6 +123,12 @@ impl Request {
             .map(|it| it.1.as_str())
     }
 
+    /// True if the body gives any mode of validation, even `NONE`.
+    pub(crate) fn names_validation(&self) -> bool {
+        let body = self.body::<serde_json::Value>();
+        body.is_ok_and(|it| it.get(VALIDATION).is_some())
+    }
+
     pub(crate) fn sets_validation(&self) -> bool {
         let has_it = |it: serde_json::Value| {
             let mut fields = it.as_object().into_iter().flatten();

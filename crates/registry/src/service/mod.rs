@@ -137,10 +137,8 @@ impl Registry {
         if request.method == "PUT"
             && let Some((topic, _)) = names::topic_of(&request.scope())
         {
-            let sets_validation = request.sets_validation();
-            self.validation
-                .announce_topic(topic, sets_validation)
-                .await?;
+            let is_decided = request.names_validation();
+            self.validation.announce_topic(topic, is_decided).await?;
         }
         Ok(answer)
     }

@@ -36,12 +36,12 @@ impl Validation {
         }
     }
 
-    /// Succeeds once the cluster's settings tell whether this topic is validated. A request that `sets_validation` also ends a lost rule.
-    pub(crate) async fn announce_topic(&self, topic: &str, sets_validation: bool) -> Result<()> {
+    /// Succeeds once the cluster's settings tell whether this topic is validated. If a request has decided that, a lost rule ends too.
+    pub(crate) async fn announce_topic(&self, topic: &str, is_decided: bool) -> Result<()> {
         if self.log.image().is_validated(topic) == self.topics().has(topic) {
             return Ok(());
         }
-        let decided = sets_validation.then_some(topic);
+        let decided = is_decided.then_some(topic);
         self.announce(decided).await.map_err(|it| {
             let why = format_args!(
                 "The config is stored, but not all brokers know of it yet: {}",

@@ -88,8 +88,9 @@ impl Validation {
         if matches!(*topics, Validated::Only(_)) {
             return;
         }
-        let validated_topics = self.log.image().validated_topics().count();
-        if validated_topics > 0 {
+        let image = self.log.image();
+        let validated_topics = image.validated_topics().count();
+        if validated_topics > 0 || image.topic(&self.log.name).is_some() {
             tracing::error!(
                 target: "ringlog::registry", topic = self.log.name, validated_topics,
                 "the registry's topic is missing or cannot be read: validated topics reject all records until it is back"
