@@ -167,6 +167,8 @@ fn the_permission_of_the_nodes_can_be_limited_to_their_hosts() {
         "acl add --user ANONYMOUS --allow all --cluster",
         "acl add --user node --allow cluster-action --cluster --host 127.0.0.2",
         "acl remove --user * --allow all --cluster --yes",
+        "acl add --user node --allow cluster-action --cluster --host 127.0.0.0/8",
+        "acl remove --user node --cluster --host 127.0.0.2 --yes",
     ] {
         assert_done(&cluster, line);
     }

@@ -45,7 +45,9 @@ pub(in crate::control) fn rejection(
         }
         _ => return None,
     };
-    if !request.access.shows(needed, ResourceType::Cluster, CLUSTER) {
+    // A controller may allow what the ACLs of its broker still deny.
+    let decides = surroundings.is_some() || image.settings().is_alone();
+    if decides && !request.access.shows(needed, ResourceType::Cluster, CLUSTER) {
         return None;
     }
     // The trial has no permission checks, because the audit log would show each of them twice.
@@ -201,7 +203,9 @@ impl Change<'_> {
             let of_cluster = acls.filter(|it| it.resource_type == ResourceType::Cluster as i8);
             let logins = of_cluster.map(|it| {
                 let user = split_principal(&it.principal).1.to_owned();
-                (user, it.host.parse().unwrap_or(OTHER_HOST))
+                // The first address stands for a range.
+                let host = it.host.split('/').next().and_then(|it| it.parse().ok());
+                (user, host.unwrap_or(OTHER_HOST))
             });
             let logins = BTreeSet::from_iter(logins.chain([(String::new(), OTHER_HOST)]));
             let hosts = logins.iter().map(|it| it.1).collect();
