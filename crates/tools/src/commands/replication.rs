@@ -25,21 +25,22 @@ const INTERNAL_FACTORS: [(&str, &str); 3] = [
 /// The source of a topic's own setting in DescribeConfigs.
 const OF_TOPIC: i8 = 1;
 
-/// The setting with the replication factor of an internal topic, and its value. `None` for other topics, for Kafka, or if the user
-/// may not see it.
+/// The setting by which the active controller adds replicas to this topic, and its value. `None` unless that controller is also a
+/// Ringlog broker, whose settings the user may see.
 pub(super) fn configured_factor(
     cluster: &mut Cluster,
     topic: &str,
 ) -> Option<(&'static str, usize)> {
     let name = INTERNAL_FACTORS.iter().find(|it| it.0 == topic)?.1;
-    let settings = of_any_node(cluster, &[name, ADVERTISE])?;
+    let controller = cluster.control().ok()?.quorum()?.leader;
+    let node = cluster.nodes().into_iter().find(|it| *it == controller)?;
+    let settings = of_node(cluster, node, &[name, ADVERTISE])?;
     let value = |name| settings.iter().find(|it| it.name == name)?.value.as_ref();
     value(ADVERTISE)?;
     Some((name, value(name)?.parse().ok()?))
 }
 
-fn of_any_node(cluster: &mut Cluster, names: &[&str]) -> Option<Vec<Setting>> {
-    let node = cluster.nodes().into_iter().find(|it| cluster.is_up(*it))?;
+fn of_node(cluster: &mut Cluster, node: i32, names: &[&str]) -> Option<Vec<Setting>> {
     let described = describe_visible(cluster, &[Resource::Node(node)], Some(names));
     described.ok()?.pop()?
 }
@@ -48,7 +49,8 @@ fn of_any_node(cluster: &mut Cluster, names: &[&str]) -> Option<Vec<Setting>> {
 pub(super) fn shortage(cluster: &mut Cluster, health: &Health) -> Option<String> {
     let names = INTERNAL_FACTORS.iter().map(|it| it.1);
     let names = Vec::from_iter(names.chain([DEFAULT_FACTOR, ADVERTISE]));
-    let settings = of_any_node(cluster, &names)?;
+    let node = cluster.nodes().into_iter().find(|it| cluster.is_up(*it))?;
+    let settings = of_node(cluster, node, &names)?;
     let factor = |name: &str| -> Option<usize> {
         let setting = settings.iter().find(|it| it.name == name)?;
         setting.value.as_ref()?.parse().ok()

@@ -230,7 +230,7 @@ fn check_stays_reduced(
     match configured_factor(cluster, topic).filter(|it| is_reduction && count < it.1) {
         None => Ok(()),
         Some((name, factor)) => Err(CommandError::Usage(format!(
-            "{name} is {factor}, so Ringlog's controllers would add the replicas again: lower that setting. To remove a broker, first \
+            "{name} is {factor}, so the controllers would add the replicas again: lower that setting. To remove a broker, first \
              cordon it with `ringlog config set --node ID cordoned.log.dirs='*'`"
         ))),
     }
