@@ -52,12 +52,18 @@ impl WriterCounts {
         self.total
     }
 
-    /// True if the writer may have another producer. `used` includes the producers without a principal. These count as one more
-    /// principal within its allowance, so that a flood does not lock everybody out after a restart or an election.
+    /// True if the writer may have another producer. `used` includes the producers without a principal. These may belong to the
+    /// largest other principal, and so share its allowance. Otherwise a flood would lock everybody out through followers, a restart
+    /// or an election.
     pub fn has_room(&self, writer: Writer, used: usize, max: usize) -> bool {
         let own = self.by_writer.get(&writer).copied().unwrap_or(0);
         let unknown = used.saturating_sub(self.total);
-        let others = self.total - own + unknown.min(max - max.div_ceil(10));
+        let of_others = self.iter().filter(|it| it.0 != writer);
+        let largest = match unknown {
+            0 => 0,
+            _ => of_others.map(|it| it.1).max().unwrap_or(0),
+        };
+        let others = self.total - own - largest + (unknown + largest).min(allowance(max, 0));
         // Otherwise each restart would make room for more.
         let is_overdrawn = used >= max.saturating_add(max.div_ceil(2));
         own < allowance(max, others) && !is_overdrawn
@@ -94,9 +100,17 @@ mod tests {
     }
 
     #[test]
+    fn a_flood_that_also_arrives_through_replication_leaves_room() {
+        let mut counts = WriterCounts::default();
+        counts.add(Writer::named("flood"), 900);
+        assert!(counts.has_room(Writer::named("other"), 1200, 1000));
+        assert!(!counts.has_room(Writer::named("flood"), 1200, 1000));
+    }
+
+    #[test]
     fn producers_without_a_principal_leave_room_until_the_limit_is_overdrawn() {
-        assert_eq!(admitted(500, 1000), [450, 45, 4]);
-        assert_eq!(admitted(1200, 1000), [90, 9, 1]);
+        assert_eq!(admitted(500, 1000), [450, 90, 9]);
+        assert_eq!(admitted(1200, 1000), [90, 90, 9]);
         assert_eq!(admitted(1500, 1000), [0, 0, 0]);
     }
 }
