@@ -10,6 +10,7 @@ use crate::io::executor::yield_to_io;
 use crate::limits::{REMOTE_SWEEP_FIRST_ROUNDS, REMOTE_SWEEP_ROUNDS};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
 use crate::shard::hosted::Hosted;
+use crate::store::Failure;
 use crate::tier::event::State;
 use crate::tier::keys::{Listed, partition_folder};
 use crate::tier::rules;
@@ -32,8 +33,15 @@ impl Tiering {
             _ if hosted.remote.doubts_start.get() => plan(REMOTE_SWEEP_FIRST_ROUNDS),
             Some((planned, due)) if planned == epoch && now < due => {}
             Some((planned, _)) if planned == epoch => {
-                plan(REMOTE_SWEEP_FIRST_ROUNDS);
-                self.sweep(hosted, epoch).await?;
+                let swept = self.sweep(hosted, epoch).await;
+                // A round without any request would report that the store works again.
+                let is_away = matches!(swept, Err(Trouble::Store(Failure::Unavailable(_))));
+                plan(if is_away {
+                    0
+                } else {
+                    REMOTE_SWEEP_FIRST_ROUNDS
+                });
+                swept?;
                 let first_due = hosted
                     .remote
                     .reported_strays

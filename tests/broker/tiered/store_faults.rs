@@ -108,6 +108,36 @@ fn the_wrong_directory_records_no_deletion_and_reports_no_damage() {
 }
 
 #[test]
+fn a_store_that_stays_away_does_not_work_again() {
+    let Some(s3) = S3::start("a_store_that_stays_away_does_not_work_again") else {
+        return;
+    };
+    let mut broker = Broker::start_kind(Kind::Ringlog, s3.options());
+    let mut connection = broker.connect();
+    connection.create_tiered(&[]);
+    connection.write_numbers(0..15);
+    connection.await_remote(10);
+    broker.terminate("TERM");
+    s3.follow(|_| Fate::NotFound);
+    broker.restart();
+    let recoveries = || broker.log().matches("remote storage works again").count();
+    // The first listing comes some rounds after the start, and may be the first request.
+    let failed = "cannot keep the remote segments up to date";
+    wait_until("a failed listing", PATIENCE, || {
+        let log = broker.log();
+        log.lines()
+            .any(|it| it.contains(failed) && it.contains("404"))
+    });
+    let before = recoveries();
+    for _ in 0..3 {
+        let_rounds_pass();
+    }
+    assert_eq!(recoveries(), before);
+    s3.follow(|_| Fate::Pass);
+    wait_until("the recovery", PATIENCE, || recoveries() > before);
+}
+
+#[test]
 fn a_404_from_a_proxy_records_no_deletion_and_reports_no_damage() {
     let Some(s3) = S3::start("a_404_from_a_proxy_records_no_deletion_and_reports_no_damage") else {
         return;
