@@ -285,8 +285,10 @@ fn a_forwarded_config_of_a_validated_subject_succeeds() {
     const KEY: &str = r#"{"keytype":"CONFIG","subject":"t-value","magic":0}"#;
     let broker = forwarding();
     let registry = broker.registry();
-    registry.ok("PUT /config/t-value", json!({"validation": "ID"}));
     let (mut connection, writer, _) = elect_writer(&broker);
+    let keeper = r#"{"keytype":"CONFIG","subject":"__ringlog_validation:t-value","magic":0}"#;
+    let rule = json!({"compatibilityLevel": "NONE", "validation": "ID"});
+    write(&mut connection, keeper, Some(rule));
     let work = || {
         write(
             &mut connection,
