@@ -11,55 +11,55 @@ cd "$(dirname "$0")/.."
 # Each defect, with the first seed to try. If a change of the broker lets a later seed find it, name that one here.
 proofs=(
     BatchesOvertake:1
-    TxnIndexesAreTrusted:2
+    TxnIndexesAreTrusted:3
     StaleAbortsCount:154
-    OrphansCount:199
+    OrphansCount:205
     RepairKeepsPrefix:959
-    AbsenceKeepsPrefix:5
-    CutKeepsProducers:470
+    AbsenceKeepsPrefix:11
+    CutKeepsProducers:475
     TruncationKeepsEntries:40
     JournalIsNotSynced:1
-    JournalSyncsLastBlockOnly:13
-    JournalLeavesGap:10
+    JournalSyncsLastBlockOnly:15
+    JournalLeavesGap:19
     JournalNeedsNoSpace:5
     CheckpointIsNotSynced:9
-    FailedPartitionsFreeTheJournal:67
-    TornBlocksCount:19
-    EarlierLapsCount:21
-    ReplayPassesHoles:206
-    ReplayIsNotSynced:72
-    ReplayIntoSealed:51
+    FailedPartitionsFreeTheJournal:102
+    TornBlocksCount:26
+    EarlierLapsCount:24
+    ReplayPassesHoles:230
+    ReplayIsNotSynced:75
+    ReplayIntoSealed:52
     WaypointsLackAborts:1
-    ReplayCreatesNoFiles:47
-    DeletionKeepsFirstEntries:15
-    TakenNameLosesRecords:152
-    TrimBeforeFiles:57
+    ReplayCreatesNoFiles:49
+    DeletionKeepsFirstEntries:32
+    TakenNameLosesRecords:174
+    TrimBeforeFiles:68
     HandoverKeepsEntries:4
     DurableWriteCoversAll:3
     ReportBeforeSync:1
-    MoveKeepsEntries:69
-    ReplayPassesDamage:15
-    ReplayMissesFiles:24
-    ReplayMissesFolder:38
-    MissingIsDeleted:47
-    MissingIsSealed:34
-    ReplayOverwritesOthers:125
-    ReplayLeavesGap:9
-    EntriesProveNothing:33
+    MoveKeepsEntries:80
+    ReplayPassesDamage:18
+    ReplayMissesFiles:36
+    ReplayMissesFolder:42
+    MissingIsDeleted:49
+    MissingIsSealed:40
+    ReplayOverwritesOthers:129
+    ReplayLeavesGap:12
+    EntriesProveNothing:40
 )
 # The same for the controllers, in a storm.
 storm_proofs=(
     MetadataIsNotSynced:1
     AnswersBeforeCommit:2
-    EmptyNodesFoundAlone:1004
-    AnyReplicaIsElected:21
+    EmptyNodesFoundAlone:1035
+    AnyReplicaIsElected:24
     EveryLeaverIsEligible:2
-    StaleProposalsCount:1
+    StaleProposalsCount:651
 )
 # The same for tiered storage.
 tier_proofs=(
     LaterAbortsAreMissed:2
-    HeirsLackProducers:87
+    HeirsLackProducers:92
     FailedCopiesCount:1
 )
 # The same for adaptive placement.
@@ -70,15 +70,15 @@ adaptive_proofs=(
     HandoverDropsShareLocks:1
     HandoverIgnoresShareWrites:22
     HandoverDropsCoordinatorWrites:1
-    HandoverDropsEndings:119
-    CallsOvertakeHandover:4
-    HandoverDropsWaitingRequests:18
+    HandoverDropsEndings:146
+    CallsOvertakeHandover:5
+    HandoverDropsWaitingRequests:22
     HandoverExpiresMembers:9
 )
 # The same for aborted transactions that only their files have.
 eviction_proofs=(
     EvictedAbortsAreSkipped:10
-    TruncationLosesEvictedAborts:104
+    TruncationLosesEvictedAborts:109
 )
 # The same for the mistakes of an operator.
 mistake_proofs=(
@@ -94,7 +94,7 @@ mistake_proofs=(
     OnlyInSyncReplicasAreAwaited:132
     LastInSyncIsNotCompared:132
     EmptyLeadersTrustTheirEnd:90
-    FullFollowersKeepTheirLogs:42
+    FullFollowersKeepTheirLogs:74
     StuckSegmentsNeverExpire:202
     GapsNeedALeader:4
     LocalGoesUnchecked:12
