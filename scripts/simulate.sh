@@ -14,7 +14,7 @@ proofs=(
     TxnIndexesAreTrusted:3
     StaleAbortsCount:154
     OrphansCount:205
-    RepairKeepsPrefix:959
+    RepairKeepsPrefix:1320
     AbsenceKeepsPrefix:11
     CutKeepsProducers:475
     TruncationKeepsEntries:40
