@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::appends::{Named, client_error};
 use super::coordinator::Coordinator;
 use super::groups::Group;
-use super::sizes::append_bytes_max;
+use super::sizes::exceeds_append;
 use super::tombstones::Tombstones;
 use super::{Effects, Response};
 use crate::base::Now;
@@ -60,7 +60,7 @@ impl Coordinator {
         let key_bytes = offsets
             .iter()
             .map(|(topic, _)| group_id.len() + topic.len());
-        if tombstones.key_bytes + key_bytes.sum::<usize>() > append_bytes_max(&self.image) {
+        if exceeds_append(tombstones.key_bytes + key_bytes.sum::<usize>(), &self.image) {
             return Err(client_error(ErrorCode::MessageTooLarge));
         }
         let group_id = &Arc::clone(group.id());

@@ -14,7 +14,7 @@ use super::config::GroupConfig;
 use super::coordinator::Coordinator;
 use super::groups::Group;
 use super::records::{CommittedOffset, offset_record};
-use super::sizes::append_bytes_max;
+use super::sizes::exceeds_append;
 use super::{Effects, Response};
 use crate::base::{LeaderEpoch, Now, TimestampMs, TopicId};
 use crate::coordinator::{Effect, ReplyToken};
@@ -165,7 +165,7 @@ pub(super) fn check_size(request: &OffsetCommit, image: &ClusterImage) -> Result
         topic.partitions.len() * (RECORD_BYTES + request.group_id.len() + topic.name.len())
             + metadata
     };
-    match request.topics.iter().map(record_bytes).sum::<usize>() > append_bytes_max(image) {
+    match exceeds_append(request.topics.iter().map(record_bytes).sum(), image) {
         true => Err(client_error(ErrorCode::MessageTooLarge)),
         false => Ok(()),
     }

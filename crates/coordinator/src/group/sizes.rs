@@ -17,17 +17,18 @@ pub(super) fn record_bytes_max(image: &ClusterImage) -> usize {
     batch_bytes_max(image).map_or(limits::GROUP_MEMBER_RECORD_BYTES_MAX, |it| it - it / 16)
 }
 
-/// The most bytes of offsets or tombstones that are worth building into one batch.
-pub(super) fn append_bytes_max(image: &ClusterImage) -> usize {
+/// True if so many bytes of offsets or tombstones are not worth building into one batch.
+pub(super) fn exceeds_append(bytes: usize, image: &ClusterImage) -> bool {
+    // Almost all commits are small, and need not look up the settings.
+    if bytes <= limits::GROUP_APPEND_BYTES_MAX {
+        return false;
+    }
     let ratio = match image.settings().coordinator_codec(CONSUMER_OFFSETS) {
         Codec::None => 1,
         _ => limits::GROUP_COMPRESSION_RATIO_MAX,
     };
-    let bytes = batch_bytes_max(image).unwrap_or(0) * ratio;
-    bytes.clamp(
-        limits::GROUP_APPEND_BYTES_MAX,
-        limits::COORDINATOR_BATCH_BYTES_MAX,
-    )
+    let bytes_max = batch_bytes_max(image).unwrap_or(0) * ratio;
+    bytes > bytes_max.min(limits::COORDINATOR_BATCH_BYTES_MAX)
 }
 
 /// The bytes of keys and values in one append of a group that may use several. The other half of a small batch is for the

@@ -6,7 +6,7 @@ use super::appends::{InFlight, OffsetChange, Then};
 use super::coordinator::Coordinator;
 use super::groups::Group;
 use super::records::offset_tombstone;
-use super::sizes::append_bytes_max;
+use super::sizes::exceeds_append;
 use super::{Effects, Response};
 use crate::base::PartitionIndex;
 use crate::coordinator::{CoordinatorRecord, Effect, ReplyToken};
@@ -53,7 +53,7 @@ impl Tombstones {
 
     /// True if the tombstones exceed the size of one append.
     pub(super) fn is_too_large(&self, image: &ClusterImage) -> bool {
-        self.key_bytes > append_bytes_max(image)
+        exceeds_append(self.key_bytes, image)
     }
 
     fn is_full(&self) -> bool {

@@ -107,7 +107,7 @@ impl Log {
         })
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn judge(&self, batch: &BatchInfo) -> Result<Verdict, AppendError> {
         self.check_shape(batch)?;
         if !batch.has_producer() {
@@ -120,7 +120,7 @@ impl Log {
     }
 
     /// Appends a batch that [`judge`](Self::judge) has found to be new.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn append_judged(
         &mut self,
         now: Now,

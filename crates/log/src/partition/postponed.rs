@@ -110,7 +110,7 @@ impl Postponed {
     }
 
     /// The log has a batch of this producer.
-    #[inline]
+    #[inline(always)]
     pub(super) fn resolve(&mut self, id: ProducerId) {
         if !self.batches.is_empty() {
             self.batches.remove(&id);
