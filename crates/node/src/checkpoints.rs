@@ -57,6 +57,8 @@ pub struct Checkpoints {
     /// If true, the offsets belong to the topics that have the names, and Kafka may have written them.
     was_clean: bool,
     kept: Mutex<Kept>,
+    /// Locked while log start offsets change, before `kept`. New partitions need only that one, and so do not wait for many syncs.
+    starting: Mutex<()>,
     /// The last report of each shard.
     reported: Mutex<BTreeMap<ShardId, Vec<PartitionCheckpoint>>>,
     /// The partitions that no shard reports: those that were offline from the start, and incomplete stray ones.
@@ -100,6 +102,7 @@ impl Checkpoints {
                 log_starts: read(LOG_START_OFFSETS),
                 cleaner: read(CLEANER_OFFSETS),
             }),
+            starting: Mutex::default(),
             reported: Mutex::default(),
             offline: Mutex::default(),
             outdated: Mutex::default(),
@@ -161,18 +164,21 @@ impl Checkpoints {
 
     /// Moves log start offsets forward, durably: in the [directories](log_start) of the partitions, and then in Kafka's file.
     pub fn advance_log_starts(&self, starts: Vec<OffsetCheckpoint>) -> io::Result<()> {
+        let _starting = lock(&self.starting);
+        let mut raised = Offsets::new();
+        for start in starts {
+            let stored = self.log_start(&start.topic, start.partition);
+            let known = raised.entry((start.topic, start.partition));
+            let known = known.or_insert(stored.unwrap_or(Offset::ZERO));
+            *known = start.offset.max(*known);
+        }
+        let directory =
+            |(topic, index): &(String, _)| self.data_dir.join(partition_directory(topic, *index));
+        let by_directory = BTreeMap::from_iter(raised.iter().map(|it| (directory(it.0), *it.1)));
+        log_start::store(&self.data_dir, by_directory.into_iter())?;
         let mut kept = lock(&self.kept);
         let mut advanced = kept.log_starts.clone();
-        let mut by_directory = BTreeMap::new();
-        for start in starts {
-            let name = partition_directory(&start.topic, start.partition);
-            let known = advanced
-                .entry((start.topic, start.partition))
-                .or_insert(Offset::ZERO);
-            *known = start.offset.max(*known);
-            by_directory.insert(self.data_dir.join(name), *known);
-        }
-        log_start::store(by_directory.into_iter())?;
+        advanced.extend(raised);
         if advanced != kept.log_starts {
             // This frees space. Kafka Streams deletes records all the time, so it must not use up the share of retention.
             let path = self.data_dir.join(LOG_START_OFFSETS);
@@ -190,6 +196,7 @@ impl Checkpoints {
         partition: PartitionIndex,
         to: Offset,
     ) -> io::Result<()> {
+        let _starting = lock(&self.starting);
         let mut kept = lock(&self.kept);
         let name = partition_directory(topic, partition);
         log_start::forget_above(&self.data_dir.join(name), to)?;

@@ -5,10 +5,11 @@
 
 use std::fs;
 use std::io;
+use std::mem::replace;
 use std::path::{Path, PathBuf};
 
 use crate::base::Offset;
-use crate::io::files::{Draft, remove_file, sync_directory};
+use crate::io::files::{Draft, SINGLE_SYNCS_MAX, remove_file, sync_directory, sync_file_system};
 use crate::io::spare_space::{SpareShare, with_spare};
 use crate::protocol::crc::crc32c;
 
@@ -35,8 +36,11 @@ pub fn forget_above(directory: &Path, offset: Offset) -> io::Result<()> {
 }
 
 /// Stores the starts of these directories, durably. Each step is taken for all of them, so that their syncs share commits of the file system.
-pub(crate) fn store(starts: impl Iterator<Item = (PathBuf, Offset)>) -> io::Result<()> {
-    let mut drafts = Vec::new();
+pub(crate) fn store(
+    data_dir: &Path,
+    starts: impl Iterator<Item = (PathBuf, Offset)>,
+) -> io::Result<()> {
+    let (mut drafts, mut directories) = (Vec::new(), Vec::new());
     for (directory, start) in starts {
         if start == read(&directory).unwrap_or(Offset::ZERO) {
             continue;
@@ -46,13 +50,31 @@ pub(crate) fn store(starts: impl Iterator<Item = (PathBuf, Offset)>) -> io::Resu
         match with_spare(&path, SpareShare::FirstQuarter, write) {
             // The records of a new follower may be only in the journal.
             Err(why) if why.kind() == io::ErrorKind::NotFound => {}
-            draft => drafts.push((draft?, directory)),
+            draft => {
+                drafts.push(draft?);
+                directories.push(directory);
+            }
         }
     }
-    drafts.iter().for_each(|it| it.0.begin_write_back());
-    drafts.iter().try_for_each(|it| it.0.sync())?;
-    let placed = drafts.into_iter();
-    let placed = placed.map(|(draft, directory)| draft.put_in_place().map(|()| directory));
-    let placed: Vec<PathBuf> = placed.collect::<io::Result<_>>()?;
-    placed.iter().try_for_each(|it| sync_directory(it))
+    drafts.iter().for_each(Draft::begin_write_back);
+    sync_all(data_dir, &directories, |at| drafts[at].sync())?;
+    drafts.into_iter().try_for_each(Draft::put_in_place)?;
+    sync_all(data_dir, &directories, |at| {
+        sync_directory(&directories[at])
+    })
+}
+
+/// Calls `sync` for each directory, unless one sync of the file system covers it. Kafka Streams trims hundreds of partitions at once.
+fn sync_all(
+    data_dir: &Path,
+    directories: &[PathBuf],
+    sync: impl Fn(usize) -> io::Result<()>,
+) -> io::Result<()> {
+    let is_synced = directories.len() > SINGLE_SYNCS_MAX && sync_file_system(data_dir).is_ok();
+    // XFS may not have flushed the disk's cache, which the sync of any file does.
+    let mut is_flushed = false;
+    let mut is_covered =
+        |it: &Path| is_synced && !it.is_symlink() && replace(&mut is_flushed, true);
+    let mut left = (0..directories.len()).filter(|at| !is_covered(&directories[*at]));
+    left.try_for_each(sync)
 }

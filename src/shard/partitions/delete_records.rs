@@ -188,6 +188,6 @@ impl Partitions {
         }
         let write =
             |(log_dir, starts): (Arc<LogDir>, _)| log_dir.checkpoints.advance_log_starts(starts);
-        blocking::read(move || by_directory.into_values().try_for_each(write)).await
+        blocking::trim(move || by_directory.into_values().try_for_each(write)).await
     }
 }

@@ -3,8 +3,8 @@
 use std::fs;
 
 use crate::common::broker::Kind;
-use crate::common::wire::{EARLIEST, batch};
-use crate::common::{Broker, Options, topics};
+use crate::common::wire::{EARLIEST, batch, produce_to_all};
+use crate::common::{Broker, Options, deps, topics};
 
 const CHECKPOINT: &str = "log-start-offset-checkpoint";
 const EPOCHS: &str = "t-0/leader-epoch-checkpoint";
@@ -70,4 +70,35 @@ fn a_start_that_another_broker_has_moved_counts() {
         edit(&broker, EPOCHS, &old, &new);
         assert_eq!(start(&mut broker), to);
     }
+}
+
+/// Two slow syncs for each partition would outlast the patience of the connection.
+#[test]
+fn many_partitions_share_the_syncs_of_their_starts() {
+    const PARTITIONS: i32 = 200;
+    let home = tempfile::tempdir().expect("a temporary directory");
+    let mut options = Options::default().one_shard();
+    let library = deps::preload_library("tests/broker/quorum/slow_syncs.c", home.path());
+    options.starter = vec!["env".to_owned(), format!("LD_PRELOAD={library}")];
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    connection.create_topic("t", PARTITIONS, &[]);
+    connection.call(
+        7,
+        &produce_to_all("t", PARTITIONS, -1, batch(&[b"a", b"b", b"c"])),
+    );
+    let mut trim_to = |offset| {
+        let mut request = topics::delete_records_request("t", offset);
+        let first = request.topics[0].partitions[0].clone();
+        let all = (0..PARTITIONS).map(|it| first.clone().with_partition_index(it));
+        request.topics[0].partitions = all.collect();
+        let answers = connection.call(2, &request).topics.remove(0).partitions;
+        assert!(answers.iter().all(|it| it.low_watermark == offset));
+    };
+    // This gives each partition its files.
+    trim_to(1);
+    fs::write(format!("/proc/{}/cwd/slow", broker.pid()), "").expect("writable");
+    trim_to(2);
+    let stored = fs::read_to_string(broker.data_dir().join(OWN)).expect("a file");
+    assert!(stored.starts_with("2 "), "{stored}");
 }

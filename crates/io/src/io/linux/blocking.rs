@@ -32,6 +32,7 @@ thread_local! {
 struct Pools {
     upkeep: Rc<Pool>,
     reads: Rc<Pool>,
+    trims: Rc<Pool>,
     searches: Rc<Pool>,
     batches: Rc<Pool>,
     handshakes: Rc<Pool>,
@@ -74,6 +75,7 @@ pub(super) fn start(employer: &Employer, spawn: Spawn) -> io::Result<()> {
     let pools = Pools {
         upkeep: pool("io", 2, 0)?,
         reads: pool("read", READ_THREADS, 0)?,
+        trims: pool("trim", 1, 0)?,
         searches: pool("find", 1, 0)?,
         batches: pool("open", 1, 0)?,
         // About a tenth of a core that another thread needs. So busy cores still accept clients.
@@ -198,6 +200,15 @@ where
     R: Send + 'static,
 {
     run_on(|pools| &pools.reads, job).await
+}
+
+/// Like [`run`], for a job that stores log start offsets. Clients can cause its syncs, so neither the log nor a read waits for them.
+pub async fn trim<F, R>(job: F) -> io::Result<R>
+where
+    F: FnOnce() -> io::Result<R> + Send + 'static,
+    R: Send + 'static,
+{
+    run_on(|pools| &pools.trims, job).await
 }
 
 /// Like [`run`], for a job that decompresses batches to search for a record. Only one runs at a time, because it uses a

@@ -56,6 +56,7 @@ pub fn decompression_time() -> Duration {
 pub fn scale_reads(_shards: usize) {}
 
 pub use run as read;
+pub use run as trim;
 pub use run as search;
 pub use run as open;
 pub use run as background;
