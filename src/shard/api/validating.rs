@@ -39,7 +39,7 @@ pub(super) async fn validate(
     });
     let Some(validation) = shard.validation.get() else {
         for ((topic, _), item) in wanted {
-            item.checked = Some(Box::new(Err(without_registry(&topic))));
+            item.checked = Some(Box::new(Err(without_registry(&image, &topic))));
         }
         return held;
     };
@@ -86,12 +86,17 @@ fn unchecked() -> BatchError {
 }
 
 /// Producers retry, so their records arrive once the registry is on, or another broker leads.
-fn without_registry(topic: &str) -> BatchError {
+fn without_registry(image: &ClusterImage, topic: &str) -> BatchError {
+    let resets = String::from_iter(
+        image
+            .validated_subjects(topic)
+            .map(|it| format!(" {VALIDATED}{}=", it.0)),
+    );
     BatchError {
         code: ErrorCode::RequestTimedOut,
         message: format!(
             "The topic is validated, but this broker has no schema registry: set ringlog.registry.listeners. To end validation \
-             without any registry, run `ringlog config set {VALIDATED}{topic}=`"
+             without any registry, run `ringlog config set{resets}`"
         ),
         ..unchecked()
     }

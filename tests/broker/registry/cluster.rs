@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::common::broker::free_address;
 use crate::common::cluster::{CONTROLLER, Cluster, LIMIT};
+use crate::common::files::segments;
 use crate::common::http::Http;
 use crate::common::topics::{self, assigned, configs, creation};
 use crate::common::wait_until;
@@ -59,7 +60,7 @@ fn a_broker_without_the_registry_closes_only_validated_topics() {
     validate(&registry, "ID");
     cluster.stop(1);
     assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
-    let (code, said) = cluster.run(2, "config set ringlog.registry.validated.t=");
+    let (code, said) = cluster.run(2, "config set ringlog.registry.validated.t-value=");
     assert_eq!(code, 0, "{said}");
     assert_eq!(send(&cluster, "t"), 0);
 }
@@ -88,6 +89,43 @@ fn a_broker_that_was_down_knows_the_rules_and_the_ids_of_a_deleted_topic() {
     assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
     validate(&second, "NONE");
     assert_eq!(send(&cluster, "t"), 0);
+}
+
+#[test]
+fn each_lost_rule_of_a_topic_needs_its_own_decision() {
+    let (cluster, [registry]) = start([2], [2]);
+    let validate_keys = |mode| registry.ok("PUT /config/t-key", json!({"validation": mode}));
+    validate(&registry, "ID");
+    validate_keys("ID");
+    assert_eq!(topics::delete(&mut cluster.connect(2), "_schemas"), 0);
+    let creation = "topic create _schemas --replicas 1 cleanup.policy=compact";
+    wait_until("a new topic", LIMIT, || cluster.run(2, creation).0 == 0);
+    cluster.await_leader(2, "_schemas");
+    validate(&registry, "NONE");
+    assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
+    validate_keys("NONE");
+    assert_eq!(send(&cluster, "t"), 0);
+}
+
+#[test]
+fn two_registries_with_the_same_rule_leave_the_settings_alone() {
+    let (mut cluster, [first, second]) = start([1, 2], [1]);
+    cluster.stop(2);
+    cluster.configure(2, "ringlog.registry.topic=_others");
+    cluster.start(&[2]);
+    let (code, said) = cluster.run(2, "topic create _others cleanup.policy=compact");
+    assert_eq!(code, 0, "{said}");
+    cluster.await_leader(2, "_others");
+    validate(&first, "ID");
+    validate(&second, "ID");
+    let bytes = || {
+        let files = segments(&cluster.path(CONTROLLER, "data/__cluster_metadata-0"));
+        let all = files.iter().flat_map(|it| std::fs::read(it).unwrap());
+        String::from_utf8_lossy(&Vec::from_iter(all)).into_owned()
+    };
+    // Nothing shows that the registries have had their turns.
+    std::thread::sleep(std::time::Duration::from_secs(3));
+    assert_eq!(bytes().matches("ringlog.registry.validated.").count(), 1);
 }
 
 #[test]

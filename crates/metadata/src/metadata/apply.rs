@@ -148,11 +148,13 @@ impl Draft {
         if configs.is_empty() {
             self.image.broker_configs.remove(&broker);
         }
-        if let Some(topic) = name.strip_prefix(VALIDATED).filter(|_| broker.is_none()) {
+        let subject = name.strip_prefix(VALIDATED);
+        if let Some((topic, _)) = subject.and_then(|it| it.rsplit_once('-')) {
+            let has_rule = self.image.validated_subjects(topic).next().is_some();
             let validated = Arc::make_mut(&mut self.image.validated);
-            match value {
-                Some(_) => validated.insert(topic.into()),
-                None => validated.remove(topic),
+            match has_rule {
+                true => validated.insert(topic.into()),
+                false => validated.remove(topic),
             };
         }
         self.is_reconfigured = true;

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use super::image::ClusterImage;
 use crate::base::TopicId;
+use crate::log::files::parse_uuid;
 
-/// Followed by the name of a topic that has a validation rule. The value is the ID of the registry's topic with that rule.
+/// Followed by a subject that has a validation rule, such as `orders-value`. The value is the ID of the registry's topic with that rule.
 pub const VALIDATED: &str = "ringlog.registry.validated.";
 
 /// Followed by a context, whose name begins with a dot. The value is its highest schema id, which the registry's topic has lost.
@@ -23,11 +24,20 @@ impl ClusterImage {
         self.validated.iter().map(|it| &**it)
     }
 
-    /// True if the rule of a validated topic was in another topic than this one. Its absence here does not end it.
-    pub fn has_rule_outside(&self, topic: &str, registry: TopicId) -> bool {
-        let stored = self.broker_configs(None);
-        let holder = stored.and_then(|it| it.get(&format!("{VALIDATED}{topic}")));
-        holder.is_some_and(|it| *it != registry.to_string())
+    /// The subjects of a topic that have a rule, each with the registry's topic that has had it. Its absence elsewhere does not end it.
+    pub fn validated_subjects(&self, topic: &str) -> impl Iterator<Item = (String, TopicId)> {
+        let subjects = ["key", "value"].map(|part| format!("{topic}-{part}"));
+        subjects.into_iter().filter_map(|subject| {
+            let holder = self.rule_holder(&subject)?;
+            Some((subject, holder))
+        })
+    }
+
+    /// The registry's topic that has had the rule of this subject.
+    pub fn rule_holder(&self, subject: &str) -> Option<TopicId> {
+        let stored = self.broker_configs(None)?;
+        let holder = stored.get(&format!("{VALIDATED}{subject}"))?;
+        Some(parse_uuid(holder).unwrap_or_default())
     }
 
     /// By context. Stored records may refer to every schema id up to these.

@@ -134,11 +134,10 @@ impl Registry {
         let request = Arc::new(request);
         let answered = self.answer(caller, &request, authorization).await;
         let answer = answered.inspect_err(|fault| record_denial(caller, request.nature, fault))?;
-        if request.method == "PUT"
-            && let Some((topic, _)) = names::topic_of(&request.scope())
-        {
+        let subject = request.scope();
+        if request.method == "PUT" && names::topic_of(&subject).is_some() {
             let is_decided = request.names_validation();
-            self.validation.announce_topic(topic, is_decided).await?;
+            (self.validation.announce_subject(&subject, is_decided)).await?;
         }
         Ok(answer)
     }

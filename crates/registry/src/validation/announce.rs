@@ -1,4 +1,4 @@
-//! Copies the names of the validated topics, and the ids that the registry's topic has lost, into the settings of all brokers. From
+//! Copies the names of the validated subjects, and the ids that the registry's topic has lost, into the settings of all brokers. From
 //! there they reach the brokers that run no registry, and those that were down and cannot read the topic afterwards.
 
 use std::sync::Arc;
@@ -7,11 +7,11 @@ use ringlog_client::admin::settings::NewValue;
 use tokio::time::sleep;
 
 use super::Validation;
+use crate::base::lock;
 use crate::fault::{Fault, Result};
 use crate::limits::{ANNOUNCE_DELAY, ANNOUNCE_RETRY_PAUSE, WRITE_MAX};
 use crate::metadata::ClusterImage;
 use crate::metadata::registry::{LOST_ID, VALIDATED};
-use crate::node::services::{Validated, Validator};
 
 impl Validation {
     /// Follows the rules that arrive by other ways than a request, such as a restore, and repeats what has failed.
@@ -36,12 +36,13 @@ impl Validation {
         }
     }
 
-    /// Succeeds once the cluster's settings tell whether this topic is validated. If a request has decided that, a lost rule ends too.
-    pub(crate) async fn announce_topic(&self, topic: &str, is_decided: bool) -> Result<()> {
-        if self.log.image().is_validated(topic) == self.topics().has(topic) {
+    /// Succeeds once the cluster's settings tell whether this subject is validated. If a request has decided that, a lost rule ends too.
+    pub(crate) async fn announce_subject(&self, subject: &str, is_decided: bool) -> Result<()> {
+        let has_rule = (lock(&self.subjects).as_ref()).is_some_and(|it| it.contains(subject));
+        if self.log.image().rule_holder(subject).is_some() == has_rule {
             return Ok(());
         }
-        let decided = is_decided.then_some(topic);
+        let decided = is_decided.then_some(subject);
         self.announce(decided).await.map_err(|it| {
             let why = format_args!(
                 "The config is stored, but not all brokers know of it yet: {}",
@@ -75,17 +76,24 @@ impl Validation {
         );
         // A rule ends only in the topic that has had it. A new topic may still be waiting for its restore.
         if let Some(registry) = progress.position.and(self.log.glance().topic())
-            && let Validated::Only(topics) = self.topics()
+            && let Some(subjects) = lock(&self.subjects).clone()
         {
-            let is_outside = |topic: &str| image.has_rule_outside(topic, registry);
-            let added = topics
-                .iter()
-                .filter(|it| !image.is_validated(it) || is_outside(it));
+            // Two registries with the same rule must not take turns as its holder.
+            let is_held = |it: &str| {
+                let holder = image.rule_holder(it);
+                holder.is_some_and(|id| id == registry || image.topic_by_id(id).is_some())
+            };
+            let added = subjects.iter().filter(|it| !is_held(it));
             changes
                 .extend(added.map(|it| (format!("{VALIDATED}{it}"), Some(registry.to_string()))));
-            let ended = image.validated_topics().filter(|it| !topics.contains(*it));
-            let ended = ended.filter(|it| !is_outside(it) || decided == Some(*it));
-            changes.extend(ended.map(|it| (format!("{VALIDATED}{it}"), None)));
+            let listed = image
+                .validated_topics()
+                .flat_map(|it| image.validated_subjects(it));
+            let ended = listed.filter(|(subject, holder)| {
+                !subjects.contains(subject)
+                    && (*holder == registry || decided == Some(subject.as_str()))
+            });
+            changes.extend(ended.map(|it| (format!("{VALIDATED}{}", it.0), None)));
         }
         changes
     }

@@ -72,14 +72,20 @@ impl Check<'_> {
         let rules = Rule::all_of(&mirror.state, topic);
         let registry = mirror.topic();
         drop(mirror);
-        let is_lost = |id| self.log.image.borrow().has_rule_outside(topic, id);
-        if self.may_have_rule && rules.is_empty() && registry.is_some_and(is_lost) {
-            let why = format!(
-                "The topic is validated, but its rule was lost with the registry's topic. Restore {}, or run \
-                 `ringlog schema set {topic}-value validation=none`.",
-                self.log.name
-            );
-            return Ok(Some(refusal(ErrorCode::RequestTimedOut, why)));
+        let listed = Vec::from_iter(self.log.image.borrow().validated_subjects(topic));
+        for (subject, holder) in listed {
+            if !self.may_have_rule || rules.iter().any(|it| subject.ends_with(it.part)) {
+                continue;
+            }
+            if registry != Some(holder) {
+                let why = format!(
+                    "The topic is validated, but the rule of {subject} was lost with the registry's topic. Restore {}, or run \
+                     `ringlog schema set {subject} validation=none`.",
+                    self.log.name
+                );
+                return Ok(Some(refusal(ErrorCode::RequestTimedOut, why)));
+            }
+            self.findings.is_doubtful = true;
         }
         self.findings.is_doubtful |= self.may_have_rule && rules.is_empty();
         let mut rules = Vec::from_iter(rules.into_iter().map(|rule| (rule, None)));

@@ -32,6 +32,8 @@ pub(crate) struct Validation {
     parsed: Arc<Parsed>,
     threads: Pool,
     topics: Mutex<Validated>,
+    /// The subjects with a rule. `None` until the registry's topic is read.
+    subjects: Mutex<Option<Arc<HashSet<String>>>>,
     changes: AtomicU64,
     refused: AtomicU64,
 }
@@ -53,6 +55,7 @@ impl Validation {
             parsed,
             threads,
             topics,
+            subjects: Mutex::default(),
             changes: AtomicU64::new(1),
             refused: AtomicU64::new(0),
         })
@@ -64,11 +67,12 @@ impl Validation {
             .configs()
             .map(|it| it.0.strip_prefix(names::RULE_KEEPER).unwrap_or(it.0))
             .filter(|it| state.validation(it).is_some())
-            .filter_map(names::topic_of);
-        let topics = with_rule
-            .map(|it| it.0)
-            .filter(|it| can_be_validated(it, &self.log.own_topics));
-        let topics = Arc::new(HashSet::from_iter(topics.map(Box::from)));
+            .filter_map(|it| Some((it.to_owned(), Box::from(names::topic_of(it)?.0))));
+        let (subjects, topics): (HashSet<_>, HashSet<Box<str>>) = with_rule
+            .filter(|it: &(_, Box<str>)| can_be_validated(&it.1, &self.log.own_topics))
+            .unzip();
+        *lock(&self.subjects) = Some(Arc::new(subjects));
+        let topics = Arc::new(topics);
         let mut known = lock(&self.topics);
         let before = std::mem::replace(&mut *known, Validated::Only(topics.clone()));
         self.changes.fetch_add(1, Ordering::Release);
