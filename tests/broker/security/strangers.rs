@@ -72,12 +72,15 @@ fn connect(broker: &Broker) -> TlsStream {
 
 /// Sets the keystore of the listener. Returns the error message.
 fn set_keystore(broker: &Broker, path: &str, password: &str) -> String {
-    let set = |name: &str, value: &str| {
+    set_keystore_settings(broker, [("location", path), ("password", password)])
+}
+
+fn set_keystore_settings(broker: &Broker, settings: [(&str, &str); 2]) -> String {
+    let [mut resource, second] = settings.map(|(name, value)| {
         let name = format!("listener.name.plaintext.ssl.keystore.{name}");
         config_change(BROKER_RESOURCE, "1", &name, Some(value))
-    };
-    let mut resource = set("location", path);
-    resource.configs.extend(set("password", password).configs);
+    });
+    resource.configs.extend(second.configs);
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
     let frame = broker.connect().frame(1, &request);
     let mut stream = connect(broker);
@@ -133,4 +136,22 @@ fn reloading_a_rejected_keystore_fails() {
     std::fs::write(path, "garbage").expect("writable");
     let error = set_keystore(&broker, path, "secret");
     assert!(error.contains(path), "{error}");
+}
+
+#[test]
+fn reloading_a_rejected_file_of_pem_settings_fails() {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    let path = file.path().to_str().expect("UTF-8");
+    std::fs::copy(certificate("broker.pem"), path).expect("writable");
+    let line = format!("file:{path}");
+    let options = Options::default()
+        .with_protocol("SSL")
+        .set("ssl.keystore.type", "PEM")
+        .set("ssl.keystore.key", &line)
+        .set("ssl.keystore.certificate.chain", &line);
+    let broker = start(options);
+    let reload = || set_keystore_settings(&broker, [("key", &line), ("certificate.chain", &line)]);
+    assert_eq!(reload(), "");
+    std::fs::write(path, "garbage").expect("writable");
+    assert_ne!(reload(), "");
 }

@@ -31,7 +31,9 @@ pub enum TlsConfigError {
     NoClientAuthorities,
     #[error("{store}: certificate number {number} is malformed: remove it, or copy it again")]
     MalformedTrustEntry { store: String, number: usize },
-    #[error("this host has no CA certificates: install them, or set ssl.truststore.location")]
+    #[error(
+        "this host has no CA certificates: install the package ca-certificates, or set SSL_CERT_FILE"
+    )]
     NoSystemAuthorities,
     #[error("ssl.enabled.protocols has {name}: choose from TLSv1.2 and TLSv1.3")]
     UnknownVersion { name: String },

@@ -86,7 +86,9 @@ pub(super) fn validate(
     // A listener may switch to a store that is already in use, or to the default truststore.
     check(current, &switched, image)?;
     let mut rejections = renew(current, config, image, true).1.into_iter();
-    let is_named = |it: &Keystore| matches!(&it.place, Place::File(path) if values.contains(path));
+    let lines = values.iter().flat_map(|it| it.lines());
+    let named = Vec::from_iter(lines.map(|it| Place::referenced_file(it).unwrap_or(it)));
+    let is_named = |it: &Keystore| it.place.files().iter().any(|path| named.contains(path));
     let new = rejections.find(|it| !current.stores.holds(&it.store) || is_named(&it.store));
     new.map_or(Ok(()), |it| Err(it.why))
 }
