@@ -141,6 +141,11 @@ fn the_advice_for_fewer_replicas_of_an_internal_topic_works() {
     let reduction = "cluster replicas __consumer_offsets 2 --yes";
     let (code, said) = cluster.run(1, reduction);
     assert!(code != 0 && said.contains("cordoned.log.dirs"), "{said}");
+    let (code, said) = cluster.run(
+        1,
+        "cluster move __consumer_offsets -p 0 --to 1,2 --no-wait --yes",
+    );
+    assert!(code != 0 && said.contains("cordoned.log.dirs"), "{said}");
     let (code, said) = cluster.run(3, "config set --node 3 cordoned.log.dirs=*");
     assert_eq!(code, 0, "{said}");
     wait_until("the reduction", LIMIT, || cluster.run(1, reduction).0 == 0);

@@ -172,7 +172,7 @@ pub(super) async fn reassign(
         }
         let layout = Layout::read(cluster)?;
         match &confirm {
-            None => plan(&layout, goal, rate),
+            None => plan(cluster, &layout, goal, rate),
             Some(confirm) => start(cluster, &layout, goal, rate, confirmed_steps(confirm)?),
         }
     };
@@ -188,8 +188,9 @@ fn parse_throttle(text: &str) -> Outcome<i64> {
     }
 }
 
-fn plan(layout: &Layout, goal: Goal<'_>, rate: Option<i64>) -> Outcome {
+fn plan(cluster: &mut Cluster, layout: &Layout, goal: Goal<'_>, rate: Option<i64>) -> Outcome {
     let all = layout.targets(goal)?;
+    changes::check_stays_reduced(cluster, layout, &all)?;
     let cordoned = changes::broker_to_cordon(layout, goal);
     if all.is_empty() && cordoned.is_none() {
         return nothing_to_do("Nothing needs to move.", None);

@@ -39,7 +39,8 @@ pub(super) mod changes {
     pub use super::layout::{Goal, Layout, Targets};
     pub use super::leadership::elect;
     pub use super::moves::{
-        blocking_move, broker_to_cordon, cordon, move_summary, move_table, move_warnings, reassign,
+        blocking_move, broker_to_cordon, check_stays_reduced, cordon, move_summary, move_table,
+        move_warnings, reassign,
     };
     pub use super::throttles::{Throttles, set as throttle};
     pub use super::unclean::UncleanPlan;

@@ -162,9 +162,7 @@ pub(super) fn carry_out(
         return Err(CommandError::Usage(why));
     }
     let targets = layout.targets(goal)?;
-    if let Goal::Replicas { topic, count } = goal {
-        check_stays_reduced(cluster, layout, topic, count)?;
-    }
+    check_stays_reduced(cluster, layout, &targets)?;
     let cordoned = broker_to_cordon(layout, goal);
     server.show(&move_table(layout, &targets))?;
     if targets.is_empty() && cordoned.is_none() {
@@ -217,17 +215,22 @@ pub(super) fn carry_out(
 }
 
 /// Fails if the controllers would give an internal topic its replicas back.
-fn check_stays_reduced(
+pub fn check_stays_reduced(
     cluster: &mut Cluster,
     layout: &Layout,
-    topic: &str,
-    count: usize,
+    targets: &Targets,
 ) -> Result<(), CommandError> {
-    let mut partitions = layout.topic(topic)?.partitions.iter();
     let open = layout.brokers.iter();
     let open = open.filter(|it| it.is_running && !it.is_cordoned).count();
-    let is_reduction = count < open && partitions.any(|it| it.replicas.len() > count);
-    match configured_factor(cluster, topic).filter(|it| is_reduction && count < it.1) {
+    let reduced = targets.iter().filter(|(place, replicas)| {
+        let present = layout.partition(place).replicas.len();
+        replicas.len() < open.min(present)
+    });
+    let counts = BTreeMap::from_iter(reduced.map(|(place, replicas)| (&place.0, replicas.len())));
+    let undone = |(topic, count): (&String, usize)| {
+        configured_factor(cluster, topic).filter(|it| count < it.1)
+    };
+    match counts.into_iter().find_map(undone) {
         None => Ok(()),
         Some((name, factor)) => Err(CommandError::Usage(format!(
             "{name} is {factor}, so the controllers would add the replicas again: lower that setting. To remove a broker, first \
