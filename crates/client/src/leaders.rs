@@ -25,9 +25,12 @@ pub const LATEST_TIERED: i64 = -5;
 pub const REMOTE_BYTES: i64 = -1000;
 #[doc(hidden)]
 pub const COPY_LAG_BYTES: i64 = -1001;
-/// The same, with 1 in place of the bytes if the leader's last round of copies and deletions has failed.
-#[doc(hidden)]
-pub const COPIES_FAIL: i64 = -1002;
+/// The same, with the two flags below in place of the bytes.
+pub const TROUBLES: i64 = -1002;
+/// The leader's last round of copies and deletions has failed.
+pub const COPIES_FAIL: u64 = 1;
+/// Some records of the leader are damaged or missing.
+pub const HAS_DAMAGE: u64 = 2;
 /// The same, with the end offset of any replica's log. The answer has the epoch of its last record, and the flags below as its time.
 #[doc(hidden)]
 pub const LOG_END: i64 = -1003;

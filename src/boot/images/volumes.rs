@@ -12,6 +12,7 @@ use crate::base::mounts::Mount;
 use crate::boot::BootError;
 use crate::boot::data_dir::DataDirError;
 use crate::boot::environment::IMAGE_ROOT;
+use crate::io::files::effective_user;
 use crate::log::files::META_PROPERTIES;
 use crate::metadata::config::BrokerConfig;
 
@@ -242,9 +243,8 @@ fn has_data(directory: &Path) -> bool {
 }
 
 fn is_ours(directory: &Path) -> bool {
-    let owner = |path: &Path| fs::metadata(path).map(|it| it.uid()).ok();
-    let user = owner(Path::new("/proc/self"));
-    user == Some(0) || owner(directory).is_none_or(|it| Some(it) == user)
+    let (user, owner) = (effective_user(), fs::metadata(directory).map(|it| it.uid()));
+    user == 0 || owner.ok().is_none_or(|it| it == user)
 }
 
 /// The mount points, except for the root, and for /tmp in memory, as read-only containers have it.

@@ -28,6 +28,8 @@ const HANDLED: &[u8] = b"The transactions that ended in this gap are aborted.\n"
 pub(super) struct Unfinished {
     pub ids: Vec<ProducerId>,
     producers: Producers,
+    /// The first snapshot after the gap.
+    known_at: Option<Offset>,
 }
 
 impl Unfinished {
@@ -36,26 +38,21 @@ impl Unfinished {
         let bases = directory.segments.range(..gap.start).rev();
         let known = [&gap.start].into_iter().chain(bases).find_map(stored);
         let (from, mut producers) = known.unwrap_or((Offset::ZERO, Producers::default()));
-        for base in directory.segments.range(from..gap.start) {
-            let Ok(opened) = Opened::open(directory, *base) else {
-                continue;
-            };
-            let (from, end) = (0, opened.len);
-            let mut scan = Scan::new(&opened.file, Extent { from, end });
-            // Damage is left to recovery and to the scrub.
-            while let Ok(Some(batch)) = scan.next()
-                && let Ok(marker) = marker_bytes(&opened.file, &batch)
-            {
-                replay_for_aborts(&mut producers, &batch.header, &marker);
-            }
-        }
+        for_each_batch(directory, from..gap.start, |header, marker| {
+            replay_for_aborts(&mut producers, header, marker);
+        });
         let later = directory.snapshots.range(gap.end..).find_map(stored);
         let open_later = |id| later.as_ref()?.1.get(id)?.txn_first_offset;
         let ended = producers.iter().filter(|(id, it)| {
             it.txn_first_offset.is_some() && it.txn_first_offset != open_later(*id)
         });
         let ids = ended.map(|(id, _)| id).collect();
-        Unfinished { ids, producers }
+        let known_at = later.map(|it| it.0);
+        Unfinished {
+            ids,
+            producers,
+            known_at,
+        }
     }
 
     /// Their abort markers, at the last offsets of the gap. Each replica arrives at the same bytes.
@@ -84,27 +81,50 @@ impl Unfinished {
     }
 }
 
-/// True if the segment before a gap has records of a transaction that has ended in the gap.
-pub(super) fn lacks_markers(
-    directory: &Directory<'_>,
-    before: &Opened,
-    gap: &Range<Offset>,
-) -> bool {
-    let Some(later) = stored_producers(directory.path, gap.end) else {
+/// True if a compacted log still has records of a transaction that has ended in the gap.
+pub(super) fn lacks_markers(directory: &Directory<'_>, gap: &Range<Offset>) -> bool {
+    let unfinished = Unfinished::at(directory, gap);
+    let starts = unfinished.ids.iter();
+    let starts = starts.filter_map(|id| unfinished.producers.get(*id)?.txn_first_offset);
+    // Without a later snapshot, the transactions may still be open.
+    let (Some(first), Some(known)) = (starts.min(), unfinished.known_at) else {
         return false;
     };
-    let (from, end, mut open) = (0, before.len, BTreeSet::new());
-    let mut scan = Scan::new(&before.file, Extent { from, end });
-    while let Ok(Some(batch)) = scan.next() {
-        let header = batch.header;
+    let base = directory.segments.range(..=first).next_back();
+    let mut open = BTreeSet::new();
+    let offsets = base.copied().unwrap_or(first)..known;
+    for_each_batch(directory, offsets, |header, _| {
         if header.attributes.is_control() {
             open.remove(&header.producer_id);
-        } else if header.attributes.is_transactional() && header.record_count > 0 {
+        } else if header.attributes.is_transactional()
+            && header.record_count > 0
+            && header.base_offset < gap.start
+        {
             open.insert(header.producer_id);
         }
+    });
+    unfinished.ids.iter().any(|id| open.contains(id))
+}
+
+/// Visits the batches of the segments that begin in this range, each with the bytes of its marker.
+fn for_each_batch(
+    directory: &Directory<'_>,
+    bases: Range<Offset>,
+    mut visit: impl FnMut(&BatchHeader, &[u8]),
+) {
+    for base in directory.segments.range(bases) {
+        let Ok(opened) = Opened::open(directory, *base) else {
+            continue;
+        };
+        let (from, end) = (0, opened.len);
+        let mut scan = Scan::new(&opened.file, Extent { from, end });
+        // Damage is left to recovery and to the scrub.
+        while let Ok(Some(batch)) = scan.next()
+            && let Ok(marker) = marker_bytes(&opened.file, &batch)
+        {
+            visit(&batch.header, &marker);
+        }
     }
-    let open_since = |id| later.get(id)?.txn_first_offset;
-    (open.into_iter()).any(|id| open_since(id).is_none_or(|it| it >= gap.start))
 }
 
 /// Gives each newly accepted gap a segment with the markers that it needs.

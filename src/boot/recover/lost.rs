@@ -128,13 +128,31 @@ pub(super) fn after(
     now: Now,
 ) -> Option<Segment> {
     let may_have_gaps = job.config.cleanup_compact || job.compacted.is_some();
-    let may_need_markers = directory.has_transactions && job.compacted < Some(next_base);
-    if may_have_gaps && !may_need_markers || sealed.max_timestamp_offset.next() == next_base {
+    if may_have_gaps && !may_need_markers(job, directory, next_base)
+        || sealed.max_timestamp_offset.next() == next_base
+    {
         return None;
     }
     let gap = opened.indexed_end(directory, sealed.base_offset)?..next_base;
-    let is_lost = !gap.is_empty() && (!may_have_gaps || lacks_markers(directory, opened, &gap));
-    is_lost.then(|| vanished(job, directory, gap, now))?
+    match may_have_gaps {
+        true => with_markers(job, directory, gap, now),
+        false => (!gap.is_empty()).then(|| vanished(job, directory, gap, now))?,
+    }
+}
+
+/// The segments in a gap of a compacted log, if earlier records need a marker from them.
+pub(super) fn with_markers(
+    job: &Job,
+    directory: &Directory<'_>,
+    gap: Range<Offset>,
+    now: Now,
+) -> Option<Segment> {
+    let is_suspect = !gap.is_empty() && may_need_markers(job, directory, gap.end);
+    (is_suspect && lacks_markers(directory, &gap)).then(|| vanished(job, directory, gap, now))?
+}
+
+fn may_need_markers(job: &Job, directory: &Directory<'_>, end: Offset) -> bool {
+    directory.has_transactions && job.compacted < Some(end)
 }
 
 /// The lost segment for these offsets, unless the loss is accepted. Their age is unknown, so retention counts from now.

@@ -212,6 +212,10 @@ impl<'a> Work<'a> {
         self.close(&sound)?;
         self.store_checksum(&sound.active.segment, next_base);
         self.evict_aborts(base..next_base);
+        if let Some(lost) = lost::with_markers(self.job, self.directory, sound.end..next_base, now)
+        {
+            self.lose(lost, next_base);
+        }
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 //! - Timestamp -1 is the latest offset (high watermark or last stable offset), and -2 the earliest. Version 7 adds -3,
 //!   the record with the largest timestamp (KIP-734). Version 8 adds -4, the earliest offset on local disk (KIP-405).
 //!   -5 (version 9) is the last offset in remote storage, and -6 (version 11) the one after it.
-//! - Ringlog's commands ask with [`REMOTE_BYTES`], [`COPY_LAG_BYTES`] and [`COPIES_FAIL`] for figures that no request of Kafka has.
+//! - Ringlog's commands ask with [`REMOTE_BYTES`], [`COPY_LAG_BYTES`] and [`TROUBLES`] for figures that no request of Kafka has.
 //!   With [`LOG_END`], they ask any replica for the end of its log.
 //! - A broker with a new data directory asks the others with [`STANDING_QUERY`] whether they own the objects in remote storage.
 //! - A group coordinator asks with [`lag`] queries for its metrics. A request that has only such queries needs ClusterAction, and may
@@ -15,7 +15,7 @@
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
-use ringlog_client::leaders::{COPIES_FAIL, COPY_LAG_BYTES, LOG_END, REMOTE_BYTES};
+use ringlog_client::leaders::{COPY_LAG_BYTES, LOG_END, REMOTE_BYTES, TROUBLES};
 
 use crate::access::Operation;
 use crate::base::{PartitionIndex, TopicPartition};
@@ -215,7 +215,7 @@ fn find(
 fn is_supported(version: i16, timestamp: i64) -> bool {
     match timestamp {
         0.. | LATEST_TIMESTAMP | EARLIEST_TIMESTAMP => true,
-        REMOTE_BYTES | COPY_LAG_BYTES | COPIES_FAIL | LOG_END => true,
+        REMOTE_BYTES | COPY_LAG_BYTES | TROUBLES | LOG_END => true,
         MAX_TIMESTAMP => version >= 7,
         EARLIEST_LOCAL_TIMESTAMP => version >= 8,
         LATEST_TIERED_TIMESTAMP => version >= 9,

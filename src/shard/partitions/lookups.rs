@@ -8,8 +8,8 @@ use std::rc::Rc;
 
 use futures_util::future::join_all;
 use ringlog_client::leaders::{
-    COPIES_FAIL, COPY_LAG_BYTES, LOG_END, LOG_IS_COMPARED, LOG_IS_DAMAGED, LOG_IS_INCOMPLETE,
-    REMOTE_BYTES,
+    COPIES_FAIL, COPY_LAG_BYTES, HAS_DAMAGE, LOG_END, LOG_IS_COMPARED, LOG_IS_DAMAGED,
+    LOG_IS_INCOMPLETE, REMOTE_BYTES, TROUBLES,
 };
 
 use crate::base::{LeaderEpoch, Offset, TimestampMs, TopicPartition};
@@ -251,10 +251,14 @@ async fn offset(
                 None,
             ))
         }
-        COPIES_FAIL => {
+        TROUBLES => {
             let is_tiered = hosted.state.borrow().log().tier().is_some();
-            let fails = is_tiered && hosted.remote.is_troubled.get();
-            Ok(place(Offset(-2 - i64::from(fails)), None))
+            let flags = [
+                (is_tiered && hosted.remote.is_troubled.get(), COPIES_FAIL),
+                (hosted.damages.first().is_some(), HAS_DAMAGE),
+            ];
+            let flags: u64 = flags.iter().filter(|it| it.0).map(|it| it.1).sum();
+            Ok(place(Offset(-2 - flags.cast_signed()), None))
         }
         MAX_TIMESTAMP => by_time(partitions, &hosted, end, None).await,
         timestamp => by_time(partitions, &hosted, end, Some(TimestampMs(timestamp))).await,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use ringlog::base::{ProducerEpoch, ProducerId, TimestampMs};
 use ringlog::protocol::records::BatchBuilder;
 
+use crate::command_line::run;
 use crate::common::broker::{Kind, free_address, ringlog_command};
 use crate::common::codes::{CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR};
 use crate::common::history::now_ms;
@@ -13,7 +14,7 @@ use crate::common::transactions::{marker, write_marker};
 use crate::common::wire::{
     Connection, EARLIEST, batch, decode_records, fetch_request, produce_request, text,
 };
-use crate::common::{Broker, Options, mount, refusal};
+use crate::common::{Broker, Options, PATIENCE, mount, refusal, wait_until};
 
 fn start() -> (Broker, Connection) {
     start_with("delete")
@@ -79,10 +80,14 @@ fn a_lost_segment_is_an_error_until_it_is_accepted() {
             broker.restart();
             let errors = [lost, 2].map(|it| broker.connect().fetch("t", 0, it).0);
             assert_eq!(errors, [CORRUPT_MESSAGE, 0], "{lost} {extensions:?}");
+            let said = run(&broker, "status", "");
+            let names_it = said.contains("missing records, such as t-0");
+            assert!(names_it && said.ends_with("\n1"), "{said}");
             broker.terminate("TERM");
         }
         fs::write(file(&broker, lost, "gap"), "").expect("writable");
         broker.restart();
+        assert!(run(&broker, "status", "").ends_with("\n0"));
         let mut connection = broker.connect();
         let from = connection.list_offset("t", 0, EARLIEST).max(lost);
         assert_eq!(connection.fetch("t", 0, from).1[0].offset, lost + 1);
@@ -140,6 +145,54 @@ fn a_lost_abort_marker_commits_nothing() {
 #[test]
 fn a_lost_abort_marker_of_a_compacted_topic_commits_nothing() {
     lose_an_abort_marker("compact", ALL_FILES);
+}
+
+#[test]
+fn a_compacted_topic_misses_its_abort_marker_whatever_else_is_lost() {
+    // The segments between the record and its marker, and the files that the previous and the next segment lose too.
+    let cases = [
+        (2, &[][..], &[][..]),
+        (0, &["index", "timeindex"], &[]),
+        (0, &[], &["snapshot"]),
+    ];
+    for (between, of_previous, of_next) in cases {
+        let (mut broker, mut connection) = start_with("compact");
+        write_large(&mut connection);
+        write_in_transaction(&mut connection, 7, 0);
+        let lost = (0..=between).map(|_| write_large(&mut connection)).max();
+        assert_eq!(write_marker(&mut connection, marker("t", 7)), 0);
+        let [next, _] = [(); 2].map(|()| write_large(&mut connection));
+        broker.terminate("TERM");
+        remove(&broker, lost.expect("a segment"), ALL_FILES);
+        remove(&broker, 0, of_previous);
+        remove(&broker, next, of_next);
+        broker.restart();
+        let request = fetch_request("t", 0, 0, 1 << 20).with_isolation_level(1);
+        let error = broker.connect().call(11, &request).responses[0].partitions[0].error_code;
+        assert_eq!(
+            error, CORRUPT_MESSAGE,
+            "{between} {of_previous:?} {of_next:?}"
+        );
+    }
+}
+
+#[test]
+fn the_first_transaction_makes_no_start_search_the_earlier_segments() {
+    let (mut broker, mut connection) = start();
+    for _ in 0..4 {
+        write_large(&mut connection);
+    }
+    wait_until("the seals", PATIENCE, || {
+        file(&broker, 3, "snapshot").exists()
+    });
+    write_in_transaction(&mut connection, 7, 0);
+    assert_eq!(write_marker(&mut connection, marker("t", 7)), 0);
+    broker.terminate("TERM");
+    // A search stores the checksum of each segment.
+    let checksums = broker.data_dir().join("t-0/abort-checksums");
+    let before = fs::read(&checksums).expect("a file");
+    broker.restart();
+    assert_eq!(fs::read(&checksums).expect("a file"), before);
 }
 
 fn lose_an_abort_marker(policy: &str, extensions: &[&str]) {

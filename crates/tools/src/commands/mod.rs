@@ -37,6 +37,7 @@ pub(super) mod table;
 mod tiers;
 pub mod topic;
 mod topic_patterns;
+mod troubles;
 mod txn;
 pub mod users;
 pub mod views;

@@ -13,6 +13,7 @@ use ringlog_client::{ClientError, Cluster, values};
 use serde_json::Value;
 
 use super::table::{Cell, Table};
+use super::troubles::Troubles;
 use super::{CommandError, ServerArgs};
 use crate::io::terminal;
 
@@ -137,6 +138,8 @@ impl Report {
 
         let mut troubles = super::split::failures(cluster, servers);
         troubles.extend(health.failures());
+        let of_leaders = Troubles::ask(cluster, &health.topics);
+        troubles.extend(of_leaders.damage());
         let has_failures = !troubles.is_empty();
         troubles.extend(health.warnings());
         if groups
@@ -147,7 +150,8 @@ impl Report {
         }
         troubles.extend(nearly_full(&disks));
         troubles.extend(super::replication::shortage(cluster, &health));
-        troubles.extend(super::tiers::trouble(cluster, &health));
+        troubles.extend(of_leaders.store_failures());
+        troubles.extend(super::tiers::index_shortage(cluster, &health));
         troubles.extend(super::split::rejected_certificates(cluster));
         if hides_topics {
             troubles

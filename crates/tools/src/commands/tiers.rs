@@ -1,18 +1,15 @@
 //! The state of tiered storage, for `ringlog status` and for plans that delete records.
 
-use std::collections::BTreeMap;
-
 use ringlog_client::admin::health::{Health, added_replicas};
 use ringlog_client::admin::settings::{Resource, describe_visible};
-use ringlog_client::admin::tiers::{ENABLE, figure, is_tiered};
-use ringlog_client::leaders::{COPIES_FAIL, Isolation, Partition, Topic, offsets};
+use ringlog_client::admin::tiers::{ENABLE, is_tiered};
+use ringlog_client::leaders::{Partition, Topic};
 use ringlog_client::values::some;
 use ringlog_client::{ClientError, Cluster};
 
 use super::{CommandError, operate};
 use crate::base::{Offset, PartitionIndex, TopicPartition};
 use crate::metadata::topic_name::REMOTE_LOG_METADATA;
-use crate::protocol::ErrorCode;
 
 /// True if each broker that is up says that it has a store.
 pub(super) fn has_store(cluster: &mut Cluster) -> Result<bool, CommandError> {
@@ -50,17 +47,8 @@ pub(super) fn segment_sizes(
     Ok(segments.map(|it| u64::from(it.size_bytes)).collect())
 }
 
-/// The problems of tiered storage, as sentences.
-pub(super) fn trouble(cluster: &mut Cluster, health: &Health) -> Vec<String> {
-    let all = [
-        store_failures(cluster, &health.topics),
-        index_shortage(cluster, health),
-    ];
-    all.into_iter().flatten().collect()
-}
-
 /// A sentence if `__remote_log_metadata` survives fewer failures than a topic whose records it describes.
-fn index_shortage(cluster: &mut Cluster, health: &Health) -> Option<String> {
+pub(super) fn index_shortage(cluster: &mut Cluster, health: &Health) -> Option<String> {
     let topics = &health.topics;
     let index = topics.iter().find(|it| it.name == REMOTE_LOG_METADATA)?;
     let fewest = index.partitions.iter().map(|it| it.replicas.len()).min()?;
@@ -93,40 +81,4 @@ fn index_shortage(cluster: &mut Cluster, health: &Health) -> Option<String> {
         "{REMOTE_LOG_METADATA} has {}, but the tiered topic {name} has {most}: run `ringlog cluster replicas {REMOTE_LOG_METADATA} {most} --yes`",
         some(fewest, "replica")
     ))
-}
-
-/// A sentence if leaders cannot use their store. Each is asked once: the rest of the status says more about one that refuses.
-fn store_failures(cluster: &mut Cluster, topics: &[Topic]) -> Option<String> {
-    let has_list = topics.iter().any(|it| it.name == REMOTE_LOG_METADATA);
-    if !has_list && !has_store(cluster).ok()? {
-        return None;
-    }
-    let mut led = BTreeMap::<i32, Vec<(&str, i32)>>::new();
-    for topic in topics {
-        for it in &topic.partitions {
-            led.entry(it.leader)
-                .or_default()
-                .push((&topic.name, it.index));
-        }
-    }
-    led.retain(|leader, _| cluster.is_up(*leader));
-    let ask = |(leader, partitions): (i32, Vec<_>)| {
-        let (client, wanted) = (
-            cluster.reach(leader, true).ok()?,
-            (COPIES_FAIL, Isolation::Uncommitted),
-        );
-        offsets(client, &partitions, wanted, &mut |_, error| {
-            error != ErrorCode::None
-        })
-        .ok()
-    };
-    let answers = led.into_iter().filter_map(ask).flatten();
-    let failing = answers.filter(|it| figure(it.1) == Some(1)).count();
-    let why = || {
-        format!(
-            "remote storage fails for {}, see the brokers' logs",
-            some(failing, "partition")
-        )
-    };
-    (failing > 0).then(why)
 }
