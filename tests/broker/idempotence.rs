@@ -164,6 +164,10 @@ fn a_start_without_memory_for_all_producers_never_stores_a_retry() {
     assert_eq!(flood(&mut broker.connect(), 0, 200), 200);
     broker.configure(BUDGET, &(100 * PRODUCER_BYTES).to_string());
     broker.kill_and_restart();
+    assert_eq!(broker.connect().produce("t", 0, batch(100, 0)), RETRY);
+    // The snapshot of a shutdown lacks the evicted producers.
+    broker.terminate("TERM");
+    broker.restart();
     let mut client = broker.connect();
     assert_eq!(client.produce("t", 0, batch(100, 0)), RETRY);
     assert_eq!(client.produce("t", 0, batch(299, 0)), (0, 199));

@@ -127,6 +127,14 @@ defects! {
     UnprovenStoresRaiseStart: "The log start moves over remote records that a store at a new address lacks.";
     OrphansAreDeletedAtOnce: "An incomplete upload is deleted when it is first found, without a report and a delay.";
     RecoveryReusesProducerIds: "A recovered quorum continues after the last producer id that its survivor knows.";
+    FloodsAreAdmitted: "A leader admits new producers beyond its limits.";
+    EvictedProducersRepeat: "A replica stores the retry of a producer that it has evicted.";
+    SnapshotsLackEvictions: "A restart forgets that producers were evicted.";
+    LostMarkersCommit: "A record counts as committed if the segment with its marker is lost.";
+    FirstMinInsyncStays: "The cluster keeps its first `min.insync.replicas`, whatever the brokers' files say later.";
+    OneBrokerRaisesMinInsync: "The highest `min.insync.replicas` of any broker applies to the cluster.";
+    CoordinatorsAskNoFollower: "A coordinator serves its state without asking its followers for a successor.";
+    CoordinatorsIgnoreEligible: "A coordinator overlooks that an eligible leader replica may have succeeded it.";
     ConnectionMovesMidRequest: "A connection moves to another core without waiting for its requests in flight.";
     ConnectionLeavesUnreadBytes: "A connection moves to another core without the bytes that it has received.";
     ConnectionLeavesFetchSession: "A connection moves to another core without its fetch session.";

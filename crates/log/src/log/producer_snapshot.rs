@@ -4,10 +4,14 @@
 //! The file has a version, the CRC-32C of the bytes after it, and the entries. Kafka stores only the latest batch of
 //! each producer. After a restart, it therefore rejects a retry of an earlier batch as out of order. Ringlog writes one
 //! entry for each remembered batch, oldest first. Kafka can read such a file: it uses the last entry of each producer.
+//!
+//! If evicted producers may still retry, two entries with their lowest and highest id come first. These have no epoch, so Kafka treats
+//! the two producers as unknown.
 
 use thiserror::Error;
 
-use super::producer_state::{ProducerEntry, Producers, StoredBatch};
+use super::producer_state::{NO_EPOCH, ProducerEntry, Producers, StoredBatch};
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::protocol::crc;
 use crate::protocol::records::NO_SEQUENCE;
@@ -16,6 +20,9 @@ const VERSION: i16 = 1;
 const CRC_AT: usize = 2;
 const ENTRIES_AT: usize = 6;
 const ENTRY_BYTES: usize = 46;
+
+/// The coordinator epoch that marks an entry as a bound of the evicted producers.
+const EVICTED: i32 = i32::MIN;
 
 /// The errors of a snapshot file. The state must then be rebuilt from an older one, or from the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Error)]
@@ -41,12 +48,14 @@ pub enum SnapshotError {
 impl Producers {
     /// The contents of the snapshot file.
     pub fn encode_snapshot(&self) -> Vec<u8> {
-        let count: usize = self.iter().map(|(_, entry)| entry_count(entry)).sum();
+        let bounds = self.evicted_bounds();
+        let entries = || (bounds.iter().flatten().map(|it| (it.0, &it.1))).chain(self.iter());
+        let count: usize = entries().map(|(_, entry)| entry_count(entry)).sum();
         let mut bytes = Vec::with_capacity(ENTRIES_AT + 4 + count * ENTRY_BYTES);
         bytes.extend(VERSION.to_be_bytes());
         bytes.extend([0; ENTRIES_AT - CRC_AT]);
         bytes.extend((count as i32).to_be_bytes());
-        for (id, entry) in self.iter() {
+        for (id, entry) in entries() {
             if entry.last_batch().is_none() {
                 encode_entry(&mut bytes, id, entry, None);
             }
@@ -57,6 +66,22 @@ impl Producers {
         let crc = crc::crc32c(&bytes[ENTRIES_AT..]);
         bytes[CRC_AT..ENTRIES_AT].copy_from_slice(&crc.to_be_bytes());
         bytes
+    }
+
+    fn evicted_bounds(&self) -> Option<[(ProducerId, ProducerEntry); 2]> {
+        let evicted = self
+            .evicted
+            .filter(|_| !has(Defect::SnapshotsLackEvictions))?;
+        let mut entry = ProducerEntry::empty(NO_EPOCH, evicted.last_timestamp);
+        entry.coordinator_epoch = EVICTED;
+        let batch = StoredBatch {
+            last_sequence: NO_SEQUENCE,
+            last_offset: evicted.last_offset,
+            offset_delta: 0,
+            timestamp: evicted.last_timestamp,
+        };
+        entry.add(NO_EPOCH, batch);
+        Some([(evicted.lowest_id, entry), (evicted.highest_id, entry)])
     }
 
     /// Reads a snapshot file.
@@ -87,7 +112,10 @@ impl Producers {
         let mut producers = Producers::default();
         for bytes in entries {
             let (id, entry) = decode_entry(bytes)?;
-            producers.insert(id, entry);
+            match (entry.epoch, entry.coordinator_epoch) {
+                (NO_EPOCH, EVICTED) => producers.note_evicted(id, &entry),
+                _ => producers.insert(id, entry),
+            }
         }
         Ok(producers)
     }

@@ -9,6 +9,7 @@ use super::batch::{BatchInfo, is_later_sequence};
 use super::crowding::{Writer, WriterCounts};
 use super::joining::Joining;
 use super::transactions::AbortedTxn;
+use crate::base::defects::{Defect, has};
 use crate::base::{Offset, ProducerEpoch, ProducerId, TimestampMs};
 use crate::limits::PARTITION_PRODUCERS_MAX;
 use crate::protocol::ErrorCode;
@@ -20,7 +21,7 @@ use crate::protocol::records::{
 /// in flight.
 pub(super) const BATCHES_REMEMBERED: usize = 5;
 
-const NO_EPOCH: ProducerEpoch = ProducerEpoch(-1);
+pub(super) const NO_EPOCH: ProducerEpoch = ProducerEpoch(-1);
 
 /// A stored batch that the producer's state remembers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -178,11 +179,11 @@ impl ProducerError {
 
 /// The bounds of the producers that were evicted although they may still retry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Evicted {
-    lowest_id: ProducerId,
-    highest_id: ProducerId,
-    last_timestamp: TimestampMs,
-    last_offset: Offset,
+pub(super) struct Evicted {
+    pub lowest_id: ProducerId,
+    pub highest_id: ProducerId,
+    pub last_timestamp: TimestampMs,
+    pub last_offset: Offset,
 }
 
 impl Evicted {
@@ -206,7 +207,7 @@ pub struct Producers {
     /// The open transactions by their first offsets, because each marker asks for the oldest one.
     open: BTreeSet<(Offset, ProducerId)>,
     writers: WriterCounts,
-    evicted: Option<Evicted>,
+    pub(super) evicted: Option<Evicted>,
 }
 
 impl Producers {
@@ -292,6 +293,7 @@ impl Producers {
             (it.lowest_id..=it.highest_id).contains(&batch.producer_id)
                 && batch.base_timestamp <= it.last_timestamp
                 && batch.base_sequence != NO_SEQUENCE
+                && !has(Defect::EvictedProducersRepeat)
         })
     }
 
@@ -507,23 +509,18 @@ impl Producers {
                 continue;
             };
             self.writers.remove(entry.writer, 1);
-            let batches = entry.batches().map(|it| Evicted {
-                lowest_id: id,
-                highest_id: id,
-                last_timestamp: it.timestamp,
-                last_offset: it.last_offset,
-            });
-            self.evicted = batches.chain(self.evicted).reduce(Evicted::merge);
+            self.note_evicted(id, &entry);
         }
     }
 
-    /// Takes over the evictions of the state that this one replaces, because a snapshot does not store them.
-    pub(super) fn inherit_evicted(&mut self, replaced: &Producers, log_end: Offset) {
-        let both = self.evicted.into_iter().chain(replaced.evicted);
-        self.evicted = both.reduce(Evicted::merge).map(|it| Evicted {
-            last_offset: it.last_offset.min(log_end.plus(-1)),
-            ..it
+    pub(super) fn note_evicted(&mut self, id: ProducerId, entry: &ProducerEntry) {
+        let batches = entry.batches().map(|it| Evicted {
+            lowest_id: id,
+            highest_id: id,
+            last_timestamp: it.timestamp,
+            last_offset: it.last_offset,
         });
+        self.evicted = batches.chain(self.evicted).reduce(Evicted::merge);
     }
 
     /// The producers without a batch from this offset on will not retry any more.

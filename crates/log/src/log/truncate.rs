@@ -85,8 +85,7 @@ impl Log {
         self.copied_end = self.copied_end.min(base);
         self.recent = RecentBatches::default();
         self.epochs.truncate_from_end(remains.end);
-        if let Some(mut producers) = remains.producers {
-            producers.inherit_evicted(&self.producers, remains.end);
+        if let Some(producers) = remains.producers {
             self.producers = producers;
         }
     }

@@ -255,6 +255,8 @@ fn producers_are_bounded() {
         })
     };
     assert!(may_repeat(&producers, 0, max));
+    let stored = Producers::decode_snapshot(&producers.encode_snapshot());
+    assert_eq!(stored.as_ref(), Ok(&producers));
     assert!(!may_repeat(&producers, 0, max + 1), "a later batch");
     assert!(!may_repeat(&producers, max + 1, 0), "a later producer");
     for (idle_below, expected) in [(max / 16, true), (max / 16 + 1, false)] {
