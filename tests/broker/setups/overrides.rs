@@ -37,6 +37,21 @@ fn one_broker_does_not_raise_min_insync_replicas() {
 }
 
 #[test]
+fn a_chosen_min_insync_replicas_outlasts_the_rollout_of_a_higher_one() {
+    let mut cluster = Cluster::with_controller(2);
+    assert_eq!(cluster.run(1, "topic create t").0, 0);
+    for id in [2, 1] {
+        cluster.stop(id);
+        cluster.configure(id, "min.insync.replicas=3");
+        cluster.start(&[id]);
+        if id == 2 {
+            assert_eq!(cluster.run(1, "config set min.insync.replicas=2").0, 0);
+        }
+    }
+    assert_eq!(min_insync(&cluster, "marker"), "2");
+}
+
+#[test]
 fn min_insync_replicas_rises_with_the_files_unless_an_operator_has_lowered_it() {
     let mut cluster = Cluster::with_controller(1);
     assert_eq!(cluster.run(1, "topic create t").0, 0);

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::base::defects::{Defect, has};
 use crate::kraft::Record;
 use crate::metadata::config::BrokerConfig;
 use crate::metadata::image::ClusterImage;
@@ -27,13 +28,26 @@ pub fn min_insync_feature(given: &BrokerConfig) -> Option<(&'static str, i16)> {
 /// The value that all registered brokers ask for, or a higher one of this dedicated controller. One broker with a wrong file must not
 /// stop the writes of the whole cluster.
 fn wanted(image: &ClusterImage) -> i64 {
-    let of_brokers = image.registrations().map(|broker| {
+    match has(Defect::OneBrokerRaisesMinInsync) {
+        true => highest(image),
+        false => own(image).max(of_brokers(image).min()).unwrap_or(1),
+    }
+}
+
+fn highest(image: &ClusterImage) -> i64 {
+    own(image).max(of_brokers(image).max()).unwrap_or(1)
+}
+
+fn own(image: &ClusterImage) -> Option<i64> {
+    let own = Some(image.static_settings()).filter(|it| it.listeners.is_empty());
+    own?.number(NAME)
+}
+
+fn of_brokers(image: &ClusterImage) -> impl Iterator<Item = i64> {
+    image.registrations().map(|broker| {
         let feature = broker.features.iter().find(|it| it.name == FEATURE);
         feature.map_or(1, |it| i64::from(it.max_supported_version))
-    });
-    let own = Some(image.static_settings()).filter(|it| it.listeners.is_empty());
-    let own = own.and_then(|it| it.number(NAME));
-    own.max(of_brokers.min()).unwrap_or(1)
+    })
 }
 
 fn number(stored: &BTreeMap<String, String>, name: &str) -> Option<i64> {
@@ -46,14 +60,14 @@ pub fn raise_min_insync(image: &ClusterImage) -> Option<(i64, Vec<Record>)> {
     let (stored, wanted) = (image.broker_configs(None)?, wanted(image));
     let settled = number(stored, NAME)?.max(number(stored, OVERRIDDEN).unwrap_or(0));
     let record = || broker_config(None, NAME, Some(&wanted.to_string()));
-    (wanted > settled).then(|| (wanted, vec![record()]))
+    (wanted > settled && !has(Defect::FirstMinInsyncStays)).then(|| (wanted, vec![record()]))
 }
 
 /// Notes in the settings of all brokers that an operator has chosen their value.
 pub(super) fn note_choice(image: &ClusterImage, stored: &mut BTreeMap<String, String>) {
-    let wanted = wanted(image);
-    match number(stored, NAME).is_some_and(|it| it < wanted) {
-        true => stored.insert(OVERRIDDEN.to_owned(), wanted.to_string()),
+    let highest = highest(image);
+    match number(stored, NAME).is_some_and(|it| it < highest) {
+        true => stored.insert(OVERRIDDEN.to_owned(), highest.to_string()),
         false => stored.remove(OVERRIDDEN),
     };
 }
