@@ -112,6 +112,14 @@ mistake_proofs=(
     UnprovenStoresRaiseStart:344
     OrphansAreDeletedAtOnce:7
     RecoveryReusesProducerIds:45
+    FloodsAreAdmitted:6
+    EvictedProducersRepeat:6
+    SnapshotsLackEvictions:6
+    LostMarkersCommit:22
+    FirstMinInsyncStays:38
+    OneBrokerRaisesMinInsync:38
+    CoordinatorsAskNoFollower:54
+    CoordinatorsIgnoreEligible:70
 )
 # The same for cluster links.
 link_proofs=(

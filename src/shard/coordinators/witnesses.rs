@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures_lite::future::or;
 
 use super::host::Host;
+use crate::base::defects::{Defect, has};
 use crate::base::{LeaderEpoch, NodeId};
 use crate::coordinator::Machine;
 use crate::io::timer::{in_time, sleep};
@@ -38,7 +39,8 @@ impl<M: Machine> Host<M> {
             let mut confirmed = rounds.confirmed.lock().await;
             if *confirmed <= earlier {
                 rounds.begun.set(rounds.begun.get() + 1);
-                let (epoch, witnesses) = self.witnesses()?;
+                let (epoch, mut witnesses) = self.witnesses()?;
+                witnesses.retain(|_| !has(Defect::CoordinatorsAskNoFollower));
                 let answers = witnesses.into_iter().map(|it| self.hear(hub, it, epoch));
                 let answers = join_all(answers).await;
                 answers.into_iter().all(|it| it).then_some(())?;
@@ -63,7 +65,9 @@ impl<M: Machine> Host<M> {
     async fn rule_out_eligible(&self, hub: &Hub, epoch: LeaderEpoch) -> Option<()> {
         let (image, id) = (hub.image(), self.partition.id);
         let standing = image.partition(id.topic, id.partition)?.standing.as_deref();
-        if standing.is_none_or(|it| it.eligible.is_empty()) {
+        if standing.is_none_or(|it| it.eligible.is_empty())
+            || has(Defect::CoordinatorsIgnoreEligible)
+        {
             return Some(());
         }
         let probe = vec![IsrChange::leadership_probe(id, epoch)];

@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
 
+use crate::base::defects::{Defect, has};
 use crate::base::{MonoMs, NodeId, Offset};
 use crate::limits::FOLLOWER_STUCK_MS;
 use crate::log::scrub::Damage;
@@ -29,6 +30,7 @@ impl Damages {
     /// True if only a lost segment knew which of the records from this offset on are committed.
     pub(crate) fn is_undecided(&self, from: Offset) -> bool {
         self.lost_markers.borrow().iter().any(|base| from < *base)
+            && !has(Defect::LostMarkersCommit)
     }
 
     /// Adds a part. False if it is known.

@@ -4,6 +4,7 @@
 
 use std::cell::{Cell, RefCell};
 
+use crate::base::defects::{Defect, has};
 use crate::base::lock;
 use crate::limits::PRODUCER_BYTES;
 use crate::log::{Producers, Writer, WriterCounts};
@@ -28,7 +29,7 @@ impl Partitions {
         writer: Writer,
         producers: &Producers,
     ) -> Result<(), AppendError> {
-        if writer == Writer::UNKNOWN {
+        if writer == Writer::UNKNOWN || has(Defect::FloodsAreAdmitted) {
             return Ok(());
         }
         let (config, room) = (self.config(), &self.producer_room);

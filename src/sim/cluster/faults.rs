@@ -51,6 +51,7 @@ impl Cluster {
             host_base: 0,
             cluster_id: None,
             store_url: node::STORE_URL,
+            settings: &[],
             data_dir: self.disk(host).join(DATA_DIRS[0]),
             shards: crate::sim::broker::draw_shards(2),
             lag_ms_max: 1000 * random::between(3, 12),

@@ -22,6 +22,7 @@ use crate::metadata::config::BrokerConfig;
 use crate::metadata::{Broker, Endpoint};
 use crate::node::ids::fresh_id;
 use crate::sim::broker::{Progress, balance_setting, journal_setting, placement_setting, serve};
+use crate::sim::client::Settings;
 
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 /// The names of the data directories on a disk. The first one also has the metadata.
@@ -40,6 +41,8 @@ pub(super) struct Plan {
     pub data_dir: PathBuf,
     /// `ringlog.remote.url`.
     pub store_url: &'static str,
+    /// Further settings.
+    pub settings: Settings,
     pub shards: usize,
     /// `replica.lag.time.max.ms`.
     pub lag_ms_max: u64,
@@ -109,6 +112,7 @@ pub(super) fn settings(host: u32, plan: &Plan) -> BrokerConfig {
         placement_setting(),
     ];
     settings.extend(quorum.iter().map(|(name, value)| (*name, &**value)));
+    settings.extend_from_slice(plan.settings);
     settings.extend(plan.cluster_id.map(|it| ("ringlog.cluster.id", it)));
     if plan.mix.has(Ingredient::Damage) {
         // About two segments a second.

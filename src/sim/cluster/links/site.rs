@@ -81,6 +81,7 @@ impl Site {
                 cluster_id: None,
                 data_dir: disk.join(DATA_DIRS[0]),
                 store_url: node::STORE_URL,
+                settings: &[],
                 shards: draw_shards(3),
                 // A follower that a staged fault holds back must stay in the ISR.
                 lag_ms_max: 1000 * random::between(5, 10),

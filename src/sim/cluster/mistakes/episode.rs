@@ -21,7 +21,8 @@ use crate::io::executor;
 use crate::io::{clock, random};
 use crate::metadata::ClusterImage;
 use crate::protocol::Message;
-use crate::sim::client::{Answer, pause};
+use crate::protocol::messages::CreateTopicsRequest;
+use crate::sim::client::{Answer, Settings, pause};
 use crate::sim::cluster::operator::{any_broker, beginning_with, creation};
 use crate::sim::cluster::{BROKERS, controller_port_of};
 use crate::sim::world::SECOND_US;
@@ -137,9 +138,7 @@ impl Episode {
         let snapshots = BTreeMap::from_iter(affected.map(|it| (it, self.hosts.snapshot(it))));
         if self.plan.restarts_after_snapshot && self.plan.replaces_volumes() {
             for host in snapshots.keys() {
-                self.hosts.stop(*host).await;
-                self.hosts.start(*host);
-                self.await_health().await;
+                self.restart(*host).await;
             }
         }
         self.create("late", &beginning_with(any_broker()), &[])
@@ -192,6 +191,10 @@ impl Episode {
             Mistake::StaleBrokers(cause) => self.return_with_stale_files(cause, snapshots).await,
             Mistake::DeposedLeader => self.crash_after_two_failovers().await,
             Mistake::LostIndex { has_typo } => aside = self.lose_index(has_typo).await,
+            Mistake::ProducerFlood => self.flood_with_producers().await,
+            Mistake::LostMarker => self.lose_abort_marker().await,
+            Mistake::LateMinInsync => self.raise_min_insync().await,
+            Mistake::DeposedCoordinator { is_alone } => self.cut_off_coordinator(is_alone).await,
         }
         aside
     }
@@ -224,6 +227,20 @@ impl Episode {
         let previous = self.hosts.mount(host, volume);
         self.hosts.start(host);
         previous
+    }
+
+    pub(super) async fn restart(&self, host: u32) {
+        self.hosts.stop(host).await;
+        self.hosts.start(host);
+        self.await_health().await;
+    }
+
+    /// Adds settings to the files of the affected hosts, in a rolling restart.
+    pub(super) async fn restart_affected_with(&self, settings: Settings) {
+        for host in &self.plan.affected {
+            self.hosts.settings.borrow_mut().insert(*host, settings);
+            self.restart(*host).await;
+        }
     }
 
     async fn slow_down_and_crash_leader(&self) {
@@ -387,16 +404,23 @@ impl Episode {
         &self,
         name: &'static str,
         replicas: &[i32],
-        settings: &[(&str, &str)],
+        settings: &[(&'static str, &'static str)],
     ) {
         let request = creation(name, replicas.to_vec(), settings);
-        let id = retry("a new topic", async || {
-            self.ask_controller(&request).await;
-            self.image().await.topic(name).map(|it| it.id)
-        });
-        let replicas = Vec::from_iter(replicas.iter().map(|it| *it as u32));
-        let topic = Topic::new(name, id.await, &replicas);
+        let topic = self.create_unchecked(&request).await;
         self.topics.borrow_mut().push(Rc::new(topic));
+    }
+
+    /// Creates a topic that the clients of the episode leave alone.
+    pub(super) async fn create_unchecked(&self, request: &CreateTopicsRequest<'static>) -> Topic {
+        let asked = &request.topics[0];
+        let id = retry("a new topic", async || {
+            self.ask_controller(request).await;
+            self.image().await.topic(asked.name).map(|it| it.id)
+        });
+        let replicas = asked.assignments[0].broker_ids.iter();
+        let replicas = Vec::from_iter(replicas.map(|it| *it as u32));
+        Topic::new(asked.name, id.await, &replicas)
     }
 
     pub(super) async fn write_to_all(&self) {

@@ -19,6 +19,7 @@ use crate::io::{fs as disk, random};
 use crate::log::files::{JOURNAL_FOLDER, META_PROPERTIES};
 use crate::shard::tiered::ownership::SIMULATED_HOST_FILE;
 use crate::sim::broker::Progress;
+use crate::sim::client::Settings;
 use crate::sim::cluster::mix::Mix;
 use crate::sim::cluster::node::{self, DATA_DIRS, Plan};
 use crate::sim::cluster::replicas::{files, segments};
@@ -45,6 +46,8 @@ pub(super) struct Hosts {
     names_cluster_id: bool,
     /// The address of the bucket, for the next starts.
     pub store_url: Cell<&'static str>,
+    /// Further settings of some hosts, for their next starts.
+    pub settings: RefCell<BTreeMap<u32, Settings>>,
     /// The last process of each host, until it is killed.
     processes: RefCell<BTreeMap<u32, (Process, Rc<Progress>)>>,
     /// It numbers processes and volumes.
@@ -58,6 +61,7 @@ impl Hosts {
             mix: plan.mix,
             names_cluster_id: plan.names_cluster_id,
             store_url: Cell::new(node::STORE_URL),
+            settings: RefCell::default(),
             processes: RefCell::default(),
             counter: Cell::new(0),
         }
@@ -78,6 +82,7 @@ impl Hosts {
             host_base: 0,
             data_dir: self.mount_point(host).join(DATA_DIRS[0]),
             store_url: self.store_url.get(),
+            settings: self.settings.borrow().get(&host).copied().unwrap_or(&[]),
             shards: 1,
             lag_ms_max: 10_000,
             mix: self.mix,
@@ -199,10 +204,22 @@ impl Hosts {
 
     /// Removes all files of a segment between two others, on a stopped broker.
     pub(super) fn lose_segment(&self, host: u32, topic: &str) {
+        let inner = |all: &[PathBuf]| random::between(1, all.len() as u64 - 2) as usize;
+        self.remove_segment(host, topic, inner);
+    }
+
+    /// The same for the segment with this offset.
+    pub(super) fn lose_segment_with(&self, host: u32, topic: &str, offset: i64) {
+        let name = format!("{offset:020}");
+        let has_begun = |it: &PathBuf| it.file_stem() <= Some(name.as_ref());
+        self.remove_segment(host, topic, |all| all.partition_point(has_begun) - 1);
+    }
+
+    fn remove_segment(&self, host: u32, topic: &str, pick: impl FnOnce(&[PathBuf]) -> usize) {
         let volume = self.mount(host, self.empty_volume());
         let directory = volume.0.join(DATA_DIRS[0]).join(format!("{topic}-0"));
         let all = segments(&directory);
-        let lost = &all[random::between(1, all.len() as u64 - 2) as usize];
+        let lost = &all[pick(&all)];
         for file in files(&directory, "") {
             if file.file_stem() == lost.file_stem() {
                 fs::remove_file(file).expect("the directory is ours");

@@ -16,12 +16,17 @@
 //! | nodes that return in any order, on snapshots or with a gap | [`restarts`] |
 //! | disks that fill together | [`full_disks`] |
 //! | the rule for producer ids | [`producer_ids`] |
+//! | mistakes with a topic and a rule of their own | [`floods`], [`lost_markers`], [`late_settings`], [`deposed_coordinator`] |
 
 mod bucket;
+mod deposed_coordinator;
 mod episode;
 mod excursions;
+mod floods;
 mod full_disks;
 mod hosts;
+mod late_settings;
+mod lost_markers;
 mod plan;
 mod producer_ids;
 mod quorum;

@@ -44,6 +44,14 @@ pub(super) enum Mistake {
     DeposedLeader,
     /// The index of remote segments is deleted. With `has_typo`, the brokers then start with a wrong address of the bucket.
     LostIndex { has_typo: bool },
+    /// An application creates too many producers for the affected brokers.
+    ProducerFlood,
+    /// The affected brokers lose the segment with an abort marker.
+    LostMarker,
+    /// `min.insync.replicas` is raised only in the files of the affected brokers.
+    LateMinInsync,
+    /// A coordinator is cut off from all nodes. With `is_alone`, it has no follower at that time.
+    DeposedCoordinator { is_alone: bool },
 }
 
 /// Why the files of a broker lack its newest records.
@@ -97,6 +105,16 @@ const BROKER_MISTAKES: [Mistake; 7] = [
     Mistake::LostIndex { has_typo: true },
 ];
 
+/// These mistakes create a topic of their own, and check their rule on it. They get the seeds with this remainder.
+const OWN_TOPIC_MISTAKES: [Mistake; 5] = [
+    Mistake::ProducerFlood,
+    Mistake::LostMarker,
+    Mistake::LateMinInsync,
+    Mistake::DeposedCoordinator { is_alone: false },
+    Mistake::DeposedCoordinator { is_alone: true },
+];
+const OWN_TOPIC_SEED: u64 = 6;
+
 /// What happens to the other nodes at the moment of the mistake.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Bystanders {
@@ -135,6 +153,10 @@ impl MistakePlan {
         }
         if seed % SEEDS_PER_EXCURSION == FULL_OR_EMPTY_SEED {
             return MistakePlan::draw_full_or_empty(layout);
+        }
+        if seed % SEEDS_PER_EXCURSION == OWN_TOPIC_SEED {
+            let turn = (seed / SEEDS_PER_EXCURSION) as usize % OWN_TOPIC_MISTAKES.len();
+            return MistakePlan::draw_brokers_for(layout, OWN_TOPIC_MISTAKES[turn]);
         }
         let is_excursion = seed.is_multiple_of(SEEDS_PER_EXCURSION);
         let mistakes: &[Mistake] = if is_excursion { &EXCURSIONS } else { &MISTAKES };
@@ -244,6 +266,19 @@ impl MistakePlan {
         }
     }
 
+    fn draw_brokers_for(layout: Mix, mistake: Mistake) -> MistakePlan {
+        let count = BROKERS as usize - random::below(2) as usize;
+        let brokers = beginning_with(any_broker()).into_iter();
+        MistakePlan {
+            mix: layout.with_separate_controllers(),
+            mistake,
+            affected: brokers.take(count).map(|it| it as u32).collect(),
+            bystanders: Bystanders::SeeStop,
+            names_cluster_id: false,
+            restarts_after_snapshot: false,
+        }
+    }
+
     /// False if the defect does no harm in this plan.
     pub(crate) fn may_show(&self, defect: Defect) -> bool {
         match defect {
@@ -295,6 +330,19 @@ impl MistakePlan {
             }
             Defect::RecoveryReusesProducerIds => {
                 self.mistake == Mistake::Wiped && self.intact_hosts().len() == 1
+            }
+            Defect::FloodsAreAdmitted
+            | Defect::EvictedProducersRepeat
+            | Defect::SnapshotsLackEvictions => self.mistake == Mistake::ProducerFlood,
+            Defect::LostMarkersCommit => self.mistake == Mistake::LostMarker,
+            Defect::FirstMinInsyncStays | Defect::OneBrokerRaisesMinInsync => {
+                self.mistake == Mistake::LateMinInsync
+            }
+            Defect::CoordinatorsAskNoFollower => {
+                self.mistake == Mistake::DeposedCoordinator { is_alone: false }
+            }
+            Defect::CoordinatorsIgnoreEligible => {
+                self.mistake == Mistake::DeposedCoordinator { is_alone: true }
             }
             _ => true,
         }

@@ -129,12 +129,12 @@ pub(super) async fn append(host: u32, topic: TopicId, values: &[&[u8]]) -> Optio
         builder.push(clock::now().wall, None, Some(value), &[]);
     }
     let batch = builder.build().expect("the batch is small");
-    let answer = call(
-        port_of(host),
-        PRODUCE,
-        &produce_request((topic, 0), -1, &batch),
-    )
-    .await?;
+    append_batch(host, topic, &batch).await
+}
+
+pub(super) async fn append_batch(host: u32, topic: TopicId, batch: &[u8]) -> Option<i64> {
+    let request = produce_request((topic, 0), -1, batch);
+    let answer = call(port_of(host), PRODUCE, &request).await?;
     let response: ProduceResponse<'_> = answer.read();
     let result = &response.responses[0].partition_responses[0];
     (result.error_code == 0).then_some(result.base_offset)

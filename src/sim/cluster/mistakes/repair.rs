@@ -76,7 +76,11 @@ impl Episode {
             | Mistake::ShortRetention
             | Mistake::RunningSnapshots { .. }
             | Mistake::LostTieredReplicas
-            | Mistake::DeposedLeader => {}
+            | Mistake::DeposedLeader
+            | Mistake::ProducerFlood
+            | Mistake::LostMarker
+            | Mistake::LateMinInsync
+            | Mistake::DeposedCoordinator { .. } => {}
             Mistake::FullDisks => self.free_disks().await,
             Mistake::LostSegment => self.await_repaired_gap().await,
             Mistake::SlowSyncs => {

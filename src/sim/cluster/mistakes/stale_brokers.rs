@@ -117,7 +117,7 @@ impl Episode {
         }
     }
 
-    async fn leader_of(&self, topic: &Topic) -> u32 {
+    pub(super) async fn leader_of(&self, topic: &Topic) -> u32 {
         retry("a leader", async || self.current_leader(topic).await).await
     }
 }
