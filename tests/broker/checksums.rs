@@ -2,9 +2,10 @@
 
 use bytes::Bytes;
 
+use crate::common::broker::Kind;
 use crate::common::codes::CORRUPT_MESSAGE;
 use crate::common::files::{overwrite, segments};
-use crate::common::wire::{Connection, batch};
+use crate::common::wire::{Connection, batch, fetch_request};
 use crate::common::{Broker, Options, PATIENCE, is_ringlog, wait_until};
 
 /// The position of the record count in a batch.
@@ -95,4 +96,27 @@ fn the_first_reader_gets_no_batch_that_the_disk_has_changed() {
         });
         assert_eq!(offsets(4).1.first(), Some(&4), "{size} {at}");
     }
+}
+
+#[test]
+fn a_batch_that_was_served_is_verified_again() {
+    let options = Options::default()
+        .set("ringlog.scrub.interval.ms", 0)
+        .set("log.initial.task.delay.ms", 0)
+        .set("log.retention.check.interval.ms", 200);
+    let mut broker = Broker::start_kind(Kind::Ringlog, options);
+    let mut connection = broker.connect();
+    connection.create_topic("t", 1, &[("segment.bytes", "1048576")]);
+    for offset in 0..3 {
+        let large = batch(&[&vec![7; 600_000]]);
+        assert_eq!(connection.produce("t", 0, large), (0, offset));
+    }
+    broker.stop_and_restart();
+    let mut connection = broker.connect();
+    assert_eq!(connection.fetch("t", 0, 0).1[0].offset, 0);
+    overwrite(&segments(&broker.data_dir().join("t-0"))[0], 1000, &[1]);
+    wait_until("the next verification", PATIENCE, || {
+        let response = connection.call(11, &fetch_request("t", 0, 0, 1 << 20));
+        response.responses[0].partitions[0].error_code == CORRUPT_MESSAGE
+    });
 }

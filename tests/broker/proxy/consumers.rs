@@ -7,8 +7,10 @@ use kafka_protocol::records::Compression;
 use serde_json::json;
 
 use super::{Consumer, NOTHING, column, in_format, offset, options, partitions, start, write};
+use crate::common::broker::Kind;
+use crate::common::tls::{self, certificate};
 use crate::common::wire::compressed_batch;
-use crate::common::{PATIENCE, groups, topics, wait_until};
+use crate::common::{Broker, PATIENCE, groups, topics, wait_until};
 
 #[test]
 fn positions_and_offsets_follow_the_client() {
@@ -269,7 +271,6 @@ fn an_answer_that_the_client_has_not_read_comes_again() {
 
 #[test]
 fn an_unread_answer_comes_again_although_the_proxy_has_closed_first() {
-    const CLOSE_WAIT: &str = " 08 ";
     let (_broker, http) = start(options(), 1);
     write(&http, 0, &[7]);
     let consumer = Consumer::new(&http, "g", json!({})).subscribed();
@@ -280,8 +281,46 @@ fn an_unread_answer_comes_again_although_the_proxy_has_closed_first() {
         "{line} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"
     )
     .unwrap();
-    let ports =
-        [socket.local_addr().unwrap(), http.address].map(|it| format!(":{:04X} ", it.port()));
+    await_end_of_proxy_side(&socket);
+    drop(socket);
+    let again = consumer.ok("GET /records?timeout=5000", NOTHING);
+    assert_eq!(column(&again, "value"), [7]);
+}
+
+#[test]
+fn only_an_unread_answer_comes_again_over_tls() {
+    let options = options()
+        .with_protocol("SSL")
+        .set("auto.create.topics.enable", true)
+        .set("ringlog.proxy.listeners", "https://127.0.0.1:0")
+        .set("ssl.keystore.location", certificate("broker.pem"));
+    let broker = Broker::start_kind(Kind::Ringlog, options);
+    let http = in_format(&broker.proxy().encrypted(None), "json");
+    http.ok("POST /topics/t", json!({"records": [{"value": 1}]}));
+    let consumer = Consumer::new(&http, "g", json!({})).subscribed();
+    let poll = || {
+        let mut stream = tls::connect(http.address, "authority.pem", None);
+        let line = consumer.line("GET /records?timeout=50000");
+        let request = format!("{line} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+        stream.write_all(request.as_bytes()).unwrap();
+        stream
+    };
+    let mut answer = Vec::new();
+    // The proxy sends no closure alert, because a client that left it unread would reset the connection.
+    poll().read_to_end(&mut answer).ok();
+    assert!(answer.ends_with(b"}]"));
+    write(&http, 0, &[2]);
+    let unread = poll();
+    await_end_of_proxy_side(&unread.sock);
+    drop(unread);
+    let again = consumer.ok("GET /records?timeout=5000", NOTHING);
+    assert_eq!(column(&again, "value"), [2]);
+}
+
+fn await_end_of_proxy_side(socket: &TcpStream) {
+    const CLOSE_WAIT: &str = " 08 ";
+    let ends = [socket.local_addr(), socket.peer_addr()];
+    let ports = ends.map(|it| format!(":{:04X} ", it.unwrap().port()));
     wait_until("the end of the proxy's side", PATIENCE, || {
         let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
         let mut own = sockets
@@ -289,9 +328,6 @@ fn an_unread_answer_comes_again_although_the_proxy_has_closed_first() {
             .filter(|it| ports.iter().all(|port| it.contains(port)));
         own.any(|it| it.contains(CLOSE_WAIT))
     });
-    drop(socket);
-    let again = consumer.ok("GET /records?timeout=5000", NOTHING);
-    assert_eq!(column(&again, "value"), [7]);
 }
 
 #[test]

@@ -205,19 +205,21 @@ fn a_change_has_its_result_although_the_client_has_left() {
     let home = tempfile::tempdir().expect("a temporary directory");
     let file = home.path().join("audit");
     let broker = start(protected("SASL_PLAINTEXT").set("ringlog.audit.file", file.display()));
-    let mut admin = log_in(&broker, "admin");
-    // An unread response makes the close a reset.
-    admin.send(
-        8,
-        &metadata_request("unread").with_allow_auto_topic_creation(false),
-    );
-    admin.send(7, &topics::create_request("orders", 1000));
-    admin.stream().peek(&mut [0]).expect("a response");
-    drop(admin);
+    let mut attempts = 0..;
     // The broker may not have read the request before the reset.
-    assert_eq!(topics::create(&mut log_in(&broker, "admin"), "last", 1), 0);
-    wait_until("the event", LIMIT, || {
-        is_in_a_file(home.path(), r#""last""#)
+    wait_until("the event of an abandoned request", LIMIT, || {
+        let attempt = attempts.next().expect("a number");
+        let [abandoned, last] = ["orders", "last"].map(|it| format!("{it}-{attempt}"));
+        let mut admin = log_in(&broker, "admin");
+        // An unread response makes the close a reset.
+        let unread = metadata_request("unread").with_allow_auto_topic_creation(false);
+        admin.send(8, &unread);
+        admin.send(7, &topics::create_request(&abandoned, 1000));
+        admin.stream().peek(&mut [0]).expect("a response");
+        drop(admin);
+        assert_eq!(topics::create(&mut log_in(&broker, "admin"), &last, 1), 0);
+        wait_until("the event", LIMIT, || is_in_a_file(home.path(), &last));
+        is_in_a_file(home.path(), "orders-")
     });
     assert!(!is_in_a_file(home.path(), "UNKNOWN"));
 }
