@@ -43,8 +43,9 @@ impl Unfinished {
         });
         let later = directory.snapshots.range(gap.end..).find_map(stored);
         let open_later = |id| later.as_ref()?.1.get(id)?.txn_first_offset;
+        // A compaction may have removed the first batches of a transaction, so the two first offsets can differ.
         let ended = producers.iter().filter(|(id, it)| {
-            it.txn_first_offset.is_some() && it.txn_first_offset != open_later(*id)
+            it.txn_first_offset.is_some() && open_later(*id).is_none_or(|first| first >= gap.start)
         });
         let ids = ended.map(|(id, _)| id).collect();
         let known_at = later.map(|it| it.0);

@@ -176,6 +176,29 @@ fn a_compacted_topic_misses_its_abort_marker_whatever_else_is_lost() {
     }
 }
 
+/// Kafka's cleaner may remove the first batch of a transaction, and the last batch of a segment.
+#[test]
+fn a_gap_that_compaction_has_left_inside_a_transaction_is_no_damage() {
+    let (mut broker, mut connection) = start_with("compact");
+    for sequence in 0..2 {
+        write_in_transaction(&mut connection, 7, sequence);
+    }
+    for _ in 0..2 {
+        write_large(&mut connection);
+    }
+    let commit = marker("t", 7).with_transaction_result(true);
+    assert_eq!(write_marker(&mut connection, commit), 0);
+    broker.terminate("TERM");
+    let log = fs::read(file(&broker, 0, "log")).expect("a segment");
+    let size = 12 + u32::from_be_bytes(log[8..12].try_into().expect("a length")) as usize;
+    remove(&broker, 0, &["index", "timeindex"]);
+    fs::write(file(&broker, 0, "log"), &log[size..2 * size]).expect("writable");
+    broker.restart();
+    let request = fetch_request("t", 0, 0, 1 << 20).with_isolation_level(1);
+    let error = broker.connect().call(11, &request).responses[0].partitions[0].error_code;
+    assert_eq!(error, 0);
+}
+
 #[test]
 fn the_first_transaction_makes_no_start_search_the_earlier_segments() {
     let (mut broker, mut connection) = start();
