@@ -26,6 +26,8 @@ use crate::control::voter::recovery::{PeerMetadata, Survivor, SurvivorError};
 use crate::io::terminal;
 use crate::io::worker::block_on;
 use crate::limits::CONTROLLER_SILENCE_MS_MAX;
+use crate::log::files::CLEAN_SHUTDOWN;
+use crate::metadata::PartitionInfo;
 use crate::metadata::config::{BrokerConfig, Listener};
 use crate::node::ids::fresh_id;
 use crate::protocol::messages::ApiVersionsResponse;
@@ -82,6 +84,7 @@ struct Plan {
     node: NodeId,
     survivor: Survivor,
     peers: Vec<Peer>,
+    has_stopped_cleanly: bool,
     /// The reasons to refuse the recovery, each with its remedy.
     objections: Vec<String>,
 }
@@ -123,7 +126,8 @@ impl Plan {
     fn make(config: &BrokerConfig, survivor: Survivor) -> Plan {
         let peers = ask_peers(config, &survivor);
         let mut objections = Vec::from_iter(peers.iter().filter_map(Peer::objection));
-        let own = PositionFile::find(DataPaths::of(config).log_dirs());
+        let paths = DataPaths::of(config);
+        let own = PositionFile::find(paths.log_dirs());
         if let Some(position) = own.position.filter(|it| !survivor.has_batch(*it)) {
             objections.push(format!(
                 "this node's broker has applied newer metadata than its controller has, up to offset {}: use another controller, \
@@ -136,6 +140,10 @@ impl Plan {
             node: config.node_id,
             survivor,
             peers,
+            has_stopped_cleanly: paths
+                .log_dirs()
+                .iter()
+                .all(|it| it.join(CLEAN_SHUTDOWN).exists()),
             objections,
         }
     }
@@ -168,19 +176,29 @@ impl Plan {
 
     /// The number of partitions whose in-sync and eligible replicas are all on brokers that do not answer.
     fn partitions_at_risk(&self) -> usize {
-        let answering = self.peers.iter().filter(|it| it.metadata.is_ok());
-        let brokers = answering.filter_map(|it| it.broker);
-        let brokers = Vec::from_iter(brokers.chain([self.node]));
+        self.count(|it| !complete(it).any(|node| self.is_here(node)))
+    }
+
+    /// The number of other partitions that stay offline. A replica that has crashed may be old, so it waits for its peers.
+    fn partitions_waiting(&self) -> usize {
+        self.count(|it| {
+            let needs_survivor = complete(it)
+                .filter(|node| self.is_here(*node))
+                .eq([self.node]);
+            let has_absent_peer = it.replicas.iter().any(|node| !self.is_here(*node));
+            !self.has_stopped_cleanly && needs_survivor && has_absent_peer
+        })
+    }
+
+    fn count(&self, counts: impl Fn(&PartitionInfo) -> bool) -> usize {
         let partitions = self.survivor.image.topics().flat_map(|it| &it.partitions);
-        let at_risk = partitions.filter(|info| {
-            let eligible = info.standing.iter().flat_map(|it| &it.eligible);
-            let mut complete = eligible
-                .copied()
-                .map(NodeId)
-                .chain(info.isr.iter().copied());
-            !complete.any(|node| brokers.contains(&node))
-        });
-        at_risk.count()
+        partitions.filter(|it| counts(it)).count()
+    }
+
+    /// True for the survivor, and for a broker that answers.
+    fn is_here(&self, node: NodeId) -> bool {
+        let mut answering = self.peers.iter().filter(|it| it.metadata.is_ok());
+        node == self.node || answering.any(|it| it.broker == Some(node))
     }
 
     fn text(&self) -> String {
@@ -205,6 +223,10 @@ impl Plan {
                 self.partitions_at_risk()
             ),
         ];
+        let waiting = self.partitions_waiting();
+        lines.extend((waiting > 0).then(|| {
+            format!("partitions that wait for absent brokers, because this node has not stopped cleanly: {waiting}")
+        }));
         let describe =
             |peer: &Peer| escaped(&format!("{}: {}", peer.name(), peer.state())).into_owned();
         lines.extend(self.peers.iter().map(describe));
@@ -234,10 +256,18 @@ impl Plan {
             "topics": self.survivor.image.topics().len(),
             "voters": Vec::from_iter(self.survivor.voters().iter().map(|it| it.get())),
             "partitions_at_risk": self.partitions_at_risk(),
+            "partitions_waiting": self.partitions_waiting(),
             "nodes": Vec::from_iter(peers),
             "objections": self.objections,
         })
     }
+}
+
+/// The in-sync and the eligible replicas.
+fn complete(partition: &PartitionInfo) -> impl Iterator<Item = NodeId> {
+    let eligible = partition.standing.iter().flat_map(|it| &it.eligible);
+    let eligible = eligible.copied().map(NodeId);
+    eligible.chain(partition.isr.iter().copied())
 }
 
 impl Peer {

@@ -426,6 +426,7 @@ fn the_survivor_of_a_quorum_keeps_its_replicas_on_a_new_address() {
     );
     let (code, said) = cluster.run(3, "quorum recover --config server.properties --yes");
     assert!(code == 0 && said.contains("that answers: 0"), "{said}");
+    assert!(!said.contains("wait for absent brokers"), "{said}");
     cluster.start(&[3]);
     wait_until("the survivor to lead", LIMIT, || {
         Connection::open(address).metadata("t").topics[0].partitions[0]
@@ -433,6 +434,19 @@ fn the_survivor_of_a_quorum_keeps_its_replicas_on_a_new_address() {
             .0
             == 3
     });
+}
+
+#[test]
+fn the_plan_for_a_crashed_survivor_counts_the_partitions_that_wait() {
+    let mut cluster = Cluster::combined("log.dirs=data");
+    cluster.create("replicated", [1, 2, 3], "1");
+    cluster.create("single", [3], "1");
+    await_level_metadata(&cluster, 3);
+    cluster.kill(&[3, 1, 2]);
+    let said = cluster
+        .run(3, "quorum recover --config server.properties")
+        .1;
+    assert!(said.contains("has not stopped cleanly: 1\n"), "{said}");
 }
 
 /// Waits until a node's controller has all that the others have committed.
