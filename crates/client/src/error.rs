@@ -243,7 +243,7 @@ pub fn check_with(
         Some(ErrorCode::None) => Ok(()),
         Some(known) if NOT_YET.contains(&known) => Err(ClientError::NotYet {
             what: what(),
-            why: error_name(number),
+            why: explained(number, message),
             code,
         }),
         _ => Err(ClientError::Refused {

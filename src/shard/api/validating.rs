@@ -1,6 +1,9 @@
 //! Has the registry check the batches of topics whose subjects ask for that, before they are appended.
 
-use crate::limits::RECORD_ERRORS_PER_REQUEST_MAX;
+use std::cell::RefCell;
+
+use crate::base::LogLimit;
+use crate::limits::{LIMIT_WARNING_WINDOW_MS, RECORD_ERRORS_PER_REQUEST_MAX};
 use crate::metadata::ClusterImage;
 use crate::metadata::registry::VALIDATED;
 use crate::node::calls::shard::ProduceItem;
@@ -39,7 +42,7 @@ pub(super) async fn validate(
     });
     let Some(validation) = shard.validation.get() else {
         for ((topic, _), item) in wanted {
-            item.checked = Some(Box::new(Err(without_registry(&image, &topic))));
+            reject(shard, item, without_registry(&image, &topic));
         }
         return held;
     };
@@ -71,9 +74,26 @@ pub(super) async fn validate(
         .filter_map(|(item, verdict)| Some((item, verdict?)))
     {
         keep_errors(&mut error.record_errors, &mut errors_left);
-        item.checked = Some(Box::new(Err(error)));
+        reject(shard, item, error);
     }
     held.flatten()
+}
+
+/// Clients retry a batch that cannot be validated, and most of them then show only a timeout. So the log has the cause.
+fn reject(shard: &Shard, item: &mut ProduceItem, error: BatchError) {
+    thread_local! {
+        static WARNINGS: RefCell<LogLimit<1, LIMIT_WARNING_WINDOW_MS>> = RefCell::default();
+    }
+    if error.code == ErrorCode::RequestTimedOut
+        && let Some(suppressed) = WARNINGS.with_borrow_mut(|it| it.admit(shard.now().mono))
+    {
+        tracing::warn!(
+            why = error.message,
+            suppressed,
+            "rejected records that cannot be validated"
+        );
+    }
+    item.checked = Some(Box::new(Err(error)));
 }
 
 fn unchecked() -> BatchError {

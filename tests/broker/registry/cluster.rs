@@ -8,7 +8,7 @@ use crate::common::files::segments;
 use crate::common::http::Http;
 use crate::common::topics::{self, assigned, configs, creation};
 use crate::common::wait_until;
-use crate::common::wire::batch;
+use crate::common::wire::{batch, produce_request};
 
 const REQUEST_TIMED_OUT: i16 = 7;
 
@@ -103,6 +103,15 @@ fn each_lost_rule_of_a_topic_needs_its_own_decision() {
     cluster.await_leader(2, "_schemas");
     validate(&registry, "NONE");
     assert_eq!(send(&cluster, "t"), REQUEST_TIMED_OUT);
+    let request = produce_request("t", 0, -1, batch(&[b"text"]));
+    let response = cluster.connect(2).call(8, &request);
+    let message = &response.responses[0].partition_responses[0].error_message;
+    let advice = "schema set t-key validation=none";
+    assert!(
+        message.as_ref().is_some_and(|it| it.contains(advice)),
+        "{message:?}"
+    );
+    cluster.await_log(2, advice);
     validate_keys("NONE");
     assert_eq!(send(&cluster, "t"), 0);
 }

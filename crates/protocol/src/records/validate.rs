@@ -119,10 +119,11 @@ impl BatchError {
     }
 
     /// The message for the response. Like Kafka, this returns it only for errors of single records, and if the bytes
-    /// are not a batch.
+    /// are not a batch. Only the validation of schemas times out, which Kafka does not have.
     pub fn wire_message(&self) -> Option<&str> {
         let no_batch = !self.reached_log && self.code == ErrorCode::CorruptMessage;
-        (no_batch || !self.record_errors.is_empty()).then_some(&*self.message)
+        (no_batch || self.code == ErrorCode::RequestTimedOut || !self.record_errors.is_empty())
+            .then_some(&*self.message)
     }
 
     /// True if Kafka returns the log start offset with this error. It does so for errors of the log, with a few

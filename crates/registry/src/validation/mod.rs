@@ -77,7 +77,9 @@ impl Validation {
         let before = std::mem::replace(&mut *known, Validated::Only(topics.clone()));
         self.changes.fetch_add(1, Ordering::Release);
         drop(known);
-        if let Validated::Only(before) = before
+        // A rule that is lost with the registry's topic stays in the cluster's settings.
+        if self.log.image.borrow().topic(&self.log.name).is_some()
+            && let Validated::Only(before) = before
             && let Some(topic) = before.difference(&topics).next()
         {
             let others = before.difference(&topics).count() - 1;
