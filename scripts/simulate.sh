@@ -113,10 +113,10 @@ mistake_proofs=(
     OrphansAreDeletedAtOnce:7
     RecoveryReusesProducerIds:45
     FloodsAreAdmitted:6
-    EvictedProducersRepeat:6
-    SnapshotsLackEvictions:6
+    EvictedProducersRepeat:86
+    SnapshotsLackEvictions:86
     LostMarkersCommit:22
-    FirstMinInsyncStays:38
+    FirstMinInsyncStays:118
     OneBrokerRaisesMinInsync:38
     CoordinatorsAskNoFollower:54
     CoordinatorsIgnoreEligible:70
