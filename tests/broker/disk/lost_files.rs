@@ -14,7 +14,7 @@ use crate::common::transactions::{marker, write_marker};
 use crate::common::wire::{
     Connection, EARLIEST, batch, decode_records, fetch_request, produce_request, text,
 };
-use crate::common::{Broker, Options, PATIENCE, mount, refusal, wait_until};
+use crate::common::{Broker, Options, mount, refusal};
 
 fn start() -> (Broker, Connection) {
     start_with("delete")
@@ -197,25 +197,6 @@ fn a_gap_that_compaction_has_left_inside_a_transaction_is_no_damage() {
     let request = fetch_request("t", 0, 0, 1 << 20).with_isolation_level(1);
     let error = broker.connect().call(11, &request).responses[0].partitions[0].error_code;
     assert_eq!(error, 0);
-}
-
-#[test]
-fn the_first_transaction_makes_no_start_search_the_earlier_segments() {
-    let (mut broker, mut connection) = start();
-    for _ in 0..4 {
-        write_large(&mut connection);
-    }
-    wait_until("the seals", PATIENCE, || {
-        file(&broker, 3, "snapshot").exists()
-    });
-    write_in_transaction(&mut connection, 7, 0);
-    assert_eq!(write_marker(&mut connection, marker("t", 7)), 0);
-    broker.terminate("TERM");
-    // A search stores the checksum of each segment.
-    let checksums = broker.data_dir().join("t-0/abort-checksums");
-    let before = fs::read(&checksums).expect("a file");
-    broker.restart();
-    assert_eq!(fs::read(&checksums).expect("a file"), before);
 }
 
 fn lose_an_abort_marker(policy: &str, extensions: &[&str]) {

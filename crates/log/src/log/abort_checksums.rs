@@ -66,12 +66,6 @@ impl AbortChecksums {
         AbortChecksums(file.as_chunks().0.iter().copied().collect())
     }
 
-    /// True if the segment is older than every entry, so the partition had no sign of transactions when it was sealed.
-    pub fn begins_after(&self, base: Offset) -> bool {
-        let first = self.0.first().and_then(|it| it.first_chunk());
-        first.is_some_and(|it| i64::from_be_bytes(*it) > base.0)
-    }
-
     pub fn verdict(&self, segment: SegmentId, txn_index: &[u8]) -> IndexVerdict {
         let mut known = self.0.range(segment.with(0)..=segment.with(u32::MAX));
         if self.0.contains(&segment.entry(txn_index)) {

@@ -32,7 +32,7 @@ impl Work<'_> {
         };
         let base = segment.base_offset;
         let stored = self.stored_aborts(base)?;
-        if (segment.size_bytes == 0 || checksums.begins_after(base)) && stored.is_empty() {
+        if segment.size_bytes == 0 && stored.is_empty() {
             return Ok(());
         }
         // A sector that cannot be read is left to the scrub.
